@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use oncesink::kafka::{Ends, GroupMembers, TopicState};
 use oncesink::store::halts::{HaltKind, NeededReset};
-use oncesink::store::operator_rules::{Standing, StatusRow, waits_at_record};
+use oncesink::store::operator_rules::{LockedRow, StatusRow, waits_at_record};
 use oncesink::store::pauses::{Pauses, Scope};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
@@ -346,7 +346,7 @@ fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
         (Some(group), _) if group.members.is_empty() => diagnosis.set(State::NoProcess, reason, run()),
         (_, Some("blocked")) => {
             let waits = |row: &&StatusRow| {
-                waits_at_record(&Standing { offset: row.offset, state: row.state.clone() }, reason)
+                waits_at_record(&LockedRow { offset: row.offset, state: row.state.clone() }, reason)
             };
             diagnosis.set(State::Blocked, reason, facts.row.filter(waits).map(|row| facts.skip(row)));
         }

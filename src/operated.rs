@@ -17,7 +17,7 @@ use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::controls::{Controls, DeadLetterRanges};
 use oncesink::store::operator_rules::{
-    Meaning, Moved, Preflight, Reset, ResetTo, StatusRow, VerbError, other_log,
+    CommandError, Moved, OffsetMeaning, Preflight, Reset, ResetTo, StatusRow, other_log,
 };
 use oncesink::store::{Store, TopicIdentity};
 use oncesink::{Class, Failure, TopicPartition};
@@ -32,8 +32,8 @@ use crate::overview::observer::Observer;
 ///
 /// # Errors
 /// The methods return a [`Failure`] if the database fails or rejects a request. They return
-/// [`VerbError::Refused`], and change nothing, if the stored state is not what the operator expects. They
-/// return [`VerbError::Unsupported`] if the store does not implement the command.
+/// [`CommandError::Refused`], and change nothing, if the stored state is not what the operator expects. They
+/// return [`CommandError::Unsupported`] if the store does not implement the command.
 #[async_trait]
 pub trait Operated: Store + Sized {
     /// The URL schemes that the store accepts, with the most common one first.
@@ -100,24 +100,24 @@ pub trait Operated: Store + Sized {
     }
 
     /// Creates or upgrades oncesink's internal tables. Returns one line of text for each change.
-    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
         let _ = adopt;
         Err(unsupported::<Self>("migrate"))
     }
 
     /// Returns the statements that [`Operated::migrate`] would run, so that an administrator can apply them.
-    async fn migration_text(&self) -> Result<String, VerbError> {
+    async fn migration_text(&self) -> Result<String, CommandError> {
         Err(unsupported::<Self>("migrate --print"))
     }
 
     /// Returns the stored offset and state of each partition of a consumer group.
-    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
         let _ = group;
         Err(unsupported::<Self>("status"))
     }
 
     /// Returns access to the stored dead letters, for the `dead-letters` commands.
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
         Err(unsupported::<Self>("dead-letters"))
     }
 
@@ -129,19 +129,19 @@ pub trait Operated: Store + Sized {
     }
 
     /// Skips the record at offset `expect`, at which the partition is stopped.
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
         let _ = (place, expect, reason);
         Err(unsupported::<Self>("skip"))
     }
 
     /// Resumes a stopped or paused partition at its stored offset.
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         let _ = (place, reason);
         Err(unsupported::<Self>("resume"))
     }
 
     /// Changes stored offsets, and assigns them to the current cluster, topic id and sink.
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
         let _ = reset;
         Err(unsupported::<Self>("reset"))
     }
@@ -155,14 +155,14 @@ pub trait Operated: Store + Sized {
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, VerbError> {
+    ) -> Result<Vec<Moved>, CommandError> {
         let mut rows = self.status(group).await?;
         rows.retain(|row| row.place.topic == topic.name);
         let other = |row: &StatusRow| {
             !topic.id.is_empty() && row.topic_id.as_deref().is_some_and(|id| id != &*topic.id)
         };
         if rows.iter().any(other) {
-            return Err(VerbError::Refused(other_log(&topic.name)));
+            return Err(CommandError::Refused(other_log(&topic.name)));
         }
         let mut moves = Vec::new();
         for row in rows {
@@ -172,7 +172,7 @@ pub trait Operated: Store + Sized {
         }
         if moves.is_empty() {
             let why = format!("{} has no stored offset in group {group}", topic.name);
-            return Err(VerbError::Refused(why));
+            return Err(CommandError::Refused(why));
         }
         Ok(moves)
     }
@@ -196,8 +196,8 @@ fn scheme<S: Operated>() -> &'static str {
     S::SCHEMES.first().copied().unwrap_or("unknown")
 }
 
-fn unsupported<S: Operated>(command: &str) -> VerbError {
-    VerbError::Unsupported(format!(
+fn unsupported<S: Operated>(command: &str) -> CommandError {
+    CommandError::Unsupported(format!(
         "the store for {} URLs does not support {command}; nothing was done",
         scheme::<S>()
     ))
@@ -224,7 +224,7 @@ pub trait BundledStore: BesideRows + Sized {
 
     async fn preflight(&self) -> Result<Preflight, Failure>;
 
-    async fn apply(&self, adopt: Option<Meaning>) -> Result<Vec<String>, Failure>;
+    async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure>;
 
     async fn print(&self) -> Result<String, Failure>;
 }
@@ -265,19 +265,19 @@ impl<S: BundledStore> Operated for S {
         BundledStore::preflight(self).await
     }
 
-    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
         Ok(self.apply(adopt).await?)
     }
 
-    async fn migration_text(&self) -> Result<String, VerbError> {
+    async fn migration_text(&self) -> Result<String, CommandError> {
         Ok(self.print().await?)
     }
 
-    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
         Ok(offsets::status(self, Some(group)).await?)
     }
 
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
         Ok(Box::new(SqlLetters(self)))
     }
 
@@ -285,15 +285,15 @@ impl<S: BundledStore> Operated for S {
         Some(Box::new(SqlControls(self)))
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
         offsets::skip(self, place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         offsets::resume(self, place, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
         offsets::reset(self, reset).await
     }
 
@@ -303,7 +303,7 @@ impl<S: BundledStore> Operated for S {
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, VerbError> {
+    ) -> Result<Vec<Moved>, CommandError> {
         offsets::take_over(self, topic, cluster_id, reason).await
     }
 }
@@ -338,7 +338,7 @@ impl BundledStore for Postgres {
         Self::preflight(self).await
     }
 
-    async fn apply(&self, adopt: Option<Meaning>) -> Result<Vec<String>, Failure> {
+    async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure> {
         Self::apply(self, adopt).await
     }
 
@@ -371,7 +371,7 @@ impl BundledStore for Mysql {
         Self::preflight(self).await
     }
 
-    async fn apply(&self, adopt: Option<Meaning>) -> Result<Vec<String>, Failure> {
+    async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure> {
         Self::apply(self, adopt).await
     }
 
@@ -405,7 +405,7 @@ impl BundledStore for Sqlite {
         Self::preflight(self).await
     }
 
-    async fn apply(&self, adopt: Option<Meaning>) -> Result<Vec<String>, Failure> {
+    async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure> {
         Self::apply(self, adopt).await
     }
 

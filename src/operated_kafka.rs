@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::kafka::Kafka;
 use oncesink::letters::Replayable;
-use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
+use oncesink::store::operator_rules::{CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow};
 use oncesink::{Failure, SinkSettings, TopicPartition};
 
 use crate::operated::Operated;
@@ -23,40 +23,40 @@ impl Operated for Kafka {
         Self::preflight(self).await
     }
 
-    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
         if adopt.is_some() {
             let why = "there is no table to adopt: a sink that writes to Kafka continues from the offsets of \
                  its consumer group";
-            return Err(VerbError::Unsupported(why.to_owned()));
+            return Err(CommandError::Unsupported(why.to_owned()));
         }
         Ok(Self::migrate(self).await?)
     }
 
     /// Returns the Kafka command as a SQL comment, because it is printed among the SQL of other sinks.
-    async fn migration_text(&self) -> Result<String, VerbError> {
+    async fn migration_text(&self) -> Result<String, CommandError> {
         let command = Self::migration_text(self);
         Ok(format!("-- {}", if command.is_empty() { "nothing to do" } else { &command }))
     }
 
-    async fn status(&self, _: &str) -> Result<Vec<StatusRow>, VerbError> {
+    async fn status(&self, _: &str) -> Result<Vec<StatusRow>, CommandError> {
         Ok(Self::status(self).await?)
     }
 
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, VerbError> {
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
         let why = "its dead letters are in the topic <sink>.dead-letters, which you can read with any Kafka \
              consumer; nothing was done";
-        Err(VerbError::Unsupported(why.to_owned()))
+        Err(CommandError::Unsupported(why.to_owned()))
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
         Self::skip(self, place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         Self::resume(self, place, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
         Self::reset(self, reset).await
     }
 }

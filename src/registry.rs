@@ -14,11 +14,11 @@ use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
 use oncesink::offsets::SqlStore;
 use oncesink::offsets::managed::Alters;
 use oncesink::offsets::undo::TracesRows;
-use oncesink::plan::{Account, Outlook, Preview};
+use oncesink::plan::{Account, MappingSummary, Preview};
 use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
 use oncesink::store::controls::{Controls, DeadLetterRanges};
-use oncesink::store::operator_rules::{Meaning, Moved, Preflight, Reset, StatusRow, VerbError};
+use oncesink::store::operator_rules::{CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow};
 use oncesink::tables::{self, Alteration, Managed, Tables};
 use oncesink::{
     BadRecord, Checked, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask,
@@ -159,7 +159,7 @@ pub(crate) trait AnyConnector: Send + Sync {
         selection: &Selection,
         permissions: Permissions,
         handled: Arc<AtomicU64>,
-    ) -> Result<Report, VerbError>;
+    ) -> Result<Report, CommandError>;
 
     /// Performs the startup checks of `run` once, without waiting for a server that is unavailable.
     async fn check_startup(
@@ -201,7 +201,7 @@ pub(crate) struct SampledRecords<'r> {
 pub(crate) struct TopicPreview {
     pub(crate) target: String,
     /// A summary of how the fields map to columns, or `None` if the connector cannot provide one.
-    pub(crate) outlook: Option<Outlook>,
+    pub(crate) outlook: Option<MappingSummary>,
     /// Which of the field paths in the configuration were found in the records.
     pub(crate) account: Account,
     /// For each record, the rows that it writes or deletes, or the reason why it is bad.
@@ -282,7 +282,7 @@ impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         selection: &Selection,
         permissions: Permissions,
         handled: Arc<AtomicU64>,
-    ) -> Result<Report, VerbError> {
+    ) -> Result<Report, CommandError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let (settings, config) = (SinkSettings::for_store(kafka, sink), config_source::<S, K>(sink));
         let (kept, mut reading) = (store.letters()?, Reading::default());
@@ -402,11 +402,11 @@ fn config_source<S: Operated, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K:
 #[async_trait]
 pub(crate) trait AnyStore: Send + Sync {
     async fn preflight(&self) -> Result<Preflight, Failure>;
-    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError>;
-    async fn migration_text(&self) -> Result<String, VerbError>;
-    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError>;
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError>;
+    async fn migration_text(&self) -> Result<String, CommandError>;
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
-    fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError>;
+    fn letters(&self) -> Result<Box<dyn Letters + '_>, CommandError>;
     fn controls(&self) -> Option<Box<dyn Controls + '_>>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
     async fn change_dedupe(
@@ -416,17 +416,17 @@ pub(crate) trait AnyStore: Send + Sync {
         dedupe: &Dedupe,
         stored: StoredIds,
         reason: &str,
-    ) -> Result<u64, VerbError>;
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError>;
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError>;
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError>;
+    ) -> Result<u64, CommandError>;
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError>;
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError>;
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError>;
     async fn take_over(
         &self,
         group: &str,
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, VerbError>;
+    ) -> Result<Vec<Moved>, CommandError>;
 }
 
 /// Implements [`AnyStore`] for a store. The flag says whether the store's sink has the `dedupe` option.
@@ -448,7 +448,7 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         Ok(found)
     }
 
-    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
         let (ids, mut done) = (self.seen_ids()?, self.0.migrate(adopt).await?);
         if let Some(ids) = ids {
             done.extend(ids.migrate().await?);
@@ -456,13 +456,13 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         Ok(done)
     }
 
-    async fn migration_text(&self) -> Result<String, VerbError> {
+    async fn migration_text(&self) -> Result<String, CommandError> {
         let text = self.0.migration_text().await?;
         let Some(ids) = self.seen_ids()? else { return Ok(text) };
         Ok(format!("{text}\n{}", ids.migration_text().await?))
     }
 
-    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
         self.0.status(group).await
     }
 
@@ -485,23 +485,23 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         dedupe: &Dedupe,
         stored: StoredIds,
         reason: &str,
-    ) -> Result<u64, VerbError> {
+    ) -> Result<u64, CommandError> {
         id_paths::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
     }
 
-    fn letters(&self) -> Result<Box<dyn Letters + '_>, VerbError> {
+    fn letters(&self) -> Result<Box<dyn Letters + '_>, CommandError> {
         Ok(self.0.letters()?)
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
         self.0.skip(place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         self.0.resume(place, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
         self.0.reset(reset).await
     }
 
@@ -511,7 +511,7 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, VerbError> {
+    ) -> Result<Vec<Moved>, CommandError> {
         self.0.take_over(group, topic, cluster_id, reason).await
     }
 }

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::relay::dead_events::{self, DeadEvent};
 use oncesink::relay::{self, Inspection, OutboxKeys, OutboxStore, Published, Relay};
-use oncesink::store::operator_rules::VerbError;
+use oncesink::store::operator_rules::CommandError;
 use oncesink::{Failure, Part, SinkTask};
 
 use crate::operated::Operated;
@@ -27,8 +27,8 @@ pub(crate) trait AnyRelay: Send + Sync {
     async fn inspect(&self, events: usize) -> Result<Inspection, Failure>;
     async fn ledger_head(&self) -> Result<Vec<Part>, Failure>;
     async fn owns(&self, head: &[Part]) -> Result<(), Failure>;
-    async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError>;
-    async fn check_skip(&self, position: i64) -> Result<(), VerbError>;
+    async fn skip(&self, position: i64, reason: &str) -> Result<(), CommandError>;
+    async fn check_skip(&self, position: i64) -> Result<(), CommandError>;
     async fn fence_producer(&self) -> Result<(), Failure>;
     async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure>;
     async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure>;
@@ -55,11 +55,11 @@ impl<S: OutboxStore> AnyRelay for Relay<S, Published<S>> {
         Relay::owns(self, head).await
     }
 
-    async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError> {
+    async fn skip(&self, position: i64, reason: &str) -> Result<(), CommandError> {
         Relay::skip(self, position, reason).await
     }
 
-    async fn check_skip(&self, position: i64) -> Result<(), VerbError> {
+    async fn check_skip(&self, position: i64) -> Result<(), CommandError> {
         Relay::check_skip(self, position).await
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use oncesink::store::judge::Locked;
-use oncesink::store::operate::Standing;
+use oncesink::store::operate::LockedRow;
 use oncesink::store::{EventRow, Fence};
 use oncesink::{DeadLetter, TopicPartition, Uuid};
 use serde::{Deserialize, Serialize};
@@ -165,8 +165,8 @@ impl Row {
     }
 
     /// Returns the fields that `skip`, `resume` and `reset` check.
-    pub(super) fn standing(&self) -> Standing {
-        Standing { offset: self.offset, state: self.state.clone() }
+    pub(super) fn standing(&self) -> LockedRow {
+        LockedRow { offset: self.offset, state: self.state.clone() }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The sink, which turns each record into a line of JSON with its topic, partition and offset. Manifests and
 //! stored offsets are left entirely to the store.
 
-use oncesink::plan::{Outlook, Preview};
+use oncesink::plan::{MappingSummary, Preview};
 use oncesink::{Batch, Encoded, Failure, Reason, Record, Sink, SinkError, Written, async_trait};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -72,8 +72,8 @@ impl Sink<FileStore> for Lines {
         Ok(Some(Preview::Row(vec![("line".to_owned(), String::from_utf8_lossy(&line).into_owned())])))
     }
 
-    fn outlook(&self, _topic: &str, fields: &[&str]) -> Option<Outlook> {
-        Some(Outlook { known: fields.len(), way: "a line for each record".to_owned() })
+    fn outlook(&self, _topic: &str, fields: &[&str]) -> Option<MappingSummary> {
+        Some(MappingSummary { known: fields.len(), way: "a line for each record".to_owned() })
     }
 
     /// Builds the lines on the writer's thread while the previous batch commits. Reports all bad records of

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::store::operate::{
-    Meaning, Moved, Preflight, Reset, ResetTo, StatusRow, VerbError, reset_all, reset_one, resumed, skipped,
-    standing,
+    CommandError, Moved, OffsetMeaning, Preflight, Reset, ResetTo, StatusRow, reset_all, reset_one, resumed,
+    skipped, standing,
 };
 use oncesink::store::{EventRow, Fence, Store, TopicIdentity};
 use oncesink::{Failure, TopicPartition, Uuid, async_trait};
@@ -47,9 +47,9 @@ impl Operated for FileStore {
         })
     }
 
-    async fn migrate(&self, adopt: Option<Meaning>) -> Result<Vec<String>, VerbError> {
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
         if adopt.is_some() {
-            return Err(VerbError::Refused(
+            return Err(CommandError::Refused(
                 "a directory has no older offsets that could be adopted".to_owned(),
             ));
         }
@@ -57,12 +57,12 @@ impl Operated for FileStore {
         Ok(made.then(|| format!("created {}", self.directory.shown())).into_iter().collect())
     }
 
-    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, VerbError> {
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
         let group = group.to_owned();
         Ok(self.on_disk(move |directory, _| status(directory, &group)).await??)
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
         let place = place.clone();
         self.moved("skipped", reason, move |next, group| {
             let row = standing(next.row(group, &place).map(Row::standing), group, &place)?;
@@ -78,7 +78,7 @@ impl Operated for FileStore {
         .and_then(only)
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         let place = place.clone();
         self.moved("resumed", reason.unwrap_or("resumed"), move |next, group| {
             let row = standing(next.row(group, &place).map(Row::standing), group, &place)?;
@@ -93,7 +93,7 @@ impl Operated for FileStore {
         .and_then(only)
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
         let (topic, cluster_id) = (reset.topic.clone(), reset.cluster_id.to_owned());
         match reset.to {
             ResetTo::One { partition, expect, to } => {
@@ -131,8 +131,8 @@ impl FileStore {
         &self,
         kind: &'static str,
         reason: &str,
-        mut change: impl FnMut(&mut Manifest, &str) -> Result<Vec<Moved>, VerbError> + Send + 'static,
-    ) -> Result<Vec<Moved>, VerbError> {
+        mut change: impl FnMut(&mut Manifest, &str) -> Result<Vec<Moved>, CommandError> + Send + 'static,
+    ) -> Result<Vec<Moved>, CommandError> {
         let (who, reason) = (Arc::clone(&self.who), reason.to_owned());
         let step = self.on_disk(move |directory, group| {
             directory.step(|next| {
@@ -178,7 +178,7 @@ fn move_rows(next: &mut Manifest, group: &str, topic: &TopicIdentity, cluster_id
     }
 }
 
-fn only(moves: Vec<Moved>) -> Result<Moved, VerbError> {
+fn only(moves: Vec<Moved>) -> Result<Moved, CommandError> {
     let moved = moves.into_iter().next();
     moved.ok_or_else(|| Failure::fatal("a verb that moved nothing").into())
 }

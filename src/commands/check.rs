@@ -5,7 +5,7 @@ use std::sync::Arc;
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
 use oncesink::store::halts::HaltKind;
-use oncesink::store::operator_rules::{StatusRow, VerbError};
+use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{Promise, SinkError, TopicIds, Topics, command_hints};
 use serde::Serialize;
 
@@ -177,7 +177,7 @@ fn report_startup(sink: &SinkSection, startup: StartupCheckResult, findings: &mu
 }
 
 /// Returns the stored offsets of a sink, or an empty list if its store cannot be created.
-async fn stored_offsets(context: &Context, sink: &SinkSection) -> Result<Vec<StatusRow>, VerbError> {
+async fn stored_offsets(context: &Context, sink: &SinkSection) -> Result<Vec<StatusRow>, CommandError> {
     match context.store(sink) {
         Ok(store) => store.status(&sink.group).await,
         // The database check reports this error.
@@ -255,9 +255,9 @@ async fn check_kafka(
 
 /// Describes the partitions that wait for an operator. They do not prevent a start, so this is a warning.
 /// Fails only if the store cannot list its offsets at all.
-async fn describe_halted(context: &Context, sink: &SinkSection) -> Result<String, VerbError> {
+async fn describe_halted(context: &Context, sink: &SinkSection) -> Result<String, CommandError> {
     let rows = match stored_offsets(context, sink).await {
-        Err(unsupported @ VerbError::Unsupported(_)) => return Err(unsupported),
+        Err(unsupported @ CommandError::Unsupported(_)) => return Err(unsupported),
         rows => rows.unwrap_or_default(),
     };
     let is_paused = |row: &&StatusRow| {

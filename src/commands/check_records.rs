@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
-use oncesink::plan::Met;
+use oncesink::plan::FieldPathMatch;
 use oncesink::{BadRecord, Class, Record, SinkError, command_hints};
 
 use super::check::{CheckFinding, SAMPLED};
@@ -138,7 +138,7 @@ pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) 
     let is_wrong = stops.is_some()
         || takes_none
         || bad.len() == sampled
-        || previewed.account.places.iter().any(Met::is_missing);
+        || previewed.account.places.iter().any(FieldPathMatch::is_missing);
     let is_doubtful = !bad.is_empty() || at_the_end.is_some();
     let further = stops.into_iter().chain(at_the_end).collect();
     let said = [takeover, remarks, schemas, vec![said], further, statements].concat().join("; ");

@@ -2,7 +2,7 @@
 //! for an administrator.
 
 use oncesink::config::SinkSection;
-use oncesink::store::operator_rules::{Meaning, VerbError};
+use oncesink::store::operator_rules::{CommandError, OffsetMeaning};
 use serde_json::json;
 
 use super::{Context, answer, at, who};
@@ -15,8 +15,8 @@ pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit
         None => one_sink_per_database(&context.config.sinks),
     };
     let adopt = migrate.adopt.map(|adopt| match adopt {
-        LastOffsetMeaning::Next => Meaning::Next,
-        LastOffsetMeaning::Processed => Meaning::Processed,
+        LastOffsetMeaning::Next => OffsetMeaning::Next,
+        LastOffsetMeaning::Processed => OffsetMeaning::Processed,
     });
     let mut lines = Vec::new();
     let mut results = Vec::new();
@@ -43,7 +43,7 @@ pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit
         match made {
             // A store that does not support `migrate` is only mentioned in the output. The command fails if
             // no other store supports it either.
-            Err(VerbError::Unsupported(why)) => {
+            Err(CommandError::Unsupported(why)) => {
                 lines.push(format!("-- {database}: {why}"));
                 results.push(json!({ "database": database, "unsupported": why }));
                 without += 1;

@@ -35,7 +35,7 @@ pub(crate) mod verify;
 use oncesink::TopicPartition;
 use oncesink::command_hints;
 use oncesink::config::{Config, SinkSection};
-use oncesink::store::operator_rules::{Moved, VerbError};
+use oncesink::store::operator_rules::{CommandError, Moved};
 use serde::Serialize;
 
 use crate::exit::Failed;
@@ -98,12 +98,12 @@ pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
 }
 
 /// Converts the error of a store operation into a command error that names the sink.
-pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, VerbError>) -> Result<T, Failed> {
+pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, CommandError>) -> Result<T, Failed> {
     answer.map_err(|error| match error {
-        VerbError::Refused(reason) | VerbError::Unsupported(reason) => {
+        CommandError::Refused(reason) | CommandError::Unsupported(reason) => {
             Failed::refused(format!("{}: {reason}", label(sink)))
         }
-        VerbError::Failed(failure) => at(sink, failure),
+        CommandError::Failed(failure) => at(sink, failure),
     })
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use oncesink::config::{Config, Environment, Known, Resolved};
 use oncesink::plan::dry::toml_string;
-use oncesink::store::operator_rules::Meaning;
+use oncesink::store::operator_rules::OffsetMeaning;
 
 use super::Context;
 use super::init::target::TargetOption;
@@ -123,8 +123,8 @@ pub(crate) fn run(
     // Options that can never work are reported now, and not as an outage.
     super::cluster::monitor(&config.kafka)?;
     let meaning = match monitor.last_offset {
-        LastOffsetMeaning::Next => Meaning::Next,
-        LastOffsetMeaning::Processed => Meaning::Processed,
+        LastOffsetMeaning::Next => OffsetMeaning::Next,
+        LastOffsetMeaning::Processed => OffsetMeaning::Processed,
     };
     let scope = Scope::Tables { group: monitor.group.clone(), meaning, has_sinks };
     let runtime = tokio::runtime::Runtime::new()

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use oncesink::config::{Config, SinkSection};
 use oncesink::store::halts::HaltKind;
-use oncesink::store::operator_rules::{Moved, VerbError};
+use oncesink::store::operator_rules::{CommandError, Moved};
 use oncesink::store::pauses::Scope;
 use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
@@ -159,7 +159,7 @@ pub(crate) async fn still_paused(
     moved: &[Moved],
 ) -> Result<Vec<String>, Failed> {
     let mut rows = match context.store(sink)?.status(&sink.group).await {
-        Err(VerbError::Unsupported(_)) => return Ok(Vec::new()),
+        Err(CommandError::Unsupported(_)) => return Ok(Vec::new()),
         rows => answer(sink, rows)?,
     };
     let places = BTreeSet::from_iter(moved.iter().map(|moved| &moved.place));

@@ -6,7 +6,7 @@ use oncesink::offsets::undo::{Deletion, RowCounts, TracedTable};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
-    Moved, Reset, ResetTo, Standing, StatusRow, VerbError, other_log, reset_all, reset_one,
+    CommandError, LockedRow, Moved, Reset, ResetTo, StatusRow, other_log, reset_all, reset_one,
 };
 use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
@@ -203,14 +203,14 @@ impl PlannedReset {
         store: &dyn AnyStore,
         group: &str,
         to: Option<&ResetTo<'_>>,
-    ) -> Result<Vec<Moved>, VerbError> {
+    ) -> Result<Vec<Moved>, CommandError> {
         let mut rows = store.status(group).await?;
         rows.retain(|row| row.place.topic == self.topic.name);
         match to {
             Some(ResetTo::One { partition, expect, to }) => {
                 let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
                 let row = rows.into_iter().find(|row| row.place.partition == *partition);
-                let row = row.map(|row| Standing { offset: row.offset, state: row.state });
+                let row = row.map(|row| LockedRow { offset: row.offset, state: row.state });
                 let place = TopicPartition::new(self.topic.name.clone(), *partition);
                 Ok(vec![reset_one(group, &place, *expect, *to, count, row.as_ref())?])
             }
@@ -218,11 +218,12 @@ impl PlannedReset {
                 let offsets: Vec<_> = rows.iter().map(|row| (row.place.partition, row.offset)).collect();
                 Ok(reset_all(&self.topic, to, &offsets))
             }
-            None if rows.is_empty() => {
-                Err(VerbError::Refused(format!("{} has no stored offset in group {group}", self.topic.name)))
-            }
+            None if rows.is_empty() => Err(CommandError::Refused(format!(
+                "{} has no stored offset in group {group}",
+                self.topic.name
+            ))),
             None if rows.iter().any(|row| duplicates::is_for_earlier_topic(row, &self.topic.id)) => {
-                Err(VerbError::Refused(other_log(&self.topic.name)))
+                Err(CommandError::Refused(other_log(&self.topic.name)))
             }
             None => {
                 let stays =
@@ -277,7 +278,7 @@ async fn refuse_duplicates(
 ) -> Result<(), Failed> {
     let rows = match context.store(sink)?.status(&sink.group).await {
         // This store cannot list its offsets, so there is nothing to compare with.
-        Err(VerbError::Unsupported(_)) => return Ok(()),
+        Err(CommandError::Unsupported(_)) => return Ok(()),
         rows => answer(sink, rows)?,
     };
     if sink.relay().is_some() && resets.iter().any(|planned| planned.skips_unread_records(&rows)) {

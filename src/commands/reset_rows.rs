@@ -9,7 +9,7 @@ use oncesink::offsets::SqlStore;
 use oncesink::offsets::managed::Alters;
 use oncesink::offsets::undo::{self, Deletion, RowCounts, TracedTable, TracesRows};
 use oncesink::store::TopicIdentity;
-use oncesink::store::operator_rules::{Moved, Reset, StatusRow, VerbError};
+use oncesink::store::operator_rules::{CommandError, Moved, Reset, StatusRow};
 use oncesink::{Failure, Sink, SinkError};
 
 use super::{Context, cluster, duplicates, who};
@@ -19,7 +19,7 @@ use crate::operated::Operated;
 /// The operations of `reset --delete-rows`, for a connector whose rows can be deleted by offset.
 #[async_trait]
 pub(crate) trait RowDeleter: Send + Sync {
-    async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, VerbError>;
+    async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, CommandError>;
 
     async fn count(
         &self,
@@ -27,14 +27,14 @@ pub(crate) trait RowDeleter: Send + Sync {
         topic: &str,
         moves: &[Moved],
         deletion: Deletion<'_>,
-    ) -> Result<RowCounts, VerbError>;
+    ) -> Result<RowCounts, CommandError>;
 
     async fn reset(
         &self,
         sink: &SinkSection,
         reset: &Reset<'_>,
         deletion: Deletion<'_>,
-    ) -> Result<(Vec<Moved>, RowCounts), VerbError>;
+    ) -> Result<(Vec<Moved>, RowCounts), CommandError>;
 }
 
 /// Implements [`RowDeleter`] for the table sink `K` on the store `S`.
@@ -46,7 +46,7 @@ where
     S: Operated + SqlStore<Transaction: Alters>,
     K: Sink<S> + TracesRows,
 {
-    async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, VerbError> {
+    async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, CommandError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, &who())?;
         oncesink::refuse_swapped(&store, &sink.group, topic).await?;
@@ -57,7 +57,7 @@ where
             SinkError::Failed(failure) => failure,
             bad => Failure::fatal(bad.to_string()),
         })?;
-        opened.traced_tables(topic).map_err(|reason| VerbError::Refused(refusal(topic, &reason)))
+        opened.traced_tables(topic).map_err(|reason| CommandError::Refused(refusal(topic, &reason)))
     }
 
     async fn count(
@@ -66,7 +66,7 @@ where
         topic: &str,
         moves: &[Moved],
         deletion: Deletion<'_>,
-    ) -> Result<RowCounts, VerbError> {
+    ) -> Result<RowCounts, CommandError> {
         undo::count_rows(&S::of(sink, &sink.group, &who())?, topic, moves, deletion).await
     }
 
@@ -75,7 +75,7 @@ where
         sink: &SinkSection,
         reset: &Reset<'_>,
         deletion: Deletion<'_>,
-    ) -> Result<(Vec<Moved>, RowCounts), VerbError> {
+    ) -> Result<(Vec<Moved>, RowCounts), CommandError> {
         undo::reset_and_delete(&S::of(sink, &sink.group, &who())?, reset, deletion).await
     }
 }

@@ -5,7 +5,7 @@
 use oncesink::config::SinkSection;
 use oncesink::position::StartPolicy;
 use oncesink::store::halts::HaltKind;
-use oncesink::store::operator_rules::{Standing, StatusRow, VerbError, resumed, standing};
+use oncesink::store::operator_rules::{CommandError, LockedRow, StatusRow, resumed, standing};
 use oncesink::store::pauses::{Pauses, Scope};
 use oncesink::{TopicPartition, Topics};
 use serde_json::json;
@@ -72,7 +72,7 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
     };
     let plan = match (store.status(&sink.group).await, &scopes[..]) {
         // The store itself checks whether the partition is stopped.
-        (Err(VerbError::Unsupported(_)), [Scope::Partition(place)]) => {
+        (Err(CommandError::Unsupported(_)), [Scope::Partition(place)]) => {
             Plan { partitions: vec![(place.clone(), 0)], ..Plan::default() }
         }
         (rows, _) => {
@@ -135,7 +135,7 @@ impl Plan {
         rows: &[StatusRow],
         mut pauses: Pauses,
         has_controls: bool,
-    ) -> Result<Self, VerbError> {
+    ) -> Result<Self, CommandError> {
         let mut plan = Self::default();
         for scope in scopes {
             // A topic and one of its partitions may both be named.
@@ -152,7 +152,7 @@ impl Plan {
             if ends_pause || plan.partitions.len() > resumable {
                 continue;
             }
-            return Err(VerbError::Refused(match (plan.not_resumed.get(hopeless), scope) {
+            return Err(CommandError::Refused(match (plan.not_resumed.get(hopeless), scope) {
                 (Some(why), _) => why.clone(),
                 (None, Scope::Sink) => "no partition is stopped or paused".to_owned(),
                 (None, Scope::Topic(topic)) => format!("no partition of {topic} is stopped or paused"),
@@ -162,7 +162,7 @@ impl Plan {
                 }
                 (None, Scope::Partition(place)) => {
                     let row =
-                        rows.first().map(|row| Standing { offset: row.offset, state: row.state.clone() });
+                        rows.first().map(|row| LockedRow { offset: row.offset, state: row.state.clone() });
                     resumed(place, &standing(row, &sink.group, place)?)?;
                     continue;
                 }

@@ -2,7 +2,7 @@
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
-use oncesink::store::operator_rules::{Standing, skipped_record, standing};
+use oncesink::store::operator_rules::{LockedRow, skipped_record, standing};
 use serde_json::json;
 
 use super::{Context, MovedRow, answer, cluster, label, partition, place, relay};
@@ -44,7 +44,7 @@ async fn dry_run(
     let rows = answer(sink, context.store(sink)?.status(&sink.group).await)?;
     let row = rows.into_iter().find(|row| row.place == *place);
     let reason = row.as_ref().and_then(|row| row.state_reason.clone());
-    let row = standing(row.map(|row| Standing { offset: row.offset, state: row.state }), &sink.group, place);
+    let row = standing(row.map(|row| LockedRow { offset: row.offset, state: row.state }), &sink.group, place);
     let moved = answer(sink, row.and_then(|row| skipped_record(place, expect, &row, reason.as_deref())))?;
     if let Some(kafka) = sink.target.cluster() {
         let group = cluster::monitor(kafka)?.group_members(&sink.group).await;

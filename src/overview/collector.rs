@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use oncesink::LiveSink;
 use oncesink::config::SinkSection;
 use oncesink::metrics::{Live, PartitionSeries};
-use oncesink::store::operator_rules::Meaning;
+use oncesink::store::operator_rules::OffsetMeaning;
 use tokio::time::Instant;
 
 use super::assess::{Assessor, Observation, positions};
@@ -33,7 +33,7 @@ pub(crate) enum Scope {
         /// Restricts it to one group, which is also the group of a plain table.
         group: Option<String>,
         /// What the offsets in a plain table mean.
-        meaning: Meaning,
+        meaning: OffsetMeaning,
         /// Whether the configuration has real sinks, and not only the address of a database.
         has_sinks: bool,
     },
@@ -196,9 +196,9 @@ impl Collector {
             tracing::info!(
                 "the offsets table belongs to another consumer; last_offset is taken to be {}",
                 match meaning {
-                    Meaning::Next =>
+                    OffsetMeaning::Next =>
                         "the next offset to read. If it is the last one processed, add --last-offset processed",
-                    Meaning::Processed => "the last offset that was processed",
+                    OffsetMeaning::Processed => "the last offset that was processed",
                 }
             );
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use oncesink::config::SinkSection;
 use oncesink::offsets::Survey;
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
-use oncesink::store::operator_rules::{StatusRow, VerbError};
+use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
 use oncesink::{Failure, TopicPartition};
 
@@ -162,7 +162,7 @@ impl Source {
             Scope::Tables { group, .. } => group.as_deref(),
         };
         match (observer.survey(only).await, scope) {
-            (Err(VerbError::Unsupported(_)), Scope::Process(_)) => Ok(own_partitions(sink, scope)),
+            (Err(CommandError::Unsupported(_)), Scope::Process(_)) => Ok(own_partitions(sink, scope)),
             (survey, _) => survey.map_err(|error| error.to_string()),
         }
     }

@@ -7,7 +7,7 @@ use oncesink::offsets::{self, Survey};
 use oncesink::postgres::Postgres;
 use oncesink::relay::{Backlog, OutboxKeys, Published};
 use oncesink::sqlite::Sqlite;
-use oncesink::store::operator_rules::VerbError;
+use oncesink::store::operator_rules::CommandError;
 
 use crate::operated::Operated;
 
@@ -16,7 +16,7 @@ use crate::operated::Operated;
 #[async_trait]
 pub trait Observer: Send + Sync {
     /// Reads the offsets of one consumer group, or of all groups that the store can see.
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError>;
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError>;
 
     /// Counts the events in the outbox of a relay.
     async fn backlog(&self, _: &OutboxKeys) -> Result<Backlog, Failure> {
@@ -26,7 +26,7 @@ pub trait Observer: Send + Sync {
 
 #[async_trait]
 impl Observer for Postgres {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError> {
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 
@@ -37,7 +37,7 @@ impl Observer for Postgres {
 
 #[async_trait]
 impl Observer for Mysql {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError> {
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 
@@ -48,7 +48,7 @@ impl Observer for Mysql {
 
 #[async_trait]
 impl Observer for Sqlite {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, VerbError> {
+    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 }
@@ -61,7 +61,7 @@ pub(crate) struct OwnGroup<S> {
 
 #[async_trait]
 impl<S: Operated> Observer for OwnGroup<S> {
-    async fn survey(&self, _: Option<&str>) -> Result<Survey, VerbError> {
+    async fn survey(&self, _: Option<&str>) -> Result<Survey, CommandError> {
         let mut survey = Survey::default();
         survey.rows = self.store.status(&self.group).await?;
         Ok(survey)

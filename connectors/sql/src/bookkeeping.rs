@@ -5,7 +5,7 @@
 //! offsets in an adopted table mean, because that is never guessed.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::Meaning;
+use oncesink_engine::store::operator_rules::OffsetMeaning;
 
 /// The tables that version 1 creates in addition to the offsets table and the migrations table.
 pub const BESIDE: [&str; 3] = [TOPICS, EVENTS, DEAD_LETTERS];
@@ -106,7 +106,7 @@ impl Present {
     /// # Errors
     /// Returns a `Fatal` failure if an unrelated table has the name, if a three-column offsets table exists
     /// and `adopt` is `None`, or if `adopt` is given and there is no such table.
-    pub fn make_room(self, table: &str, form: &str, adopt: Option<Meaning>) -> Result<bool, Failure> {
+    pub fn make_room(self, table: &str, form: &str, adopt: Option<OffsetMeaning>) -> Result<bool, Failure> {
         match (self, adopt) {
             (Self::Absent | Self::Ours, None) => Ok(false),
             (Self::Recipe, Some(_)) => Ok(true),

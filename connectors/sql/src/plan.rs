@@ -7,7 +7,9 @@
 //! cannot hold exactly makes the record bad.
 
 pub use oncesink_engine::path::Path;
-pub use oncesink_engine::{Account, Met, Origin, Outlook, Preview};
+pub use oncesink_engine::{Account, FieldPathMatch, MappingSummary, Origin, Preview};
+#[doc(hidden)]
+pub use oncesink_engine::{Met, Outlook};
 
 // These names were released, and must keep working.
 #[doc(hidden)]

@@ -12,8 +12,8 @@ use async_trait::async_trait;
 use oncesink_engine::store::Store;
 use oncesink_engine::tables::{Foreseen, Managed};
 use oncesink_engine::{
-    Account, Batch, Class, Encoded, Failure, Origin, Outlook, Preview, Reason, Record, Sink, SinkError,
-    Statements, Touches, Written,
+    Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Reason, Record, Sink,
+    SinkError, Statements, Touches, Written,
 };
 
 use crate::compat::capability::Target;
@@ -380,7 +380,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
         self.mappings.origin(topic)
     }
 
-    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
         self.mappings.outlook(topic, fields)
     }
 

@@ -26,7 +26,9 @@ mod layer_check;
 pub use clients::diagnose;
 pub use clients::{kafka, schemas};
 pub use model::accounting::{Counts, Written};
-pub use model::answers::{Account, Met, Origin, Outlook, Preview, Touches};
+pub use model::answers::{Account, FieldPathMatch, MappingSummary, Origin, Preview, Touches};
+#[doc(hidden)]
+pub use model::answers::{FieldPathMatch as Met, MappingSummary as Outlook};
 pub use model::batch::{Batch, Encoded, Part, Records, Slice, SliceBuilder, SliceEnd};
 pub use model::dead_letter::DeadLetter;
 #[doc(hidden)]
@@ -59,7 +61,8 @@ pub use uuid::Uuid;
 #[doc(hidden)]
 pub mod attempt {
     pub use crate::runtime::writer::{
-        Attempt, Connection, EndedAttempt, Gate, Inbox, Outcome, Took, open_on,
+        CommitGate, DedupeState, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome,
+        WriteAttempt, open_on,
     };
 }
 

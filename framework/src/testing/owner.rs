@@ -1,14 +1,16 @@
 //! Simulates a process that owns partitions. It has a store, a connection with its sink, and the fences and
 //! offsets that it last saw.
 //!
-//! Invariant: it writes only through [`Attempt`], the same code that a production writer runs.
+//! Invariant: it writes only through [`WriteAttempt`], the same code that a production writer runs.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use oncesink_engine::attempt::{Attempt, Connection, EndedAttempt, Gate, Outcome, Took};
+use oncesink_engine::attempt::{
+    CommitGate, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt,
+};
 use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wanted};
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Part, Reason, Sink, TopicPartition};
@@ -34,7 +36,7 @@ pub(crate) struct Owner<S: Store, K: Sink<S>> {
     identity: Identity,
     topic: Arc<str>,
     config: ConfigOf<K::Config>,
-    connection: Option<Connection<Probe<S>, Through<K>>>,
+    connection: Option<SinkConnection<Probe<S>, Through<K>>>,
     held: BTreeMap<i32, (Fence, i64)>,
     reread: bool,
     flights: u64,
@@ -128,41 +130,45 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
     pub(crate) fn flight(&mut self, parts: Vec<Part>) -> Flying<S, K> {
         self.flights += 1;
         let (config, script) = (Arc::clone(&self.config), Arc::clone(&self.script));
-        let flight = Attempt::<Probe<S>, Through<K>> {
+        let flight = WriteAttempt::<Probe<S>, Through<K>> {
             store: Arc::clone(&self.store),
             config: Arc::new(move || Ok(Scripted { config: config()?, script: Arc::clone(&script) })),
             steps: self.steps(&parts),
             batch: Batch::new(parts),
-            gate: Arc::new(Gate::default()),
+            gate: Arc::new(CommitGate::default()),
             policy: self.policy,
             reread: std::mem::take(&mut self.reread),
             call_max: CALL_MAX,
             next_number: self.flights,
             sink: None,
-            took: Took::default(),
+            took: PhaseDurations::default(),
             inbox: None,
         };
         Box::pin(flight.run(self.connection.take()))
     }
 
     /// Takes back the connection from a finished transaction, and returns the outcome.
-    pub(crate) fn landed(&mut self, (attempt, connection, outcome): Landing<S, K>) -> Outcome {
+    pub(crate) fn landed(&mut self, (attempt, connection, outcome): Landing<S, K>) -> TransactionOutcome {
         self.connection = connection;
-        if matches!(outcome, Outcome::Committed(_)) {
+        if matches!(outcome, TransactionOutcome::Committed(_)) {
             self.stored(attempt.batch.parts());
         }
         outcome
     }
 
     /// Runs one transaction without retrying, and returns its outcome.
-    pub(crate) async fn fly(&mut self, parts: Vec<Part>) -> Outcome {
+    pub(crate) async fn fly(&mut self, parts: Vec<Part>) -> TransactionOutcome {
         let landed = self.flight(parts).await;
         self.landed(landed)
     }
 
     /// Runs a transaction until it pauses at the given breakpoint. Returns the outcome as an error if the
     /// transaction ends before that.
-    pub(crate) async fn fly_to(&mut self, parts: Vec<Part>, moment: Moment) -> Result<Flying<S, K>, Outcome> {
+    pub(crate) async fn fly_to(
+        &mut self,
+        parts: Vec<Part>,
+        moment: Moment,
+    ) -> Result<Flying<S, K>, TransactionOutcome> {
         self.script.stop_at([moment]);
         let script = Arc::clone(&self.script);
         let mut flying = self.flight(parts);
@@ -194,24 +200,26 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         while let Some(parts) = todo.pop_front() {
             let outcome = self.fly(parts.clone()).await;
             match outcome {
-                Outcome::Committed(_) => {}
-                Outcome::Bad(bad) => todo.push_front(set_aside(parts, bad)?),
-                Outcome::RolledBack(failure) if failure.class == Class::BadRecord => {
+                TransactionOutcome::Committed(_) => {}
+                TransactionOutcome::Bad(bad) => todo.push_front(set_aside(parts, bad)?),
+                TransactionOutcome::RolledBack(failure) if failure.class == Class::BadRecord => {
                     for pieces in narrowed(parts, &failure)?.into_iter().rev() {
                         todo.push_front(pieces);
                     }
                 }
-                Outcome::InDoubt(..) => {
+                TransactionOutcome::InDoubt(..) => {
                     if !self.settle(&parts).await? {
                         todo.push_front(parts);
                     }
                 }
-                Outcome::RolledBack(failure) if waits(failure.class) && began.elapsed() < PATIENCE => {
+                TransactionOutcome::RolledBack(failure)
+                    if waits(failure.class) && began.elapsed() < PATIENCE =>
+                {
                     self.reread = failure.class == Class::StaleCatalog;
                     tokio::time::sleep(PAUSE).await;
                     todo.push_front(parts);
                 }
-                Outcome::Contended(_) if began.elapsed() < PATIENCE => {
+                TransactionOutcome::Contended(_) if began.elapsed() < PATIENCE => {
                     tokio::time::sleep(PAUSE).await;
                     todo.push_front(parts);
                 }
@@ -285,23 +293,27 @@ pub(crate) fn waits(class: Class) -> bool {
 }
 
 /// Describes an outcome for the report.
-pub(crate) fn told(outcome: &Outcome) -> String {
+pub(crate) fn told(outcome: &TransactionOutcome) -> String {
     match outcome {
-        Outcome::Committed(_) => "committed".to_owned(),
-        Outcome::NotMine(matched) => format!("refused by the advance: matched {matched:?}"),
-        Outcome::Contended(places) => {
+        TransactionOutcome::Committed(_) => "committed".to_owned(),
+        TransactionOutcome::NotMine(matched) => format!("refused by the advance: matched {matched:?}"),
+        TransactionOutcome::Contended(places) => {
             let places: Vec<String> = places.iter().map(ToString::to_string).collect();
             format!("the rows of {} are locked", places.join(", "))
         }
-        Outcome::Bad(bad) | Outcome::Unkept(bad) => {
+        TransactionOutcome::Bad(bad) | TransactionOutcome::DeadLetterTooLarge(bad) => {
             let bad: Vec<String> = bad.iter().map(ToString::to_string).collect();
             format!("bad records: {}", bad.join("; "))
         }
-        Outcome::RolledBack(failure) => format!("rolled back: {failure} (class {})", failure.class.label()),
-        Outcome::Unfetched => "a schema is not fetched; give the kit Schemas::fixed".to_owned(),
-        Outcome::Seen => "an event id is stored already".to_owned(),
-        Outcome::Withdrawn => "withdrawn".to_owned(),
-        Outcome::InDoubt(failure, _) => format!("in doubt: {failure}"),
+        TransactionOutcome::RolledBack(failure) => {
+            format!("rolled back: {failure} (class {})", failure.class.label())
+        }
+        TransactionOutcome::SchemasMissing => {
+            "a schema is not fetched; give the kit Schemas::fixed".to_owned()
+        }
+        TransactionOutcome::DuplicateId => "an event id is stored already".to_owned(),
+        TransactionOutcome::Withdrawn => "withdrawn".to_owned(),
+        TransactionOutcome::InDoubt(failure, _) => format!("in doubt: {failure}"),
     }
 }
 

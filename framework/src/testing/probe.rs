@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
 use oncesink_engine::store::{
-    Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted,
 };
 use oncesink_engine::{
     Batch, Class, CommitFailure, DeadLetter, Encoded, Failure, Sink, SinkError, Statements, TopicPartition,
@@ -208,7 +208,7 @@ impl<S: Store> Store for Probe<S> {
         Ok(())
     }
 
-    fn letter_room(&self, tx: &S::Tx) -> Option<LetterRoom> {
+    fn letter_room(&self, tx: &S::Tx) -> Option<DeadLetterLimit> {
         self.inner.letter_room(tx)
     }
 

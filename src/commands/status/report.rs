@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, TopicState};
-use oncesink::store::operator_rules::{StatusRow, VerbError};
+use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
 use serde::Serialize;
@@ -356,7 +356,7 @@ async fn find_stalls(store: &dyn AnyStore, sink: &SinkSection, facts: &mut [Fact
     let (began, limit) = (Instant::now(), STALLED_AFTER + sink.batch.linger);
     while !suspects.is_empty() && began.elapsed() < limit {
         tokio::time::sleep(POLL_INTERVAL).await;
-        let now: Result<Vec<StatusRow>, VerbError> = store.status(&sink.group).await;
+        let now: Result<Vec<StatusRow>, CommandError> = store.status(&sink.group).await;
         // A process works through its partitions in turn, so a commit in any of them shows that it is alive.
         for row in now.iter().flatten() {
             if let Some(before) = rows.get(&row.place).filter(|before| before.offset != row.offset) {

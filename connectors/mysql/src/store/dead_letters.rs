@@ -3,7 +3,7 @@
 //! Invariants: all dead letters are stored on the transaction's own connection, or the call fails. No error
 //! contains any part of a record. The server's messages about data are replaced before they get here.
 
-use oncesink_engine::store::LetterRoom;
+use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::bookkeeping;
 use sqlx::{MySql, QueryBuilder};
@@ -19,8 +19,8 @@ const CHUNK_LETTERS: usize = 500;
 const LETTER_BESIDE: usize = 8 << 10;
 
 /// Returns the size limit for one dead letter, which must fit into a single packet.
-pub(super) fn room(tx: &Tx) -> LetterRoom {
-    LetterRoom {
+pub(super) fn room(tx: &Tx) -> DeadLetterLimit {
+    DeadLetterLimit {
         bytes: tx.server().max_allowed_packet.saturating_sub(LETTER_BESIDE),
         limit: "the server's max_allowed_packet, which can be raised",
     }

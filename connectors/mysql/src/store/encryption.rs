@@ -8,13 +8,13 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use oncesink_engine::diagnose::{self, Files, Keys, Met, Verify};
+use oncesink_engine::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use sqlx::ConnectOptions;
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 
 /// The names of the URL's TLS parameters, for messages.
-const KEYS: Keys =
-    Keys { address: "the target's url", ca: "ssl-ca", certificate: "ssl-cert", key: "ssl-key" };
+const KEYS: TlsOptionNames =
+    TlsOptionNames { address: "the target's url", ca: "ssl-ca", certificate: "ssl-cert", key: "ssl-key" };
 
 /// The SSLRequest packet, with which a client asks for TLS after the server's greeting. It has the capability
 /// flags, the maximum packet size and the character set.
@@ -40,12 +40,12 @@ pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) ->
         return None;
     }
     let verify = match mode {
-        MySqlSslMode::VerifyIdentity => Verify::AuthorityAndName,
-        MySqlSslMode::VerifyCa => Verify::Authority,
-        _ => Verify::Nothing,
+        MySqlSslMode::VerifyIdentity => TlsVerification::AuthorityAndName,
+        MySqlSslMode::VerifyCa => TlsVerification::Authority,
+        _ => TlsVerification::Nothing,
     };
-    let attempt = diagnose::Attempt {
-        said: error.to_string(),
+    let attempt = diagnose::FailedConnection {
+        driver_message: error.to_string(),
         broke: matches!(error, sqlx::Error::Io(_)),
         host: options.get_host().to_owned(),
         port: options.get_port(),
@@ -53,7 +53,7 @@ pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) ->
         verify,
         keys: KEYS,
         mode: "ssl-mode",
-        meet,
+        probe_tls,
     };
     diagnose::cause(attempt).await
 }
@@ -70,8 +70,8 @@ pub(super) fn has_certificate(options: &MySqlConnectOptions) -> bool {
 }
 
 /// Returns the TLS files from the URL. The driver exposes them only as part of a whole URL.
-fn files(options: &MySqlConnectOptions) -> Files {
-    let mut files = Files::default();
+fn files(options: &MySqlConnectOptions) -> TlsFiles {
+    let mut files = TlsFiles::default();
     for (name, value) in options.to_url_lossy().query_pairs() {
         let file = match &*name {
             "ssl-ca" => &mut files.ca,
@@ -115,15 +115,15 @@ fn way_past_socket(greeting: &[u8], is_disabled: bool) -> Option<&'static str> {
     }
 }
 
-fn meet(host: &str, port: u16, files: &Files, verify: Verify) -> Met {
-    let Ok(mut stream) = diagnose::reach(host, port) else { return Met::Silent };
+fn probe_tls(host: &str, port: u16, files: &TlsFiles, verify: TlsVerification) -> TlsProbeResult {
+    let Ok(mut stream) = diagnose::reach(host, port) else { return TlsProbeResult::NoAnswer };
     match greeting(&mut stream).as_deref().and_then(flags) {
         Some(flags) if flags & CAN_TLS != 0 => match stream.write_all(&SSL_REQUEST) {
-            Ok(()) => diagnose::meet(stream, host, files, verify),
-            Err(_) => Met::Silent,
+            Ok(()) => diagnose::probe_tls(stream, host, files, verify),
+            Err(_) => TlsProbeResult::NoAnswer,
         },
-        Some(_) => Met::Disagreed,
-        None => Met::Silent,
+        Some(_) => TlsProbeResult::ProtocolMismatch,
+        None => TlsProbeResult::NoAnswer,
     }
 }
 
@@ -159,7 +159,10 @@ mod tests {
         let url = "mysql://u:p@h/d?ssl-mode=VERIFY_CA&ssl-ca=%2Fa%20b.pem&ssl-cert=/c.pem&ssl-key=/k.pem";
         let files = files(&MySqlConnectOptions::from_str(url).unwrap());
         let path = |path: &str| Some(PathBuf::from(path));
-        assert_eq!(files, Files { ca: path("/a b.pem"), certificate: path("/c.pem"), key: path("/k.pem") });
+        assert_eq!(
+            files,
+            TlsFiles { ca: path("/a b.pem"), certificate: path("/c.pem"), key: path("/k.pem") }
+        );
     }
 
     #[test]

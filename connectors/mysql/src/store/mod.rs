@@ -57,7 +57,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use async_trait::async_trait;
 use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
-    Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
@@ -299,7 +299,7 @@ impl Store for Mysql {
         Some(Box::new(offsets::seen::SqlSeen(self)))
     }
 
-    fn letter_room(&self, tx: &Tx) -> Option<LetterRoom> {
+    fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
         Some(dead_letters::room(tx))
     }
 

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::inbox::Sighting;
+use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::offsets::Names;
 use oncesink_sql::offsets::extra::Extra;
 use oncesink_sql::offsets::seen::{COLUMNS, PRIVILEGES, SeenTable, TABLE};
@@ -34,12 +34,12 @@ impl SeenTable for Mysql {
         ORDER BY seen_at
         LIMIT $3";
 
-    async fn insert(&self, tx: &mut Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure> {
+    async fn insert(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
         let (table, group) = (Self::SEEN.qualified(&DIALECT, &self.names), literal(&self.group));
         let fit = tx.server().max_allowed_packet / 2 / (ROW_MAX + group.len());
         let mut took = 0;
         for rows in rows.chunks(fit.clamp(1, CHUNK)) {
-            let values = rows.iter().map(|(Sighting { id, place, offset, .. }, topic)| {
+            let values = rows.iter().map(|(EventIdEntry { id, place, offset, .. }, topic)| {
                 format!("(X'{}',{group},{},{},{offset})", id.simple(), literal(topic), place.partition)
             });
             let insert =

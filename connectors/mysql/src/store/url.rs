@@ -62,7 +62,10 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
         return Err(format!("this is not a MySQL or MariaDB URL; write {FORM}"));
     }
     if address::is_cut(url, |name| KNOWN.contains(&name)) {
-        return Err(format!("its user name or password contains an unescaped character: {}", address::CURE));
+        return Err(format!(
+            "its user name or password contains an unescaped character: {}",
+            address::ESCAPING_FIX
+        ));
     }
     if let Some((_, query)) = url.split_once('?') {
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
@@ -78,7 +81,7 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
     }
     // Drop the driver's message. It may quote the URL, and adds nothing to our description of the format.
     let servers = hosts::each(url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
-    servers.collect::<Result<_, _>>().map_err(|_| format!("this is not of the form {FORM}, with an ssl-mode of DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY; {}", address::CURE))
+    servers.collect::<Result<_, _>>().map_err(|_| format!("this is not of the form {FORM}, with an ssl-mode of DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY; {}", address::ESCAPING_FIX))
 }
 
 #[cfg(test)]

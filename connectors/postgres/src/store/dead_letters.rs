@@ -3,7 +3,7 @@
 //! Invariants: all dead letters are stored on the transaction's own connection, or the call fails. No error
 //! contains any part of a record. The server's messages about data are replaced before they get here.
 
-use oncesink_engine::store::LetterRoom;
+use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::bookkeeping;
 
@@ -16,7 +16,7 @@ const CHUNK_LETTERS: usize = 1000;
 
 /// The size limit for one dead letter. A protocol message or a value of 1 GiB or more ends the session. The
 /// limit leaves some room for the other columns.
-pub(super) const ROOM: LetterRoom = LetterRoom {
+pub(super) const ROOM: DeadLetterLimit = DeadLetterLimit {
     bytes: (1 << 30) - (64 << 10),
     limit: "Postgres's message size limit, which cannot be raised",
 };

@@ -5,13 +5,13 @@
 
 use std::path::PathBuf;
 
-use oncesink_engine::diagnose::{self, Files, Keys, Met, Verify};
+use oncesink_engine::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use sqlx::ConnectOptions;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 /// The names of the URL's TLS parameters, for messages.
-const KEYS: Keys =
-    Keys { address: "the target's url", ca: "sslrootcert", certificate: "sslcert", key: "sslkey" };
+const KEYS: TlsOptionNames =
+    TlsOptionNames { address: "the target's url", ca: "sslrootcert", certificate: "sslcert", key: "sslkey" };
 
 /// The SSLRequest message, with which a client asks a Postgres server whether it supports TLS.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
@@ -23,12 +23,12 @@ pub(super) async fn cause(error: &sqlx::Error, options: &PgConnectOptions) -> Op
         return None;
     }
     let verify = match mode {
-        PgSslMode::VerifyFull => Verify::AuthorityAndName,
-        PgSslMode::VerifyCa => Verify::Authority,
-        _ => Verify::Nothing,
+        PgSslMode::VerifyFull => TlsVerification::AuthorityAndName,
+        PgSslMode::VerifyCa => TlsVerification::Authority,
+        _ => TlsVerification::Nothing,
     };
-    let attempt = diagnose::Attempt {
-        said: error.to_string(),
+    let attempt = diagnose::FailedConnection {
+        driver_message: error.to_string(),
         broke: matches!(error, sqlx::Error::Io(_)),
         host: options.get_host().to_owned(),
         port: options.get_port(),
@@ -36,7 +36,7 @@ pub(super) async fn cause(error: &sqlx::Error, options: &PgConnectOptions) -> Op
         verify,
         keys: KEYS,
         mode: "sslmode",
-        meet,
+        probe_tls,
     };
     diagnose::cause(attempt).await
 }
@@ -48,8 +48,8 @@ pub(super) fn has_certificate(options: &PgConnectOptions) -> bool {
 
 /// Returns the TLS files from the URL or the environment. The driver exposes them only as part of a whole
 /// URL.
-fn files(options: &PgConnectOptions) -> Files {
-    let mut files = Files::default();
+fn files(options: &PgConnectOptions) -> TlsFiles {
+    let mut files = TlsFiles::default();
     for (name, value) in options.to_url_lossy().query_pairs() {
         let file = match &*name {
             "sslrootcert" => &mut files.ca,
@@ -63,12 +63,12 @@ fn files(options: &PgConnectOptions) -> Files {
     files
 }
 
-fn meet(host: &str, port: u16, files: &Files, verify: Verify) -> Met {
-    let Ok(mut stream) = diagnose::reach(host, port) else { return Met::Silent };
+fn probe_tls(host: &str, port: u16, files: &TlsFiles, verify: TlsVerification) -> TlsProbeResult {
+    let Ok(mut stream) = diagnose::reach(host, port) else { return TlsProbeResult::NoAnswer };
     match diagnose::ask(&mut stream, &SSL_REQUEST) {
-        Some(answer) if answer == b"S" => diagnose::meet(stream, host, files, verify),
-        Some(_) => Met::Disagreed,
-        None => Met::Silent,
+        Some(answer) if answer == b"S" => diagnose::probe_tls(stream, host, files, verify),
+        Some(_) => TlsProbeResult::ProtocolMismatch,
+        None => TlsProbeResult::NoAnswer,
     }
 }
 
@@ -84,6 +84,9 @@ mod tests {
             "postgres://u:p@h/d?sslmode=verify-full&sslrootcert=%2Fa%20b.pem&sslcert=/c.pem&sslkey=/k.pem";
         let files = files(&PgConnectOptions::from_str(url).unwrap());
         let path = |path: &str| Some(PathBuf::from(path));
-        assert_eq!(files, Files { ca: path("/a b.pem"), certificate: path("/c.pem"), key: path("/k.pem") });
+        assert_eq!(
+            files,
+            TlsFiles { ca: path("/a b.pem"), certificate: path("/c.pem"), key: path("/k.pem") }
+        );
     }
 }

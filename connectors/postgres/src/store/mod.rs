@@ -54,7 +54,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use async_trait::async_trait;
 use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
-    Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
@@ -287,7 +287,7 @@ impl Store for Postgres {
         Some(Box::new(offsets::seen::SqlSeen(self)))
     }
 
-    fn letter_room(&self, _: &Tx) -> Option<LetterRoom> {
+    fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
         Some(dead_letters::ROOM)
     }
 

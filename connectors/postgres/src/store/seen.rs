@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::inbox::Sighting;
+use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::offsets::Names;
 use oncesink_sql::offsets::extra::Extra;
 use oncesink_sql::offsets::seen::{COLUMNS, PRIVILEGES, SeenTable, TABLE};
@@ -31,7 +31,7 @@ impl SeenTable for Postgres {
             ORDER BY seen_at
             LIMIT $3))";
 
-    async fn insert(&self, tx: &mut Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure> {
+    async fn insert(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
         let statement = format!(
             "INSERT INTO {} ({COLUMNS})
              SELECT unnest($1::uuid[]), $2, unnest($3::text[]), unnest($4::integer[]), unnest($5::bigint[])",

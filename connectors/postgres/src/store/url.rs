@@ -49,7 +49,7 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
         let options = PgConnectOptions::from_str(&url).map_err(|error| {
             Failure::from(error).context(&format!(
                 "the url of the database is not of the form postgres://user@host/database ({})",
-                address::CURE
+                address::ESCAPING_FIX
             ))
         })?;
         let options = options.disable_statement_logging();
@@ -77,7 +77,7 @@ pub fn check_url(url: &str) -> Result<(), String> {
             format!(
                 "this is not of the form postgres://user@host:port/database?sslmode=... or, for several \
                  servers, postgres://user@host:port,host:port/database; {}",
-                address::CURE
+                address::ESCAPING_FIX
             )
         })?;
     }
@@ -124,7 +124,7 @@ fn checked(url: &str, pooler: bool) -> Result<String, String> {
     if address::is_cut(url, |name| is_setting(name) || KNOWN.contains(&name)) {
         return Err(format!(
             "the user name or password in the url contains an unescaped character: {}",
-            address::CURE
+            address::ESCAPING_FIX
         ));
     }
     let Some((address, query)) = url.split_once('?') else { return Ok(url.to_owned()) };

@@ -18,7 +18,7 @@ use uuid::Uuid;
 #[allow(dead_code, reason = "the search takes more of it")]
 mod store;
 
-use self::store::{Stored, Twin, Waits};
+use self::store::{ModelOffsetRow, ModelStore, WouldBlock};
 
 /// Sequences that go side by side.
 const SEQUENCES: usize = 500;
@@ -56,7 +56,7 @@ struct Sequence {
 
 struct Both {
     store: Postgres,
-    twin: Twin,
+    twin: ModelStore,
     topic: String,
     identities: [Identity; 2],
     random: StdRng,
@@ -155,7 +155,7 @@ impl Both {
     /// The fence that a row bears now.
     fn bears(&mut self, place: &TopicPartition, fence: Fence) {
         let partition = place.partition as usize;
-        if let Some(Stored { fence: stored, .. }) = &mut self.twin.rows[partition] {
+        if let Some(ModelOffsetRow { fence: stored, .. }) = &mut self.twin.rows[partition] {
             *stored = fence;
         }
         self.sequences[partition / 2].fences[partition % 2].push(fence);
@@ -309,7 +309,7 @@ async fn random_sequences_get_the_same_answers_from_the_twin_and_from_postgres()
         let whole = TopicIdentity { name: topic.as_str().into(), id: "id".into(), target: "s: rows".into() };
         let mut both = Both {
             store: store(),
-            twin: Twin::registered(&identities[0], &whole, partitions, START),
+            twin: ModelStore::registered(&identities[0], &whole, partitions, START),
             topic,
             identities: identities.clone(),
             random: StdRng::seed_from_u64(wave as u64),
@@ -356,7 +356,7 @@ async fn what_the_twin_says_would_wait_waits() {
         beginning: vec![0; 2],
     };
     store.register(&identity, &starts).await.unwrap();
-    let mut twin = Twin::registered(&identity, &topic, 2, 0);
+    let mut twin = ModelStore::registered(&identity, &topic, 2, 0);
     let wanted =
         [0, 1].map(|partition| Wanted { place: TopicPartition::new("t", partition), topic: topic.clone() });
     let real = store.claim(&identity, &wanted).await.unwrap();
@@ -378,10 +378,10 @@ async fn what_the_twin_says_would_wait_waits() {
     let waits = |failure: Option<oncesink::Failure>| failure.and_then(|failure| failure.sql_state);
     let mut other = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     assert_eq!(waits(store.advance(&mut other, &steps).await.err()).as_deref(), Some("55P03"));
-    assert_eq!(twin.advance(2, &steps), Err(Waits));
+    assert_eq!(twin.advance(2, &steps), Err(WouldBlock));
     drop(other);
     assert_eq!(waits(store.settle(&steps, Uuid::new_v4()).await.err()).as_deref(), Some("55P03"));
-    assert_eq!(twin.settle(&steps, Uuid::new_v4()), Err(Waits));
+    assert_eq!(twin.settle(&steps, Uuid::new_v4()), Err(WouldBlock));
     // A step that does not match touches no lock.
     let stale = Step { interval: Interval { from: 5, to: 6 }, ..steps[1].clone() };
     let mut other = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();

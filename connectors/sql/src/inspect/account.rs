@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::config::nearest;
-use oncesink_engine::{Account, Met, Reason, Record, names};
+use oncesink_engine::{Account, FieldPathMatch, Reason, Record, names};
 
 use super::ambiguous::{self, MisreadDetector};
 use crate::batch::encode::Mappings;
@@ -137,7 +137,12 @@ impl<'r> SampledRoots<'r> {
 
     /// Counts the records that have each of these field paths, and returns the result for the most frequent
     /// path.
-    fn best_match<T: Table>(&self, mapping: &Mapping<T>, column: &str, places: &[FieldPath]) -> Met {
+    fn best_match<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        column: &str,
+        places: &[FieldPath],
+    ) -> FieldPathMatch {
         let one = |place: &FieldPath| {
             let (roots, names) = match (mapping.in_row(place), place) {
                 (Some(names), _) => (&self.rows, names),
@@ -148,7 +153,7 @@ impl<'r> SampledRoots<'r> {
             };
             let found = roots.iter().filter(|root| root.at(names).is_some()).count();
             let instead = if found == 0 { describe_alternatives(place, names, roots) } else { String::new() };
-            Met::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
+            FieldPathMatch::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
         };
         places[1..]
             .iter()

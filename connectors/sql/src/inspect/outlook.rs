@@ -1,6 +1,6 @@
 //! Summarizes how the records of a topic would be written, for display before a sink runs.
 
-use oncesink_engine::Outlook;
+use oncesink_engine::MappingSummary;
 
 use crate::batch::encode::Mappings;
 use crate::compat::column::Table;
@@ -9,7 +9,7 @@ use crate::map::mapping::{Mapping, Unknown};
 impl<T: Table> Mappings<T> {
     /// Returns how many of these top-level fields are written, and a description of the write mode. Returns
     /// `None` if the topic has no mapping.
-    pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
+    pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
         let mappings = self.all_of(topic)?;
         let takes = |mapping: &Mapping<T>, field| {
             matches!(mapping.unknown, Unknown::Column(_))
@@ -31,7 +31,7 @@ impl<T: Table> Mappings<T> {
         if mappings.len() > 1 && mappings.iter().any(|mapping| mapping.is_statement()) {
             way.push_str("; these sections run record by record because one of them has sql, which is slow");
         }
-        Some(Outlook { known, way })
+        Some(MappingSummary { known, way })
     }
 }
 

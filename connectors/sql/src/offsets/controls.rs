@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::store::controls::{Controls, DEAD_LETTER_RANGE, DeadLetterRanges, Event, EventFilter};
-use oncesink_engine::store::operator_rules::{Moved, VerbError};
+use oncesink_engine::store::operator_rules::{CommandError, Moved};
 use oncesink_engine::store::pauses::{Pauses, Scope};
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -72,7 +72,7 @@ impl<S: SqlStore> Controls for SqlControls<'_, S> {
         place: &TopicPartition,
         until: i64,
         reason: Option<&str>,
-    ) -> Result<Moved, VerbError> {
+    ) -> Result<Moved, CommandError> {
         operator::resume_with(self.0, place, Some(until), reason).await
     }
 }

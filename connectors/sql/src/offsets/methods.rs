@@ -27,7 +27,7 @@ macro_rules! operator_methods {
             /// exists and `adopt` is `None`, or if `adopt` is given and there is no such table.
             pub async fn apply(
                 &self,
-                adopt: Option<oncesink_engine::store::operator_rules::Meaning>,
+                adopt: Option<oncesink_engine::store::operator_rules::OffsetMeaning>,
             ) -> Result<Vec<String>, oncesink_engine::Failure> {
                 $crate::offsets::apply(self, $migrations, adopt).await
             }
@@ -56,7 +56,7 @@ macro_rules! operator_methods {
                 reason: &str,
             ) -> Result<
                 oncesink_engine::store::operator_rules::Moved,
-                oncesink_engine::store::operator_rules::VerbError,
+                oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::skip(self, place, expect, reason).await
             }
@@ -71,7 +71,7 @@ macro_rules! operator_methods {
                 reason: Option<&str>,
             ) -> Result<
                 oncesink_engine::store::operator_rules::Moved,
-                oncesink_engine::store::operator_rules::VerbError,
+                oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::resume(self, place, reason).await
             }
@@ -86,7 +86,7 @@ macro_rules! operator_methods {
                 reset: &oncesink_engine::store::operator_rules::Reset<'_>,
             ) -> Result<
                 Vec<oncesink_engine::store::operator_rules::Moved>,
-                oncesink_engine::store::operator_rules::VerbError,
+                oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::reset(self, reset).await
             }
@@ -104,7 +104,7 @@ macro_rules! operator_methods {
                 reason: &str,
             ) -> Result<
                 Vec<oncesink_engine::store::operator_rules::Moved>,
-                oncesink_engine::store::operator_rules::VerbError,
+                oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::take_over(self, topic, cluster_id, reason).await
             }

@@ -9,7 +9,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use oncesink_engine::store::operator_rules::Meaning;
+use oncesink_engine::store::operator_rules::OffsetMeaning;
 use oncesink_engine::{Class, Failure};
 
 use super::{Names, SqlStore, SqlTransaction, Value};
@@ -35,7 +35,7 @@ pub async fn pending(store: &impl SqlStore, migrations: &Migrations) -> Result<V
 pub async fn apply<S: SqlStore>(
     store: &S,
     migrations: &Migrations,
-    adopt: Option<Meaning>,
+    adopt: Option<OffsetMeaning>,
 ) -> Result<Vec<String>, Failure> {
     let mut transaction = store.migrating(PATIENCE).await?;
     transaction.lock_migrations().await?;
@@ -59,7 +59,7 @@ async fn apply_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     migrations: &Migrations,
-    adopt: Option<Meaning>,
+    adopt: Option<OffsetMeaning>,
 ) -> Result<Vec<String>, Failure> {
     let names = transaction.names();
     let mut done = Vec::new();
@@ -101,10 +101,10 @@ async fn apply_within<S: SqlStore>(
 async fn make_room<T: SqlTransaction>(
     transaction: &mut T,
     migrations: &Migrations,
-    adopt: Option<Meaning>,
+    adopt: Option<OffsetMeaning>,
     applied: &[i32],
     done: &mut Vec<String>,
-) -> Result<Option<(Meaning, String)>, Failure> {
+) -> Result<Option<(OffsetMeaning, String)>, Failure> {
     let names = transaction.names();
     let present = present(transaction).await?;
     let meaning = match (cut_off(&names, applied), adopt) {
@@ -140,7 +140,7 @@ async fn copy<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     old: &str,
-    meaning: Meaning,
+    meaning: OffsetMeaning,
 ) -> Result<u64, Failure> {
     let names = transaction.names();
     transaction.checkpoint().await?;

@@ -15,7 +15,7 @@ use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::controls::DEAD_LETTER_RANGE;
 use oncesink_engine::store::halts::TOO_MANY_BAD_RECORDS;
 use oncesink_engine::store::operator_rules::{
-    Moved, Reset, ResetTo, Standing, VerbError, other_log, reset_all, reset_one, resumed, skipped_record,
+    CommandError, LockedRow, Moved, Reset, ResetTo, other_log, reset_all, reset_one, resumed, skipped_record,
     standing, waits_at_record,
 };
 use oncesink_engine::store::pauses::RESUMED;
@@ -47,7 +47,7 @@ pub async fn skip(
     place: &TopicPartition,
     expect: i64,
     reason: &str,
-) -> Result<Moved, VerbError> {
+) -> Result<Moved, CommandError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
@@ -71,7 +71,7 @@ pub async fn resume(
     store: &impl SqlStore,
     place: &TopicPartition,
     reason: Option<&str>,
-) -> Result<Moved, VerbError> {
+) -> Result<Moved, CommandError> {
     resume_with(store, place, None, reason).await
 }
 
@@ -81,7 +81,7 @@ pub(super) async fn resume_with(
     place: &TopicPartition,
     dead_letter_until: Option<i64>,
     reason: Option<&str>,
-) -> Result<Moved, VerbError> {
+) -> Result<Moved, CommandError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
@@ -99,7 +99,7 @@ pub(super) async fn resume_with(
 
 /// Sets the stored offsets, and records the current cluster, topic id and target with them. It locks the
 /// topic's row and then the partitions in order, and writes an event for each partition.
-pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
     store.finish(transaction).await?;
@@ -111,7 +111,7 @@ pub(super) async fn reset_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     reset: &Reset<'_>,
-) -> Result<Vec<Moved>, VerbError> {
+) -> Result<Vec<Moved>, CommandError> {
     let topic = &*reset.topic.name;
     let moves = match reset.to {
         ResetTo::One { partition, expect, to } => {
@@ -152,16 +152,16 @@ pub async fn take_over(
     topic: &TopicIdentity,
     cluster_id: &str,
     reason: &str,
-) -> Result<Vec<Moved>, VerbError> {
+) -> Result<Vec<Moved>, CommandError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let rows = lock_topic(store, &mut transaction, &topic.name).await?;
     if rows.is_empty() {
         let why = format!("{} has no stored offset in group {}", topic.name, store.group());
-        return Err(VerbError::Refused(why));
+        return Err(CommandError::Refused(why));
     }
     retake_topic(store, &mut transaction, topic).await?;
     if retake_rows(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
-        return Err(VerbError::Refused(other_log(&topic.name)));
+        return Err(CommandError::Refused(other_log(&topic.name)));
     }
     let stays = |(partition, offset)| Moved {
         place: TopicPartition::new(topic.name.clone(), partition),
@@ -192,7 +192,7 @@ async fn lock<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     place: &TopicPartition,
-) -> Result<Option<Standing>, Failure> {
+) -> Result<Option<LockedRow>, Failure> {
     let found = transaction
         .fetch(
             "SELECT last_offset, state
@@ -202,7 +202,7 @@ async fn lock<S: SqlStore>(
             &[store.group().into(), (&*place.topic).into(), place.partition.into()],
         )
         .await?;
-    found.first().map(|row| Ok(Standing { offset: row.int(0)?, state: row.maybe_text(1)? })).transpose()
+    found.first().map(|row| Ok(LockedRow { offset: row.int(0)?, state: row.maybe_text(1)? })).transpose()
 }
 
 /// Locks all rows of a topic in partition order, and returns each partition with its offset.

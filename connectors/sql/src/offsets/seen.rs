@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::inbox::{IdPaths, Known, SeenIds, Sighting};
+use oncesink_engine::inbox::{EventIdEntry, IdPaths, Known, SeenIds};
 use oncesink_engine::store::EventRow;
 use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
@@ -53,7 +53,7 @@ pub trait SeenTable: BesideRows {
 
     /// Inserts these event ids in order, each with its topic id. A duplicate must fail the statement. Returns
     /// the number of inserted rows.
-    async fn insert(&self, tx: &mut Self::Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure>;
+    async fn insert(&self, tx: &mut Self::Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure>;
 
     /// Returns a message if a privilege is missing, or if the table's storage does not commit atomically with
     /// the offsets.
@@ -68,9 +68,9 @@ pub struct SqlSeen<'s, S>(pub &'s S);
 
 impl<S: SeenTable> SqlSeen<'_, S> {
     /// Returns the topic ids that are stored with the offsets of these records, if the brokers reported any.
-    async fn topic_ids(&self, tx: &mut S::Tx, records: &[Sighting]) -> Result<TopicIds, Failure> {
+    async fn topic_ids(&self, tx: &mut S::Tx, records: &[EventIdEntry]) -> Result<TopicIds, Failure> {
         let (mut topics, mut partitions) = (BTreeSet::new(), BTreeSet::new());
-        for Sighting { place, .. } in records {
+        for EventIdEntry { place, .. } in records {
             topics.insert(&*place.topic);
             partitions.insert(place.partition);
         }
@@ -142,7 +142,7 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
         Ok(problem.map(|problem| format!("dedupe: {problem}")))
     }
 
-    async fn note(&self, tx: &mut S::Tx, new: &[Sighting]) -> Result<bool, Failure> {
+    async fn note(&self, tx: &mut S::Tx, new: &[EventIdEntry]) -> Result<bool, Failure> {
         let topics = self.topic_ids(tx, new).await?;
         let rows: Vec<_> = new.iter().map(|record| (record, topics.of(&record.place))).collect();
         match self.0.insert(tx, &rows).await {
@@ -161,7 +161,7 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
         }
     }
 
-    async fn look(&self, tx: &mut S::Tx, asked: &[Sighting]) -> Result<Known, Failure> {
+    async fn look(&self, tx: &mut S::Tx, asked: &[EventIdEntry]) -> Result<Known, Failure> {
         let topics = self.topic_ids(tx, asked).await?;
         let mut ids: Vec<Uuid> = asked.iter().map(|record| record.id).collect();
         ids.dedup();
@@ -177,7 +177,7 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
                 let (id, topic, at) = (row.token(0)?, row.text(1)?, (row.small(2)?, row.int(3)?));
                 let from = asked.partition_point(|record| record.id < id);
                 let mut same = asked[from..].iter().take_while(|record| record.id == id);
-                let itself = same.find(|Sighting { place, offset, .. }| {
+                let itself = same.find(|EventIdEntry { place, offset, .. }| {
                     (place.partition, *offset) == at && [topics.of(place), &place.topic].contains(&&*topic)
                 });
                 known.insert(id, itself.cloned());

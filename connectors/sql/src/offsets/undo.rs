@@ -3,7 +3,7 @@
 //! The offsets are locked and fenced before anything is deleted. A batch that was being written has therefore
 //! committed and is deleted with the rest, or it can no longer commit.
 
-use oncesink_engine::store::operator_rules::{Moved, Reset, VerbError};
+use oncesink_engine::store::operator_rules::{CommandError, Moved, Reset};
 use oncesink_engine::tables::target_tables;
 use oncesink_engine::{Failure, Origin};
 
@@ -55,7 +55,7 @@ pub async fn reset_and_delete<S: SqlStore<Transaction: Alters>>(
     store: &S,
     reset: &Reset<'_>,
     deletion: Deletion<'_>,
-) -> Result<(Vec<Moved>, RowCounts), VerbError> {
+) -> Result<(Vec<Moved>, RowCounts), CommandError> {
     let mut transaction = store.patient(PATIENCE).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
     let ranges = checked_ranges(&mut transaction, &moves, deletion).await?;
@@ -84,7 +84,7 @@ pub async fn count_rows<S: SqlStore<Transaction: Alters>>(
     topic: &str,
     moves: &[Moved],
     deletion: Deletion<'_>,
-) -> Result<RowCounts, VerbError> {
+) -> Result<RowCounts, CommandError> {
     let mut transaction = store.reading().await?;
     let ranges = checked_ranges(&mut transaction, moves, deletion).await?;
     let mut counts = Vec::new();
@@ -104,7 +104,7 @@ async fn checked_ranges(
     transaction: &mut impl Alters,
     moves: &[Moved],
     deletion: Deletion<'_>,
-) -> Result<Vec<(i32, i64)>, VerbError> {
+) -> Result<Vec<(i32, i64)>, CommandError> {
     transaction.forbid_hidden_rows().await?;
     let mut ranges = Vec::new();
     for Moved { place, old, new } in moves {
@@ -132,7 +132,7 @@ async fn refuse_other_topics(
     transaction: &mut impl SqlTransaction,
     topic: &str,
     tables: &[TracedTable],
-) -> Result<(), VerbError> {
+) -> Result<(), CommandError> {
     let query = "SELECT DISTINCT topic, sink FROM @offsets@ WHERE topic <> $1 AND sink IS NOT NULL";
     for row in transaction.fetch(query, &[topic.into()]).await? {
         let (other, sink) = (row.text(0)?, row.text(1)?);
@@ -158,7 +158,7 @@ async fn refuse_untraced_rows(
     topic: &str,
     table: &TracedTable,
     moves: &[Moved],
-) -> Result<(), VerbError> {
+) -> Result<(), CommandError> {
     let Origin { table: name, topic: topic_column, partition, offset } = &table.origin;
     let [name, partition, offset] = [name, partition, offset].map(|text| verbatim(text));
     let no_topic = topic_column.as_ref().map(|column| format!(" OR {} IS NULL", verbatim(column)));
@@ -213,6 +213,6 @@ fn topic_condition<'v>(table: &TracedTable, topic: &'v str) -> (String, Vec<Valu
     }
 }
 
-fn refused(reason: String) -> VerbError {
-    VerbError::Refused(format!("{reason}; nothing was changed"))
+fn refused(reason: String) -> CommandError {
+    CommandError::Refused(format!("{reason}; nothing was changed"))
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::config::{OnBadRecord, SinkSection};
-use oncesink_engine::inbox::{self, Dedupe, Sighting};
+use oncesink_engine::inbox::{self, Dedupe, EventIdEntry};
 use oncesink_engine::verify::event_ids;
 use oncesink_engine::{BadRecord, Batch, Class, Encoded, Failure, Part, Reason, SinkError, SliceBuilder};
 
@@ -187,8 +187,12 @@ impl<D: Verifiable> Replayer<'_, D> {
     }
 
     /// Returns the offsets of the records whose IDs have not been replayed before, and remembers their IDs.
-    async fn first_occurrences(&self, tx: &mut D::Tx, records: &[&Sighting]) -> Result<Vec<i64>, Failure> {
-        let list = |records: &[&Sighting], separator: &str| {
+    async fn first_occurrences(
+        &self,
+        tx: &mut D::Tx,
+        records: &[&EventIdEntry],
+    ) -> Result<Vec<i64>, Failure> {
+        let list = |records: &[&EventIdEntry], separator: &str| {
             let ids = records.iter().map(|record| format!("'{}'", record.id.simple()));
             ids.collect::<Vec<_>>().join(separator)
         };

@@ -3,7 +3,7 @@
 //! Invariants: all dead letters are stored on the transaction's own connection, or the call fails. No error
 //! contains any part of a record.
 
-use oncesink_engine::store::LetterRoom;
+use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 
 use super::NOW;
@@ -11,7 +11,7 @@ use super::tx::Tx;
 
 /// The size limit for one dead letter. It is `SQLITE_MAX_LENGTH` of our build, which limits both a value and
 /// a row, minus some room for the other columns.
-pub(super) const ROOM: LetterRoom = LetterRoom {
+pub(super) const ROOM: DeadLetterLimit = DeadLetterLimit {
     bytes: 1_000_000_000 - (64 << 10),
     limit: "SQLite's row size limit, which cannot be raised",
 };

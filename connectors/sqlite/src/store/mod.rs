@@ -50,7 +50,7 @@ use classify::is_busy;
 use oncesink_engine::config::Durability;
 use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
-    Claim, EventRow, Fence, Identity, LetterRoom, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
@@ -318,7 +318,7 @@ impl Store for Sqlite {
         Some(Box::new(offsets::seen::SqlSeen(self)))
     }
 
-    fn letter_room(&self, _: &Tx) -> Option<LetterRoom> {
+    fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
         Some(dead_letters::ROOM)
     }
 

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::inbox::Sighting;
+use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::offsets::extra::Extra;
 use oncesink_sql::offsets::seen::{COLUMNS, SeenTable, TABLE};
 
@@ -26,14 +26,14 @@ impl SeenTable for Sqlite {
             WHERE consumer_group = $1 AND seen_at < strftime('%Y-%m-%dT%H:%M:%fZ', $2 / 1000.0, 'unixepoch')
             LIMIT $3)";
 
-    async fn insert(&self, tx: &mut Tx, rows: &[(&Sighting, &str)]) -> Result<u64, Failure> {
+    async fn insert(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
         let (table, mut took) = (Self::SEEN.qualified(&DIALECT, &self.names), 0);
         for rows in rows.chunks(CHUNK) {
             let values = vec!["(?,?,?,?,?)"; rows.len()].join(",");
             let statement = format!("INSERT INTO {table} ({COLUMNS}) VALUES {values}");
             // Do not cache the last chunk. Its varying lengths would evict the sink's own statements.
             let mut insert = sqlx::query(&statement).persistent(rows.len() == CHUNK);
-            for (Sighting { id, place, offset, .. }, topic) in rows {
+            for (EventIdEntry { id, place, offset, .. }, topic) in rows {
                 insert = insert.bind(&id.as_bytes()[..]).bind(&*self.group);
                 insert = insert.bind(*topic).bind(place.partition).bind(offset);
             }

@@ -4,7 +4,7 @@
 //! or a parameter.
 
 /// The fix for a URL that cannot be parsed.
-pub const CURE: &str = "in a user name or password, write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the \
+pub const ESCAPING_FIX: &str = "in a user name or password, write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the \
      password into the option \"password\", which needs no escaping";
 
 /// Returns the part of a URL after the user and host, such as the database and the parameters.

@@ -11,13 +11,13 @@ use serde::de::{
     Unexpected, VariantAccess, Visitor,
 };
 
-use super::error::{ConfigError, Place, hint};
-use super::tree::{Node, Value};
-use super::with_topics::Root;
+use super::error::{ConfigError, Location, hint};
+use super::tree::{ConfigNode, Value};
+use super::with_topics::SinkConfigDeserializer;
 use super::{located, section};
 
-pub(crate) fn from_node<C: DeserializeOwned>(node: Node, topics: &[String]) -> Result<C, ConfigError> {
-    C::deserialize(Root { node: node.clone(), topics }).map_err(|failed| {
+pub(crate) fn from_node<C: DeserializeOwned>(node: ConfigNode, topics: &[String]) -> Result<C, ConfigError> {
+    C::deserialize(SinkConfigDeserializer { node: node.clone(), topics }).map_err(|failed| {
         let at = failed.at.as_ref().unwrap_or(&node.at);
         ConfigError::one(at, node.hidden_in(failed.to_string()))
     })
@@ -26,51 +26,53 @@ pub(crate) fn from_node<C: DeserializeOwned>(node: Node, topics: &[String]) -> R
 /// A deserialization error. Its location and path are filled in by the innermost table or value that knows
 /// them.
 #[derive(Debug)]
-pub(crate) struct Failed {
-    at: Option<Place>,
+pub(crate) struct DeserializeError {
+    at: Option<Location>,
     path: Option<String>,
-    what: What,
+    what: DeserializeErrorKind,
 }
 
 #[derive(Debug)]
-enum What {
+enum DeserializeErrorKind {
     Message(String),
     UnknownKey { key: String, known: &'static [&'static str] },
     UnknownValue { value: String, known: &'static [&'static str] },
     Missing(&'static str),
 }
 
-impl Failed {
-    fn new(what: What) -> Self {
+impl DeserializeError {
+    fn new(what: DeserializeErrorKind) -> Self {
         Self { at: None, path: None, what }
     }
 
-    fn at(mut self, at: &Place, path: &str) -> Self {
+    fn at(mut self, at: &Location, path: &str) -> Self {
         self.at.get_or_insert_with(|| at.clone());
         self.path.get_or_insert_with(|| path.to_owned());
         self
     }
 }
 
-impl fmt::Display for Failed {
+impl fmt::Display for DeserializeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path = self.path.as_deref().unwrap_or_default();
         match &self.what {
-            What::Message(message) => write!(f, "{path}: {message}"),
-            What::UnknownKey { key, known } => f.write_str(&section::unknown(key, path, known)),
-            What::UnknownValue { value, known } => {
+            DeserializeErrorKind::Message(message) => write!(f, "{path}: {message}"),
+            DeserializeErrorKind::UnknownKey { key, known } => {
+                f.write_str(&section::unknown(key, path, known))
+            }
+            DeserializeErrorKind::UnknownValue { value, known } => {
                 write!(f, "{path}: unknown value {value:?}{}", hint(value, known))
             }
-            What::Missing(key) => write!(f, "option {key:?} is missing in [{path}]"),
+            DeserializeErrorKind::Missing(key) => write!(f, "option {key:?} is missing in [{path}]"),
         }
     }
 }
 
-impl std::error::Error for Failed {}
+impl std::error::Error for DeserializeError {}
 
-impl de::Error for Failed {
+impl de::Error for DeserializeError {
     fn custom<T: fmt::Display>(message: T) -> Self {
-        Self::new(What::Message(message.to_string()))
+        Self::new(DeserializeErrorKind::Message(message.to_string()))
     }
 
     fn invalid_type(found: Unexpected<'_>, expected: &dyn de::Expected) -> Self {
@@ -87,15 +89,15 @@ impl de::Error for Failed {
     }
 
     fn unknown_field(key: &str, known: &'static [&'static str]) -> Self {
-        Self::new(What::UnknownKey { key: key.to_owned(), known })
+        Self::new(DeserializeErrorKind::UnknownKey { key: key.to_owned(), known })
     }
 
     fn unknown_variant(value: &str, known: &'static [&'static str]) -> Self {
-        Self::new(What::UnknownValue { value: value.to_owned(), known })
+        Self::new(DeserializeErrorKind::UnknownValue { value: value.to_owned(), known })
     }
 
     fn missing_field(key: &'static str) -> Self {
-        Self::new(What::Missing(key))
+        Self::new(DeserializeErrorKind::Missing(key))
     }
 }
 
@@ -111,38 +113,38 @@ fn kind_of(found: Unexpected<'_>) -> String {
 /// parsed.
 macro_rules! scalars {
     ($($method:ident $visit:ident $type:ty, $name:literal;)*) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
             match &self.value {
                 Value::Text(text) if self.at.is_variable() => match text.expose().parse::<$type>() {
                     Ok(value) => visitor.$visit(value),
-                    Err(_) => Err(Failed::custom(concat!("expected ", $name, ", found other text"))),
+                    Err(_) => Err(DeserializeError::custom(concat!("expected ", $name, ", found other text"))),
                 },
                 _ => return self.deserialize_any(visitor),
             }
-            .map_err(|failed: Failed| failed.at(&self.at, &self.path))
+            .map_err(|failed: DeserializeError| failed.at(&self.at, &self.path))
         }
     )*};
 }
 
-impl<'de> de::Deserializer<'de> for Node {
-    type Error = Failed;
+impl<'de> de::Deserializer<'de> for ConfigNode {
+    type Error = DeserializeError;
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         let Self { at, path, value } = self;
         match value {
             // Secret files are read again here, because a sink's configuration is rebuilt for every
             // connection.
             Value::Text(text) => {
-                text.current().map_err(Failed::custom).and_then(|text| visitor.visit_string(text))
+                text.current().map_err(DeserializeError::custom).and_then(|text| visitor.visit_string(text))
             }
             Value::Integer(number) => visitor.visit_i64(number),
             Value::Float(number) => visitor.visit_f64(number),
             Value::Boolean(boolean) => visitor.visit_bool(boolean),
             Value::Time(time) => visitor.visit_string(time),
-            Value::List(items) => visitor.visit_seq(Items(items.into_iter())),
-            Value::Table(table) => visitor.visit_map(Entries { entries: table.into_iter(), value: None }),
+            Value::List(items) => visitor.visit_seq(ListAccess(items.into_iter())),
+            Value::Table(table) => visitor.visit_map(TableAccess { entries: table.into_iter(), value: None }),
         }
-        .map_err(|failed: Failed| failed.at(&at, &path))
+        .map_err(|failed: DeserializeError| failed.at(&at, &path))
     }
 
     scalars! {
@@ -159,13 +161,15 @@ impl<'de> de::Deserializer<'de> for Node {
         deserialize_f64 visit_f64 f64, "a number";
     }
 
-    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         match &self.value {
             Value::Text(text) if self.at.is_variable() => {
-                let items = section::listed(text.expose()).map_err(Failed::custom);
+                let items = section::listed(text.expose()).map_err(DeserializeError::custom);
                 items
                     .and_then(|items| {
-                        visitor.visit_seq(de::value::SeqDeserializer::<_, Failed>::new(items.into_iter()))
+                        visitor.visit_seq(de::value::SeqDeserializer::<_, DeserializeError>::new(
+                            items.into_iter(),
+                        ))
                     })
                     .map_err(|failed| failed.at(&self.at, &self.path))
             }
@@ -173,7 +177,7 @@ impl<'de> de::Deserializer<'de> for Node {
         }
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         visitor.visit_some(self)
     }
 
@@ -181,7 +185,7 @@ impl<'de> de::Deserializer<'de> for Node {
         self,
         name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, Failed> {
+    ) -> Result<V::Value, DeserializeError> {
         if name == located::NAME {
             // The location is passed as `Value::Time`, the one kind of text in which no reference is
             // replaced.
@@ -190,7 +194,7 @@ impl<'de> de::Deserializer<'de> for Node {
                 path: self.path.clone(),
                 value: Value::Time(self.at.to_string()),
             };
-            return visitor.visit_seq(Items(vec![place, self].into_iter()));
+            return visitor.visit_seq(ListAccess(vec![place, self].into_iter()));
         }
         visitor.visit_newtype_struct(self)
     }
@@ -200,15 +204,15 @@ impl<'de> de::Deserializer<'de> for Node {
         _name: &'static str,
         _variants: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Failed> {
+    ) -> Result<V::Value, DeserializeError> {
         let Self { at, path, value } = self;
         match value {
             Value::Text(text) => visitor.visit_enum(text.expose().into_deserializer()),
             Value::Table(table) if table.len() == 1 => match table.into_iter().next() {
-                Some((name, content)) => visitor.visit_enum(Variant { name, content }),
-                None => Err(Failed::custom("expected one key")),
+                Some((name, content)) => visitor.visit_enum(VariantReader { name, content }),
+                None => Err(DeserializeError::custom("expected one key")),
             },
-            other => Err(Failed::custom(format!(
+            other => Err(DeserializeError::custom(format!(
                 "expected a string or a table of one key, found {}",
                 other.kind()
             ))),
@@ -221,12 +225,15 @@ impl<'de> de::Deserializer<'de> for Node {
     }
 }
 
-pub(super) struct Items(pub(super) std::vec::IntoIter<Node>);
+pub(super) struct ListAccess(pub(super) std::vec::IntoIter<ConfigNode>);
 
-impl<'de> SeqAccess<'de> for Items {
-    type Error = Failed;
+impl<'de> SeqAccess<'de> for ListAccess {
+    type Error = DeserializeError;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Failed> {
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, DeserializeError> {
         let Some(node) = self.0.next() else { return Ok(None) };
         let (at, path) = (node.at.clone(), node.path.clone());
         seed.deserialize(node).map(Some).map_err(|failed| failed.at(&at, &path))
@@ -237,63 +244,69 @@ impl<'de> SeqAccess<'de> for Items {
     }
 }
 
-struct Entries {
-    entries: std::collections::btree_map::IntoIter<String, Node>,
-    value: Option<Node>,
+struct TableAccess {
+    entries: std::collections::btree_map::IntoIter<String, ConfigNode>,
+    value: Option<ConfigNode>,
 }
 
-impl<'de> MapAccess<'de> for Entries {
-    type Error = Failed;
+impl<'de> MapAccess<'de> for TableAccess {
+    type Error = DeserializeError;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Failed> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, DeserializeError> {
         let Some((key, node)) = self.entries.next() else { return Ok(None) };
         // The section of an unknown option is the value's path without its last part.
         let parent = node.path.strip_suffix(&key).map_or("", |parent| parent.trim_end_matches('.'));
         let read = seed
-            .deserialize(StrDeserializer::<Failed>::new(&key))
+            .deserialize(StrDeserializer::<DeserializeError>::new(&key))
             .map_err(|failed| failed.at(&node.at, parent))?;
         self.value = Some(node);
         Ok(Some(read))
     }
 
-    fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, Failed> {
+    fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, DeserializeError> {
         match self.value.take() {
             Some(node) => {
                 let (at, path) = (node.at.clone(), node.path.clone());
                 seed.deserialize(node).map_err(|failed| failed.at(&at, &path))
             }
-            None => Err(Failed::custom("a value was requested before its key")),
+            None => Err(DeserializeError::custom("a value was requested before its key")),
         }
     }
 }
 
-struct Variant {
+struct VariantReader {
     name: String,
-    content: Node,
+    content: ConfigNode,
 }
 
-impl<'de> EnumAccess<'de> for Variant {
-    type Error = Failed;
-    type Variant = Node;
+impl<'de> EnumAccess<'de> for VariantReader {
+    type Error = DeserializeError;
+    type Variant = ConfigNode;
 
-    fn variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<(T::Value, Node), Failed> {
-        let name = seed.deserialize(StrDeserializer::<Failed>::new(&self.name))?;
+    fn variant_seed<T: DeserializeSeed<'de>>(
+        self,
+        seed: T,
+    ) -> Result<(T::Value, ConfigNode), DeserializeError> {
+        let name = seed.deserialize(StrDeserializer::<DeserializeError>::new(&self.name))?;
         Ok((name, self.content))
     }
 }
 
-impl<'de> VariantAccess<'de> for Node {
-    type Error = Failed;
+impl<'de> VariantAccess<'de> for ConfigNode {
+    type Error = DeserializeError;
 
-    fn unit_variant(self) -> Result<(), Failed> {
-        Err(Failed::custom("takes no further value").at(&self.at, &self.path))
+    fn unit_variant(self) -> Result<(), DeserializeError> {
+        Err(DeserializeError::custom("takes no further value").at(&self.at, &self.path))
     }
 
-    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Failed> {
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, DeserializeError> {
         seed.deserialize(self)
     }
 
-    fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Failed> {
+    fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, DeserializeError> {
         de::Deserializer::deserialize_any(self, visitor)
     }
 
@@ -301,7 +314,7 @@ impl<'de> VariantAccess<'de> for Node {
         self,
         _: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Failed> {
+    ) -> Result<V::Value, DeserializeError> {
         de::Deserializer::deserialize_any(self, visitor)
     }
 }

@@ -11,8 +11,8 @@
 use figment::Figment;
 use figment::value::{Dict, Value};
 
-use super::error::{Place, Problems};
-use super::layers::{self, Layer};
+use super::error::{ConfigProblems, Location};
+use super::layers::{self, ConfigLayer};
 use crate::util::environment::Environment;
 use crate::util::secret::Secret;
 
@@ -30,7 +30,11 @@ fn keys(environment: &Environment) -> impl Iterator<Item = (&str, &str, &str)> {
 }
 
 /// Merges the variables over the file's options, each as a layer of its own.
-pub(super) fn overlay(mut layers: Figment, environment: &Environment, problems: &mut Problems) -> Figment {
+pub(super) fn overlay(
+    mut layers: Figment,
+    environment: &Environment,
+    problems: &mut ConfigProblems,
+) -> Figment {
     for (name, path, value) in keys(environment) {
         let segments: Vec<String> = path.split("__").map(str::to_ascii_lowercase).collect();
         let root = layers::keys(&layers);
@@ -42,8 +46,10 @@ pub(super) fn overlay(mut layers: Figment, environment: &Environment, problems: 
             as_written(&root, with_topic(&root, segments, environment))
         };
         match path {
-            Ok(path) => layers = layers.merge(Layer { name: name.to_owned(), keys: nested(&path, value) }),
-            Err(message) => problems.add(&Place::variable(name), message),
+            Ok(path) => {
+                layers = layers.merge(ConfigLayer { name: name.to_owned(), keys: nested(&path, value) })
+            }
+            Err(message) => problems.add(&Location::variable(name), message),
         }
     }
     layers

@@ -11,13 +11,13 @@ use crate::util::spelling::nearest;
 
 /// Where a value was written: a line of the configuration file, or an environment variable.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct Location {
     /// The line number starting at 1, or 0 for a variable.
     line: usize,
     label: Arc<str>,
 }
 
-impl Place {
+impl Location {
     pub(crate) fn line(file: &str, line: usize) -> Self {
         Self { line, label: format!("{file}:{line}").into() }
     }
@@ -36,7 +36,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.label)
     }
@@ -44,12 +44,12 @@ impl fmt::Display for Place {
 
 /// One error in the configuration, with its location.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Problem {
-    pub(crate) at: Place,
+pub(crate) struct ConfigProblem {
+    pub(crate) at: Location,
     pub(crate) message: String,
 }
 
-impl fmt::Display for Problem {
+impl fmt::Display for ConfigProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.at, self.message)
     }
@@ -58,22 +58,22 @@ impl fmt::Display for Problem {
 /// The configuration errors found so far. Parsing continues after an error, so that one run reports all of
 /// them.
 #[derive(Debug, Default)]
-pub(crate) struct Problems {
-    found: Vec<Problem>,
+pub(crate) struct ConfigProblems {
+    found: Vec<ConfigProblem>,
     /// The paths of the keys whose values could not be read.
     invalid_keys: Vec<String>,
 }
 
-impl Problems {
-    pub(crate) fn add(&mut self, at: &Place, message: impl Into<String>) {
-        let problem = Problem { at: at.clone(), message: message.into() };
+impl ConfigProblems {
+    pub(crate) fn add(&mut self, at: &Location, message: impl Into<String>) {
+        let problem = ConfigProblem { at: at.clone(), message: message.into() };
         if !self.found.contains(&problem) {
             self.found.push(problem);
         }
     }
 
     /// Adds a mistake in the value of the key at `path`.
-    pub(crate) fn add_invalid(&mut self, at: &Place, path: &str, message: impl fmt::Display) {
+    pub(crate) fn add_invalid(&mut self, at: &Location, path: &str, message: impl fmt::Display) {
         self.invalid_keys.push(path.to_owned());
         self.add(at, format!("{path}: {message}"));
     }
@@ -104,12 +104,12 @@ impl Problems {
 /// [sinks.orders]; did you mean "topics"?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
-    problems: Vec<Problem>,
+    problems: Vec<ConfigProblem>,
 }
 
 impl ConfigError {
-    pub(crate) fn one(at: &Place, message: impl Into<String>) -> Self {
-        Self { problems: vec![Problem { at: at.clone(), message: message.into() }] }
+    pub(crate) fn one(at: &Location, message: impl Into<String>) -> Self {
+        Self { problems: vec![ConfigProblem { at: at.clone(), message: message.into() }] }
     }
 
     /// Returns one line for each error.

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::section::{self, Section};
+use super::section::{self, SectionReader};
 
 /// The default address, which is reachable only from this machine.
 pub(crate) const LISTEN: &str = "127.0.0.1:9719";
@@ -14,7 +14,7 @@ pub struct HttpSection {
     pub listen: SocketAddr,
 }
 
-pub(crate) fn read(mut section: Section<'_>) -> Option<HttpSection> {
+pub(crate) fn read(mut section: SectionReader<'_>) -> Option<HttpSection> {
     let listen = section.optional("listen", |node| address(section::text(node)?));
     section.finish();
     Some(HttpSection { listen: listen.or_else(|| LISTEN.parse().ok())? })

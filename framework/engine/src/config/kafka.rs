@@ -7,9 +7,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::error::{Place, hint};
-use super::section::Section;
-use super::tree::{Node, Table, Value};
+use super::error::{Location, hint};
+use super::section::SectionReader;
+use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::kafka::GroupProtocol;
 use crate::clients::kafka::login::{self, Login};
 use crate::util::secret::Secret;
@@ -140,8 +140,8 @@ const FORCED: [(&str, &str); 15] = [
     ("queued.max.messages.kbytes", "the sink's option memory limits how much is prefetched"),
 ];
 
-pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Option<KafkaSection> {
-    let mut given: BTreeMap<String, (String, Node)> = BTreeMap::new();
+pub(crate) fn read(mut section: SectionReader<'_>, known: &dyn KafkaProperties) -> Option<KafkaSection> {
+    let mut given: BTreeMap<String, (String, ConfigNode)> = BTreeMap::new();
     flatten(section.rest(), "", &mut |written, node| {
         let name = if ALIASES.contains(&written.as_str()) { BROKERS.to_owned() } else { written.clone() };
         match given.get(&name) {
@@ -161,7 +161,7 @@ pub(crate) fn read(mut section: Section<'_>, known: &dyn KafkaProperties) -> Opt
     let names = known.known();
     let names: Vec<&str> = names.iter().map(String::as_str).chain(["brokers"]).chain(login::KEYS).collect();
     let mut properties = BTreeMap::new();
-    let mut places: BTreeMap<String, Place> = BTreeMap::new();
+    let mut places: BTreeMap<String, Location> = BTreeMap::new();
     let count = given.len();
     for (name, (written, node)) in given {
         match property(&name, &written, &node, &names, known) {
@@ -227,12 +227,12 @@ pub(crate) fn is_brokers(name: &str) -> bool {
 }
 
 /// Flattens nested tables, so that a dotted property has the same name whether or not it is quoted.
-pub(crate) fn flatten(table: Table, parent: &str, found: &mut impl FnMut(String, Node)) {
+pub(crate) fn flatten(table: ConfigTable, parent: &str, found: &mut impl FnMut(String, ConfigNode)) {
     for (key, node) in table {
         let name = if parent.is_empty() { key } else { format!("{parent}.{key}") };
         match node.value {
             Value::Table(inner) => flatten(inner, &name, found),
-            value => found(name.clone(), Node { value, path: name, at: node.at }),
+            value => found(name.clone(), ConfigNode { value, path: name, at: node.at }),
         }
     }
 }
@@ -240,7 +240,7 @@ pub(crate) fn flatten(table: Table, parent: &str, found: &mut impl FnMut(String,
 fn property(
     name: &str,
     written: &str,
-    node: &Node,
+    node: &ConfigNode,
     names: &[&str],
     known: &dyn KafkaProperties,
 ) -> Result<Secret, String> {

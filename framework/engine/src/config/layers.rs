@@ -10,8 +10,8 @@ use figment::value::{Dict, Map, Num, Tag, Value};
 use figment::{Error, Figment, Metadata, Profile, Provider};
 use toml::de::{DeTable, DeValue};
 
-use super::error::{ConfigError, Place, Problems};
-use super::tree::{self, Node, Table};
+use super::error::{ConfigError, ConfigProblems, Location};
+use super::tree::{self, ConfigNode, ConfigTable};
 use super::{environment, text};
 use crate::util::environment::Environment;
 use crate::util::secret::Secret;
@@ -25,22 +25,22 @@ const FILE: &str = "file";
 const TIME: &str = "$__toml_private_datetime";
 
 /// The line number of each option's path. A list element has its index as the last part of its path.
-pub(super) type Lines = BTreeMap<Vec<String>, usize>;
+pub(super) type LineNumbers = BTreeMap<Vec<String>, usize>;
 
 /// The merged layers of a configuration.
-pub(crate) struct Layers {
+pub(crate) struct ConfigLayers {
     merged: Figment,
     file: String,
-    lines: Lines,
+    lines: LineNumbers,
 }
 
 /// One layer of the configuration. Its name is `file`, `default`, or the name of a variable.
-pub(super) struct Layer {
+pub(super) struct ConfigLayer {
     pub(super) name: String,
     pub(super) keys: Dict,
 }
 
-impl Provider for Layer {
+impl Provider for ConfigLayer {
     fn metadata(&self) -> Metadata {
         Metadata::named(self.name.clone())
     }
@@ -50,29 +50,29 @@ impl Provider for Layer {
     }
 }
 
-impl Layers {
+impl ConfigLayers {
     /// Parses the file's text, and merges the environment variables over it.
     pub(crate) fn read(
         text: &str,
         file: &str,
         environment: &Environment,
-        problems: &mut Problems,
+        problems: &mut ConfigProblems,
     ) -> Result<Self, ConfigError> {
         let (keys, lines) = parse(text, file, problems)?;
-        let merged = Figment::from(Layer { name: FILE.to_owned(), keys });
+        let merged = Figment::from(ConfigLayer { name: FILE.to_owned(), keys });
         let merged = environment::overlay(merged, environment, problems);
         Ok(Self { merged, file: file.to_owned(), lines })
     }
 
     /// Adds a layer of defaults below the others.
     pub(crate) fn over(self, keys: Dict) -> Self {
-        let defaults = Layer { name: DEFAULT.to_owned(), keys };
+        let defaults = ConfigLayer { name: DEFAULT.to_owned(), keys };
         Self { merged: self.merged.join(defaults), ..self }
     }
 
     /// Returns the merged options as a tree in which every value has its location. References in strings are
     /// resolved, and those that cannot be are added to `problems`.
-    pub(crate) fn tree(&self, environment: &Environment, problems: &mut Problems) -> Table {
+    pub(crate) fn tree(&self, environment: &Environment, problems: &mut ConfigProblems) -> ConfigTable {
         self.table(keys(&self.merged), &mut Vec::new(), environment, problems)
     }
 
@@ -81,9 +81,9 @@ impl Layers {
         keys: Dict,
         path: &mut Vec<String>,
         environment: &Environment,
-        problems: &mut Problems,
-    ) -> Table {
-        let mut table = Table::new();
+        problems: &mut ConfigProblems,
+    ) -> ConfigTable {
+        let mut table = ConfigTable::new();
         for (key, value) in keys {
             path.push(key.clone());
             table.extend(self.node(value, path, environment, problems).map(|node| (key, node)));
@@ -97,8 +97,8 @@ impl Layers {
         value: Value,
         path: &mut Vec<String>,
         environment: &Environment,
-        problems: &mut Problems,
-    ) -> Option<Node> {
+        problems: &mut ConfigProblems,
+    ) -> Option<ConfigNode> {
         let at = self.place(&value, path);
         let shown = path.join(".");
         let value = match value {
@@ -128,24 +128,26 @@ impl Layers {
                     path.push(nth.to_string());
                     let node = self.node(item, path, environment, problems);
                     path.pop();
-                    list.extend(node.map(|node| Node { path: shown.clone(), ..node }));
+                    list.extend(node.map(|node| ConfigNode { path: shown.clone(), ..node }));
                 }
                 tree::Value::List(list)
             }
         };
-        Some(Node { at, path: shown, value })
+        Some(ConfigNode { at, path: shown, value })
     }
 
     /// Returns where a value was written. A section that is in the file has that location even if a variable
     /// sets one of its options.
-    fn place(&self, value: &Value, path: &[String]) -> Place {
+    fn place(&self, value: &Value, path: &[String]) -> Location {
         let layer = self.merged.get_metadata(value.tag()).map_or(FILE, |metadata| &*metadata.name);
         let line = self.lines.get(path);
         match (layer, line) {
-            (_, Some(line)) if layer == FILE || value.as_dict().is_some() => Place::line(&self.file, *line),
-            (FILE, _) => Place::file(&self.file),
-            (DEFAULT, _) => Place::line(DEFAULT, 0),
-            (variable, _) => Place::variable(variable),
+            (_, Some(line)) if layer == FILE || value.as_dict().is_some() => {
+                Location::line(&self.file, *line)
+            }
+            (FILE, _) => Location::file(&self.file),
+            (DEFAULT, _) => Location::line(DEFAULT, 0),
+            (variable, _) => Location::variable(variable),
         }
     }
 }
@@ -157,30 +159,35 @@ pub(super) fn keys(merged: &Figment) -> Dict {
 }
 
 /// Parses TOML into figment values, and records the line of each option.
-pub(super) fn parse(text: &str, file: &str, problems: &mut Problems) -> Result<(Dict, Lines), ConfigError> {
-    let text = text::unmarked(text);
+pub(super) fn parse(
+    text: &str,
+    file: &str,
+    problems: &mut ConfigProblems,
+) -> Result<(Dict, LineNumbers), ConfigError> {
+    let text = text::without_bom(text);
     let starts: Vec<usize> = text.match_indices('\n').map(|(at, _)| at + 1).collect();
     let line = |offset: usize| 1 + starts.partition_point(|start| *start <= offset);
     let root = DeTable::parse(text).map_err(|error| {
-        let at = error.span().map_or_else(|| Place::file(file), |span| Place::line(file, line(span.start)));
-        let message = error.span().and_then(|span| text::looks_right(text, span.start));
+        let at =
+            error.span().map_or_else(|| Location::file(file), |span| Location::line(file, line(span.start)));
+        let message = error.span().and_then(|span| text::explain_lookalike(text, span.start));
         let message = message.unwrap_or_else(|| error.message().lines().collect::<Vec<_>>().join(", "));
         ConfigError::one(&at, format!("invalid TOML: {message}"))
     })?;
-    let mut reader = Reader { file, line: &line, lines: Lines::new(), problems };
+    let mut reader = TomlConverter { file, line: &line, lines: LineNumbers::new(), problems };
     let keys = reader.table(root.get_ref(), &mut Vec::new());
     Ok((keys, reader.lines))
 }
 
 /// Converts parsed TOML to figment values, and records their line numbers.
-struct Reader<'r> {
+struct TomlConverter<'r> {
     file: &'r str,
     line: &'r dyn Fn(usize) -> usize,
-    lines: Lines,
-    problems: &'r mut Problems,
+    lines: LineNumbers,
+    problems: &'r mut ConfigProblems,
 }
 
-impl Reader<'_> {
+impl TomlConverter<'_> {
     fn table(&mut self, table: &DeTable<'_>, path: &mut Vec<String>) -> Dict {
         let mut keys = Dict::new();
         for (key, value) in table {
@@ -202,7 +209,7 @@ impl Reader<'_> {
                     Ok(number) => Value::from(number),
                     Err(_) => {
                         let message = format!("{} is out of range", number.as_str());
-                        self.problems.add_invalid(&Place::line(self.file, line), &path.join("."), message);
+                        self.problems.add_invalid(&Location::line(self.file, line), &path.join("."), message);
                         return None;
                     }
                 }

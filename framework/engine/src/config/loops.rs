@@ -5,7 +5,7 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use super::error::Problems;
+use super::error::ConfigProblems;
 use super::section;
 use super::sink::SinkSection;
 use crate::clients::kafka::{Kafka, TopicSink, dead_letter_topic};
@@ -18,7 +18,7 @@ const TOPICS_MAX: usize = 10_000;
 const PLACEHOLDER: &str = "${topic}";
 
 /// A sink that writes to Kafka.
-struct Route<'s> {
+struct KafkaSinkRoute<'s> {
     sink: &'s SinkSection,
     inputs: Topics,
     /// The templates of the topics that it is known to write. A custom connector chooses others itself.
@@ -28,8 +28,8 @@ struct Route<'s> {
 /// A sink, and the topic to which it writes a record.
 type Hop<'s> = (&'s SinkSection, String);
 
-impl<'s> Route<'s> {
-    fn of(sink: &'s SinkSection) -> Option<Self> {
+impl<'s> KafkaSinkRoute<'s> {
+    fn new(sink: &'s SinkSection) -> Option<Self> {
         sink.target.cluster()?;
         let copies = sink.target.kind == <TopicSink as Sink<Kafka>>::KIND;
         let topic = sink.target.own.get("topic").filter(|_| copies).and_then(|node| section::text(node).ok());
@@ -50,11 +50,11 @@ impl<'s> Route<'s> {
     }
 }
 
-pub(super) fn check(sinks: &[SinkSection], problems: &mut Problems) {
-    let routes: Vec<Route<'_>> = sinks.iter().filter_map(Route::of).collect();
+pub(super) fn check(sinks: &[SinkSection], problems: &mut ConfigProblems) {
+    let routes: Vec<KafkaSinkRoute<'_>> = sinks.iter().filter_map(KafkaSinkRoute::new).collect();
     let mut fixed =
         routes.iter().flat_map(|route| &route.outputs).filter(|output| !output.contains(PLACEHOLDER));
-    let Some(hops) = fixed.find_map(|topic| way_back(&routes, topic)) else { return };
+    let Some(hops) = fixed.find_map(|topic| find_cycle(&routes, topic)) else { return };
     let Some((last, topic)) = hops.last() else { return };
     let steps: Vec<String> =
         hops.iter().map(|(sink, output)| format!("sink {} writes it to {output}", sink.name)).collect();
@@ -70,7 +70,7 @@ pub(super) fn check(sinks: &[SinkSection], problems: &mut Problems) {
 }
 
 /// Returns the shortest sequence of hops that brings a record back to the topic where it started.
-fn way_back<'s>(routes: &[Route<'s>], start: &str) -> Option<Vec<Hop<'s>>> {
+fn find_cycle<'s>(routes: &[KafkaSinkRoute<'s>], start: &str) -> Option<Vec<Hop<'s>>> {
     let (mut ways, mut seen) = (VecDeque::from([Vec::<Hop<'s>>::new()]), HashSet::new());
     while let Some(way) = ways.pop_front().filter(|_| seen.len() < TOPICS_MAX) {
         let topic = way.last().map_or(start, |(_, topic)| topic.as_str());

@@ -16,11 +16,11 @@ mod error;
 mod handover;
 mod http;
 mod kafka;
-mod later;
 mod layers;
 mod librdkafka;
 mod located;
 mod loops;
+mod planned;
 mod redact;
 mod registry;
 mod relay;
@@ -64,10 +64,10 @@ pub use crate::util::secret::Secret;
 #[doc(hidden)]
 pub use crate::util::spelling::nearest;
 
-use error::{Place, Problems};
-use layers::Layers;
-use section::Section;
-use tree::{Node, Table, Value};
+use error::{ConfigProblems, Location};
+use layers::ConfigLayers;
+use section::SectionReader;
+use tree::{ConfigNode, ConfigTable, Value};
 
 /// A commented TOML file that lists every option with its default and its meaning.
 pub const REFERENCE: &str = include_str!("reference.toml");
@@ -128,30 +128,30 @@ impl Config {
         environment: &Environment,
         known: &Known<'_>,
     ) -> Result<Self, ConfigError> {
-        let mut problems = Problems::default();
-        let layers = Layers::read(text, name, environment, &mut problems)?;
+        let mut problems = ConfigProblems::default();
+        let layers = ConfigLayers::read(text, name, environment, &mut problems)?;
         let root = layers.tree(environment, &mut problems);
 
-        let node = Node { at: Place::file(name), path: String::new(), value: Value::Table(root) };
-        let mut top = Section::of(node, &mut problems);
+        let node = ConfigNode { at: Location::file(name), path: String::new(), value: Value::Table(root) };
+        let mut top = SectionReader::new(node, &mut problems);
         let [kafka, http, sinks, relays] = ["kafka", "http", "sinks", "relays"].map(|key| top.take(key));
         let registry = top.take("schema_registry");
         top.finish();
 
-        let section = |node: Option<Node>, key: &str| {
-            node.unwrap_or_else(|| Node {
-                at: Place::file(name),
+        let section = |node: Option<ConfigNode>, key: &str| {
+            node.unwrap_or_else(|| ConfigNode {
+                at: Location::file(name),
                 path: key.to_owned(),
-                value: Value::Table(Table::new()),
+                value: Value::Table(ConfigTable::new()),
             })
         };
-        let kafka = kafka::read(Section::of(section(kafka, "kafka"), &mut problems), known.kafka);
-        let http = http::read(Section::of(section(http, "http"), &mut problems));
+        let kafka = kafka::read(SectionReader::new(section(kafka, "kafka"), &mut problems), known.kafka);
+        let http = http::read(SectionReader::new(section(http, "http"), &mut problems));
         let mut read = Vec::new();
-        for (sink, node) in Section::of(section(sinks, "sinks"), &mut problems).rest() {
+        for (sink, node) in SectionReader::new(section(sinks, "sinks"), &mut problems).rest() {
             read.extend(sink::read(&sink, node, known.kinds, &mut problems));
         }
-        for (relay, node) in Section::of(section(relays, "relays"), &mut problems).rest() {
+        for (relay, node) in SectionReader::new(section(relays, "relays"), &mut problems).rest() {
             if read.iter().any(|sink| sink.name == relay) {
                 problems.add(
                     &node.at,
@@ -164,12 +164,14 @@ impl Config {
             read.extend(relay::read(&relay, node, known.kinds, &mut problems));
         }
         if read.is_empty() && problems.is_empty() {
-            problems.add(&Place::file(name), "there is no sink; add a [sinks.<name>] section");
+            problems.add(&Location::file(name), "there is no sink; add a [sinks.<name>] section");
         }
         if let Some(kafka) = &kafka {
             read.iter_mut().for_each(|sink| sink.target.set_cluster(kafka));
         }
-        if let Some(schemas) = registry.and_then(|node| registry::read(Section::of(node, &mut problems))) {
+        if let Some(schemas) =
+            registry.and_then(|node| registry::read(SectionReader::new(node, &mut problems)))
+        {
             read.iter_mut().for_each(|sink| sink.schemas = schemas.clone());
         }
         rules::check(&read, &mut problems);

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Secret;
-use super::section::{self, Section};
-use super::tree::{Node, Value};
+use super::section::{self, SectionReader};
+use super::tree::{ConfigNode, Value};
 use crate::clients::schemas::{RegistrySettings, Schemas};
 
 const LOGIN: [&str; 3] = ["username", "password", "token"];
 const FILES: [&str; 3] = ["ca", "certificate", "key"];
 
-pub(crate) fn read(mut section: Section<'_>) -> Option<Schemas> {
+pub(crate) fn read(mut section: SectionReader<'_>) -> Option<Schemas> {
     let settings = section
         .required("url", "\"http://localhost:8081\"", |node| RegistrySettings::new(section::text(node)?));
     let login = LOGIN.map(|key| section.optional(key, |node| section::secret(node).cloned()));
-    let files = FILES.map(|key| section.optional(key, |node| section::filled(node).map(str::to_owned)));
+    let files = FILES.map(|key| section.optional(key, |node| section::non_empty(node).map(str::to_owned)));
     let headers = section.optional("headers", headers).unwrap_or_default();
     let wait = section.optional("unknown_schema_wait", |node| {
         section::duration(node, Duration::ZERO, RegistrySettings::WAIT_MAX)
@@ -38,11 +38,11 @@ pub(crate) fn read(mut section: Section<'_>) -> Option<Schemas> {
     schemas
 }
 
-fn headers(node: &Node) -> Result<BTreeMap<String, Secret>, String> {
+fn headers(node: &ConfigNode) -> Result<BTreeMap<String, Secret>, String> {
     let Value::Table(table) = &node.value else {
         return Err(format!("expected a table of header names and values, found {}", node.value.kind()));
     };
-    let header = |(name, value): (&String, &Node)| match section::secret(value) {
+    let header = |(name, value): (&String, &ConfigNode)| match section::secret(value) {
         Ok(secret) => Ok((name.clone(), secret.clone())),
         Err(why) => Err(format!("header {name:?}: {why}")),
     };

@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use super::Secret;
-use super::error::{Problems, hint};
-use super::section::{self, Section};
+use super::error::{ConfigProblems, hint};
+use super::section::{self, SectionReader};
 use super::sink::{self, BatchSection, SinkSection};
 use super::target::{self, Kind};
-use super::tree::{Node, Table, Value};
+use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::model::outbox::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDeletes, TopicRule};
 use crate::model::settings::OnBadRecord;
 
@@ -36,15 +36,20 @@ pub struct RelaySection {
     pub on_bad_event: OnBadRecord,
 }
 
-pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Problems) -> Option<SinkSection> {
-    let mut section = Section::of(node, problems);
+pub(super) fn read(
+    name: &str,
+    node: ConfigNode,
+    kinds: &[Kind],
+    problems: &mut ConfigProblems,
+) -> Option<SinkSection> {
+    let mut section = SectionReader::new(node, problems);
     let (path, at) = (section.path.clone(), section.at.clone());
-    let node = |value| Node { at: at.clone(), path: path.clone(), value };
-    let table = section.optional("outbox", |node| target::table_name(section::filled(node)?));
-    let columns = section.take("columns").unwrap_or_else(|| node(Value::Table(Table::new())));
-    let columns = read_columns(Section::of(columns, section.problems));
+    let node = |value| ConfigNode { at: at.clone(), path: path.clone(), value };
+    let table = section.optional("outbox", |node| target::table_name(section::non_empty(node)?));
+    let columns = section.take("columns").unwrap_or_else(|| node(Value::Table(ConfigTable::new())));
+    let columns = read_columns(SectionReader::new(columns, section.problems));
     let topic = section.required("topic", "\"${aggregate_type}.events\"", |node| {
-        TopicRule::parse(section::filled(node)?, &columns)
+        TopicRule::parse(section::non_empty(node)?, &columns)
     });
     let on_bad_event =
         match section.optional("on_bad_event", |node| section::word(node, &["stop", "dead-letter"])) {
@@ -89,15 +94,15 @@ pub(super) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
     Some(sink)
 }
 
-fn read_columns(mut section: Section<'_>) -> Columns {
-    let mut name = |key: &'static str, read: fn(&Node) -> Result<&str, String>| {
+fn read_columns(mut section: SectionReader<'_>) -> Columns {
+    let mut name = |key: &'static str, read: fn(&ConfigNode) -> Result<&str, String>| {
         section.optional(key, |node| read(node).map(str::to_owned)).unwrap_or_else(|| key.to_owned())
     };
     let columns = Columns {
-        position: name("position", section::filled),
-        event_id: name("event_id", section::filled),
-        aggregate_id: name("aggregate_id", section::filled),
-        payload: name("payload", section::filled),
+        position: name("position", section::non_empty),
+        event_id: name("event_id", section::non_empty),
+        aggregate_id: name("aggregate_id", section::non_empty),
+        payload: name("payload", section::non_empty),
         aggregate_type: name("aggregate_type", section::text),
         event_type: name("event_type", section::text),
         headers: name("headers", section::text),

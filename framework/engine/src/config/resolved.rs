@@ -9,10 +9,10 @@ use std::path::Path;
 
 use figment::value::Dict;
 
-use super::error::{ConfigError, Place, Problems};
-use super::layers::{self, DEFAULT, Layers};
+use super::error::{ConfigError, ConfigProblems, Location};
+use super::layers::{self, ConfigLayers, DEFAULT};
 use super::redact::redacted;
-use super::tree::{Node, Table, Value};
+use super::tree::{ConfigNode, ConfigTable, Value};
 use super::{Config, Environment, Kind, Known, REFERENCE, RELAY_REFERENCE, SinkSection, kafka, section};
 use crate::util::secret::Secret;
 use crate::util::units::{show_bytes, show_duration};
@@ -60,15 +60,16 @@ impl Resolved {
         known: &Known<'_>,
     ) -> Result<Self, ConfigError> {
         let config = Config::parse(text, name, environment, known)?;
-        let (nobody, mut problems) = (Environment::default(), Problems::default());
+        let (nobody, mut problems) = (Environment::default(), ConfigProblems::default());
         let examples = [REFERENCE, RELAY_REFERENCE].concat();
         let (reference, _) = layers::parse(&examples, DEFAULT, &mut problems)?;
-        let layers = Layers::read(text, name, environment, &mut problems)?.over(defaults(reference, &config));
+        let layers =
+            ConfigLayers::read(text, name, environment, &mut problems)?.over(defaults(reference, &config));
         let root = layers.tree(environment, &mut problems);
         let reference =
-            Layers::read(&examples, DEFAULT, &nobody, &mut problems)?.tree(&nobody, &mut problems);
+            ConfigLayers::read(&examples, DEFAULT, &nobody, &mut problems)?.tree(&nobody, &mut problems);
         let mut keys = Vec::new();
-        let mut printer = Printer { reference: &reference, kinds: known.kinds, keys: &mut keys };
+        let mut printer = ResolvedPrinter { reference: &reference, kinds: known.kinds, keys: &mut keys };
         printer.kafka(table_in(&root, &["kafka"]).clone(), &config);
         printer.section(&["schema_registry"], table_in(&root, &["schema_registry"]));
         printer.section(&["http"], table_in(&root, &["http"]));
@@ -129,8 +130,8 @@ impl Resolved {
     }
 }
 
-fn table_in<'t>(root: &'t Table, path: &[&str]) -> &'t Table {
-    static NONE: Table = Table::new();
+fn table_in<'t>(root: &'t ConfigTable, path: &[&str]) -> &'t ConfigTable {
+    static NONE: ConfigTable = ConfigTable::new();
     path.iter().fold(root, |table, key| match table.get(*key).map(|node| &node.value) {
         Some(Value::Table(inner)) => inner,
         _ => &NONE,
@@ -174,19 +175,19 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
     reference
 }
 
-fn is_default(at: &Place) -> bool {
+fn is_default(at: &Location) -> bool {
     at.to_string().starts_with("default:")
 }
 
-struct Printer<'r> {
-    reference: &'r Table,
+struct ResolvedPrinter<'r> {
+    reference: &'r ConfigTable,
     kinds: &'r [Kind],
     keys: &'r mut Vec<ResolvedKey>,
 }
 
-impl Printer<'_> {
-    fn kafka(&mut self, given: Table, config: &Config) {
-        let mut flat: BTreeMap<String, Node> = BTreeMap::new();
+impl ResolvedPrinter<'_> {
+    fn kafka(&mut self, given: ConfigTable, config: &Config) {
+        let mut flat: BTreeMap<String, ConfigNode> = BTreeMap::new();
         kafka::flatten(given, "", &mut |name, node| {
             let known = flat.get(&name).is_some_and(|other| other.at.is_variable());
             if !known {
@@ -199,9 +200,9 @@ impl Printer<'_> {
         flat.retain(|name, node| !variable || !kafka::is_brokers(name) || node.at.is_variable());
         for (name, value) in &config.kafka.properties {
             if !flat.contains_key(name) && !kafka::is_brokers(name) {
-                let at = Place::line(DEFAULT, 0);
+                let at = Location::line(DEFAULT, 0);
                 let value = Value::Text(value.clone());
-                flat.insert(name.clone(), Node { at, path: name.clone(), value });
+                flat.insert(name.clone(), ConfigNode { at, path: name.clone(), value });
             }
         }
         let mut names: Vec<&String> = flat.keys().collect();
@@ -213,8 +214,8 @@ impl Printer<'_> {
 
     /// Adds a section's options and then its subsections. They are sorted in the order of the reference, and
     /// then of the file.
-    fn section(&mut self, path: &[&str], section: &Table) {
-        let mut nodes: Vec<(&String, &Node)> = section.iter().collect();
+    fn section(&mut self, path: &[&str], section: &ConfigTable) {
+        let mut nodes: Vec<(&String, &ConfigNode)> = section.iter().collect();
         nodes.sort_by_key(|(key, node)| {
             let known = self.example(path, key).map(|known| known.at.clone());
             (known.is_none(), known.unwrap_or_else(|| node.at.clone()))
@@ -231,7 +232,7 @@ impl Printer<'_> {
         }
     }
 
-    fn key(&mut self, path: &[&str], key: &str, node: &Node) {
+    fn key(&mut self, path: &[&str], key: &str, node: &ConfigNode) {
         let value = self.typed(path, key, node);
         let (from, remark) = match &node.at {
             at if is_default(at) => (DEFAULT.to_owned(), DEFAULT.to_owned()),
@@ -250,7 +251,7 @@ impl Printer<'_> {
     }
 
     /// Returns an option's entry in the reference. The options of a sink are looked up in its example.
-    fn example(&self, path: &[&str], key: &str) -> Option<&Node> {
+    fn example(&self, path: &[&str], key: &str) -> Option<&ConfigNode> {
         let mut path = path.to_vec();
         if let ["sinks" | "relays", name, ..] = path.as_mut_slice() {
             *name = "example";
@@ -262,7 +263,7 @@ impl Printer<'_> {
     }
 
     /// Converts the text of a variable to the number, boolean or list that a file would have for this option.
-    fn typed(&self, path: &[&str], key: &str, node: &Node) -> Value {
+    fn typed(&self, path: &[&str], key: &str, node: &ConfigNode) -> Value {
         let Value::Text(text) = &node.value else { return node.value.clone() };
         let is_registry = path.first() == Some(&"schema_registry");
         if !node.at.is_variable() || path == ["kafka"] || (is_registry && key != "ignore_rules") {
@@ -277,7 +278,7 @@ impl Printer<'_> {
                 Ok(items) => Value::List(
                     items
                         .into_iter()
-                        .map(|item| Node { value: Value::Text(Secret::literal(item)), ..node.clone() })
+                        .map(|item| ConfigNode { value: Value::Text(Secret::literal(item)), ..node.clone() })
                         .collect(),
                 ),
                 Err(_) => node.value.clone(),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::error::Problems;
+use super::error::ConfigProblems;
 use super::sink::SinkSection;
 use crate::model::settings::payload_limit;
 use crate::util::units::show_bytes;
@@ -10,7 +10,7 @@ use crate::util::units::show_bytes;
 /// A writer must be able to hold one record of Kafka's default limit.
 const LEAST_PAYLOAD: u64 = 1 << 20;
 
-pub(crate) fn check(sinks: &[SinkSection], problems: &mut Problems) {
+pub(crate) fn check(sinks: &[SinkSection], problems: &mut ConfigProblems) {
     let mut groups: BTreeMap<&str, &str> = BTreeMap::new();
     for sink in sinks {
         if let Some(other) = groups.insert(&sink.group, &sink.name) {
@@ -27,7 +27,7 @@ pub(crate) fn check(sinks: &[SinkSection], problems: &mut Problems) {
     }
 }
 
-fn memory(sink: &SinkSection, problems: &mut Problems) {
+fn memory(sink: &SinkSection, problems: &mut ConfigProblems) {
     let writers = i64::try_from(sink.writers).unwrap_or(i64::MAX);
     let limit = payload_limit(sink.memory, writers);
     let needed = |payload: u64| show_bytes(payload * 3 * sink.writers as u64);

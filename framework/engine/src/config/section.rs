@@ -5,38 +5,38 @@
 
 use std::time::Duration;
 
-use super::error::{Place, Problems, hint};
-use super::later;
-use super::tree::{Node, Table, Value};
+use super::error::{ConfigProblems, Location, hint};
+use super::planned;
+use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::util::secret::Secret;
 use crate::util::units;
 
 /// Reads the options of one configuration section, and collects their errors.
-pub(crate) struct Section<'p> {
+pub(crate) struct SectionReader<'p> {
     pub(crate) path: String,
-    pub(crate) at: Place,
-    table: Table,
+    pub(crate) at: Location,
+    table: ConfigTable,
     known: Vec<&'static str>,
-    pub(crate) problems: &'p mut Problems,
+    pub(crate) problems: &'p mut ConfigProblems,
 }
 
-impl<'p> Section<'p> {
+impl<'p> SectionReader<'p> {
     /// Starts to read a node as a section. If it is not a table, an error is recorded and the section is
     /// empty.
-    pub(crate) fn of(node: Node, problems: &'p mut Problems) -> Self {
-        let Node { at, path, value } = node;
+    pub(crate) fn new(node: ConfigNode, problems: &'p mut ConfigProblems) -> Self {
+        let ConfigNode { at, path, value } = node;
         let table = match value {
             Value::Table(table) => table,
             other => {
                 problems.add_invalid(&at, &path, format!("expected a table, found {}", other.kind()));
-                Table::new()
+                ConfigTable::new()
             }
         };
         Self { path, at, table, known: Vec::new(), problems }
     }
 
     /// Removes an option and returns its node, for the caller to parse.
-    pub(crate) fn take(&mut self, key: &'static str) -> Option<Node> {
+    pub(crate) fn take(&mut self, key: &'static str) -> Option<ConfigNode> {
         self.known.push(key);
         self.table.remove(key)
     }
@@ -45,7 +45,7 @@ impl<'p> Section<'p> {
     pub(crate) fn optional<T>(
         &mut self,
         key: &'static str,
-        read: impl FnOnce(&Node) -> Result<T, String>,
+        read: impl FnOnce(&ConfigNode) -> Result<T, String>,
     ) -> Option<T> {
         let node = self.take(key)?;
         match read(&node) {
@@ -62,7 +62,7 @@ impl<'p> Section<'p> {
         &mut self,
         key: &'static str,
         example: &str,
-        read: impl FnOnce(&Node) -> Result<T, String>,
+        read: impl FnOnce(&ConfigNode) -> Result<T, String>,
     ) -> Option<T> {
         if !self.table.contains_key(key) {
             self.known.push(key);
@@ -82,12 +82,12 @@ impl<'p> Section<'p> {
     }
 
     /// Returns the location of an option that has not been removed yet, or else that of the section.
-    pub(crate) fn place_of(&self, key: &str) -> Place {
+    pub(crate) fn location_of(&self, key: &str) -> Location {
         self.table.get(key).map_or_else(|| self.at.clone(), |node| node.at.clone())
     }
 
     /// Removes and returns all unread options, for another reader to parse.
-    pub(crate) fn rest(&mut self) -> Table {
+    pub(crate) fn rest(&mut self) -> ConfigTable {
         std::mem::take(&mut self.table)
     }
 
@@ -102,7 +102,7 @@ impl<'p> Section<'p> {
 /// Returns the error message for an unknown option.
 pub(crate) fn unknown(key: &str, section: &str, known: &[&str]) -> String {
     let place = if section.is_empty() { "at the top level".to_owned() } else { format!("in [{section}]") };
-    if later::key(section, key) {
+    if planned::key(section, key) {
         return format!("option {key:?} {place} is not supported yet: it is planned for a later version");
     }
     if section.ends_with(".target") {
@@ -116,12 +116,12 @@ pub(crate) fn unknown(key: &str, section: &str, known: &[&str]) -> String {
 }
 
 /// Reads a string, with its references resolved.
-pub(crate) fn text(node: &Node) -> Result<&str, String> {
+pub(crate) fn text(node: &ConfigNode) -> Result<&str, String> {
     secret(node).map(Secret::expose)
 }
 
 /// Reads a string as a secret, which keeps its template.
-pub(crate) fn secret(node: &Node) -> Result<&Secret, String> {
+pub(crate) fn secret(node: &ConfigNode) -> Result<&Secret, String> {
     match &node.value {
         Value::Text(text) => Ok(text),
         other => Err(format!("expected a string, found {}", other.kind())),
@@ -129,7 +129,7 @@ pub(crate) fn secret(node: &Node) -> Result<&Secret, String> {
 }
 
 /// Reads a string that must not be empty.
-pub(crate) fn filled(node: &Node) -> Result<&str, String> {
+pub(crate) fn non_empty(node: &ConfigNode) -> Result<&str, String> {
     match text(node)? {
         "" => Err("must not be empty".to_owned()),
         text => Ok(text),
@@ -137,7 +137,7 @@ pub(crate) fn filled(node: &Node) -> Result<&str, String> {
 }
 
 /// Reads an integer within the given bounds.
-pub(crate) fn integer(node: &Node, least: i64, most: i64) -> Result<i64, String> {
+pub(crate) fn integer(node: &ConfigNode, least: i64, most: i64) -> Result<i64, String> {
     let number = match &node.value {
         Value::Integer(number) => *number,
         Value::Text(text) if node.at.is_variable() => text
@@ -155,7 +155,7 @@ pub(crate) fn integer(node: &Node, least: i64, most: i64) -> Result<i64, String>
 }
 
 /// Reads a boolean.
-pub(crate) fn boolean(node: &Node) -> Result<bool, String> {
+pub(crate) fn boolean(node: &ConfigNode) -> Result<bool, String> {
     match &node.value {
         Value::Boolean(boolean) => Ok(*boolean),
         Value::Text(text) if node.at.is_variable() => {
@@ -166,7 +166,7 @@ pub(crate) fn boolean(node: &Node) -> Result<bool, String> {
 }
 
 /// Reads a duration within the given bounds.
-pub(crate) fn duration(node: &Node, least: Duration, most: Duration) -> Result<Duration, String> {
+pub(crate) fn duration(node: &ConfigNode, least: Duration, most: Duration) -> Result<Duration, String> {
     let duration = with_unit(node, units::duration, "\"20 s\"")?;
     if (least..=most).contains(&duration) {
         return Ok(duration);
@@ -176,7 +176,7 @@ pub(crate) fn duration(node: &Node, least: Duration, most: Duration) -> Result<D
 }
 
 /// Reads a size in bytes within the given bounds.
-pub(crate) fn bytes(node: &Node, least: u64, most: u64) -> Result<u64, String> {
+pub(crate) fn bytes(node: &ConfigNode, least: u64, most: u64) -> Result<u64, String> {
     let size = with_unit(node, units::bytes, "\"4 MiB\"")?;
     if (least..=most).contains(&size) {
         return Ok(size);
@@ -186,7 +186,7 @@ pub(crate) fn bytes(node: &Node, least: u64, most: u64) -> Result<u64, String> {
 }
 
 fn with_unit<T>(
-    node: &Node,
+    node: &ConfigNode,
     read: impl FnOnce(&str) -> Result<T, String>,
     example: &str,
 ) -> Result<T, String> {
@@ -197,7 +197,7 @@ fn with_unit<T>(
 }
 
 /// Reads a string that must be one of `words`.
-pub(crate) fn word<'w>(node: &Node, words: &[&'w str]) -> Result<&'w str, String> {
+pub(crate) fn word<'w>(node: &ConfigNode, words: &[&'w str]) -> Result<&'w str, String> {
     let text = text(node)?;
     if let Some(word) = words.iter().find(|word| **word == text) {
         return Ok(word);
@@ -207,7 +207,7 @@ pub(crate) fn word<'w>(node: &Node, words: &[&'w str]) -> Result<&'w str, String
 
 /// Reads a list of strings. In a variable, the list is either separated by commas or written as in TOML, such
 /// as `["a", "^b{1,2}"]`.
-pub(crate) fn strings(node: &Node) -> Result<Vec<(Place, String)>, String> {
+pub(crate) fn strings(node: &ConfigNode) -> Result<Vec<(Location, String)>, String> {
     match &node.value {
         Value::List(items) => items
             .iter()

@@ -6,12 +6,12 @@ use serde::de::DeserializeOwned;
 
 use super::choice::ONE_WRITER;
 use super::de;
-use super::error::{ConfigError, Place, Problems, hint};
+use super::error::{ConfigError, ConfigProblems, Location, hint};
 use super::handover::handover_conflict;
 use super::relay::RelaySection;
-use super::section::{self, Section};
+use super::section::{self, SectionReader};
 use super::target::{self, Kind, TargetSection};
-use super::tree::{Node, Table, Value};
+use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::schemas::Schemas;
 use crate::model::inbox::Dedupe;
 use crate::model::position::StartPolicy;
@@ -74,8 +74,8 @@ pub struct SinkSection {
     /// The `[sinks.<name>.target]` section.
     pub target: TargetSection,
     /// The sections `table` and `tables`, for the sinks that accept them.
-    pub(crate) tables: Table,
-    pub(crate) places: Places,
+    pub(crate) tables: ConfigTable,
+    pub(crate) places: OptionLocations,
     pub(crate) relay: Option<Box<RelaySection>>,
 }
 
@@ -94,13 +94,13 @@ pub struct BatchSection {
 /// The locations of the options that rules across sections report errors for. All values compare equal, so
 /// that locations do not affect the equality of configurations.
 #[derive(Clone, Debug)]
-pub(crate) struct Places {
-    pub(crate) group: Place,
-    pub(crate) memory: Place,
-    pub(crate) batch_bytes: Option<Place>,
+pub(crate) struct OptionLocations {
+    pub(crate) group: Location,
+    pub(crate) memory: Location,
+    pub(crate) batch_bytes: Option<Location>,
 }
 
-impl PartialEq for Places {
+impl PartialEq for OptionLocations {
     fn eq(&self, _: &Self) -> bool {
         true
     }
@@ -133,12 +133,17 @@ impl SinkSection {
         let mut keys = self.target.own.clone();
         keys.extend(self.tables.clone());
         let path = format!("sinks.{}.target", self.name);
-        let root = Node { at: self.target.at.clone(), path, value: Value::Table(keys) };
+        let root = ConfigNode { at: self.target.at.clone(), path, value: Value::Table(keys) };
         de::from_node(root, &self.topics)
     }
 }
 
-pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Problems) -> Option<SinkSection> {
+pub(crate) fn read(
+    name: &str,
+    node: ConfigNode,
+    kinds: &[Kind],
+    problems: &mut ConfigProblems,
+) -> Option<SinkSection> {
     if !is_name(name) {
         problems.add(
             &node.at,
@@ -148,16 +153,16 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
             ),
         );
     }
-    let mut section = Section::of(node, problems);
-    let group_at = section.place_of("group");
-    let memory_at = section.place_of("memory");
+    let mut section = SectionReader::new(node, problems);
+    let group_at = section.location_of("group");
+    let memory_at = section.location_of("memory");
     let topics = section.required("topics", "[\"orders\"]", |node| Ok(node.clone()));
-    let group = section.optional("group", |node| group(section::filled(node)?));
-    let start_at = section.place_of("start");
+    let group = section.optional("group", |node| group(section::non_empty(node)?));
+    let start_at = section.location_of("start");
     let (start, start_group) = section.optional("start", start).unwrap_or_default();
-    let mirror_at = section.place_of("mirror_offsets");
+    let mirror_at = section.location_of("mirror_offsets");
     let mirror_offsets = section.optional("mirror_offsets", section::boolean).unwrap_or_default();
-    let writers_at = section.place_of("writers");
+    let writers_at = section.location_of("writers");
     let writers = section.optional("writers", |node| section::integer(node, 1, 64));
     let batch_node = section.take("batch");
     let memory = section.optional("memory", |node| section::bytes(node, 1 << 20, 1 << 40)).unwrap_or(MEMORY);
@@ -174,7 +179,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         .unwrap_or(FOREIGN_KEY_WAIT);
     let into_rows = section.optional("into_rows", |node| section::word(node, &["accept"])).is_some();
     let dedupe = dedupe(&mut section);
-    let mut tables = Table::new();
+    let mut tables = ConfigTable::new();
     for key in ["table", "tables"] {
         if let Some(node) = section.take(key) {
             tables.insert(key.to_owned(), node);
@@ -187,7 +192,7 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
 
     let (topics, read) = topics.map(|node| read_topics(&node, problems)).unwrap_or_default();
     check_tables(&tables, &read, &path, problems);
-    let target = target.and_then(|node| target::read(Section::of(node, problems), kinds));
+    let target = target.and_then(|node| target::read(SectionReader::new(node, problems), kinds));
     let kind = target.as_ref().and_then(|target| kinds.iter().find(|kind| kind.name == target.kind));
     let writers = match (kind, writers) {
         (Some(kind), Some(given)) if kind.one_writer && given > 1 => {
@@ -233,13 +238,13 @@ pub(crate) fn read(name: &str, node: Node, kinds: &[Kind], problems: &mut Proble
         dedupe,
         target,
         tables,
-        places: Places { group: group_at, memory: memory_at, batch_bytes: bytes_at },
+        places: OptionLocations { group: group_at, memory: memory_at, batch_bytes: bytes_at },
         relay: None,
         schemas: Schemas::default(),
     })
 }
 
-fn bytes_place(batch: &Node) -> Option<Place> {
+fn bytes_place(batch: &ConfigNode) -> Option<Location> {
     match &batch.value {
         Value::Table(table) => table.get("bytes").map(|node| node.at.clone()),
         _ => None,
@@ -247,19 +252,19 @@ fn bytes_place(batch: &Node) -> Option<Place> {
 }
 
 pub(super) fn read_batch(
-    node: Option<Node>,
+    node: Option<ConfigNode>,
     limit: u64,
     linger: Duration,
     parent: &str,
-    at: &Place,
-    problems: &mut Problems,
+    at: &Location,
+    problems: &mut ConfigProblems,
 ) -> BatchSection {
-    let node = node.unwrap_or_else(|| Node {
+    let node = node.unwrap_or_else(|| ConfigNode {
         at: at.clone(),
         path: format!("{parent}.batch"),
-        value: Value::Table(Table::new()),
+        value: Value::Table(ConfigTable::new()),
     });
-    let mut section = Section::of(node, problems);
+    let mut section = SectionReader::new(node, problems);
     let rows = section.optional("rows", |node| section::integer(node, 1, 1_000_000)).unwrap_or(BATCH_ROWS);
     let bytes = section
         .optional("bytes", |node| section::bytes(node, 1 << 10, 1 << 29))
@@ -271,7 +276,7 @@ pub(super) fn read_batch(
     BatchSection { rows: usize::try_from(rows).unwrap_or(1), bytes, linger }
 }
 
-fn read_topics(node: &Node, problems: &mut Problems) -> (Vec<String>, Topics) {
+fn read_topics(node: &ConfigNode, problems: &mut ConfigProblems) -> (Vec<String>, Topics) {
     let mut read = Topics::default();
     let mut topics = Vec::new();
     let listed = match section::strings(node) {
@@ -294,7 +299,7 @@ fn read_topics(node: &Node, problems: &mut Problems) -> (Vec<String>, Topics) {
 }
 
 /// Rejects table mappings for topics that the sink does not read, because they would be silently ignored.
-fn check_tables(tables: &Table, topics: &Topics, path: &str, problems: &mut Problems) {
+fn check_tables(tables: &ConfigTable, topics: &Topics, path: &str, problems: &mut ConfigProblems) {
     let Some(Value::Table(by_topic)) = tables.get("tables").map(|node| &node.value) else { return };
     // An invalid list of topics has already been reported.
     if topics.is_empty() {
@@ -313,7 +318,7 @@ fn check_tables(tables: &Table, topics: &Topics, path: &str, problems: &mut Prob
     }
 }
 
-fn dedupe(section: &mut Section<'_>) -> Option<Dedupe> {
+fn dedupe(section: &mut SectionReader<'_>) -> Option<Dedupe> {
     let mut is_given = false;
     let dedupe = section.optional("dedupe", |node| {
         is_given = true;
@@ -355,7 +360,7 @@ fn group(text: &str) -> Result<String, String> {
 }
 
 /// Reads the option `start`, which is a start policy or `group:NAME`.
-fn start(node: &Node) -> Result<(StartPolicy, Option<String>), String> {
+fn start(node: &ConfigNode) -> Result<(StartPolicy, Option<String>), String> {
     const EXAMPLE: &str = "\"group:connect-orders\"";
     match section::text(node).ok().and_then(|text| text.strip_prefix("group:")) {
         Some(name) if name.is_empty() || name != name.trim() || name.contains('\0') => {
@@ -369,7 +374,7 @@ fn start(node: &Node) -> Result<(StartPolicy, Option<String>), String> {
 }
 
 /// Reads a start policy. `other_values` lists what else the key accepts, for the error message.
-fn policy(node: &Node, other_values: &str) -> Result<StartPolicy, String> {
+fn policy(node: &ConfigNode, other_values: &str) -> Result<StartPolicy, String> {
     let text = match &node.value {
         Value::Time(time) => time.as_str(),
         _ => section::text(node)?,
@@ -391,14 +396,14 @@ pub fn parse_policy(text: &str) -> Option<StartPolicy> {
     }
 }
 
-fn on_expired(node: &Node) -> Result<OnExpired, String> {
+fn on_expired(node: &ConfigNode) -> Result<OnExpired, String> {
     if matches!(&node.value, Value::Text(text) if text.expose() == "stop") {
         return Ok(OnExpired::Stop);
     }
     policy(node, "stop, ").map(OnExpired::Continue)
 }
 
-fn on_bad_record(node: &Node) -> Result<OnBadRecord, String> {
+fn on_bad_record(node: &ConfigNode) -> Result<OnBadRecord, String> {
     if let Value::Table(_) = &node.value {
         return Err("a policy with a limit (stop_after) is planned for a later version; write \"stop\", \"dead-letter\" or \"skip\"".to_owned());
     }
@@ -408,7 +413,7 @@ fn on_bad_record(node: &Node) -> Result<OnBadRecord, String> {
 }
 
 /// Reads the option `bad_records_max`, such as `10_000`, `"90 % of 1000"` or `"none"`.
-fn bad_records_max(node: &Node) -> Result<Option<BadRecordsMax>, String> {
+fn bad_records_max(node: &ConfigNode) -> Result<Option<BadRecordsMax>, String> {
     const MOST: i64 = 1_000_000_000;
     let text = match &node.value {
         Value::Text(text) => text.expose(),

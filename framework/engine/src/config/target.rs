@@ -4,11 +4,11 @@
 use std::fmt;
 
 use super::choice::Choice;
-use super::error::Place;
+use super::error::Location;
 use super::kafka::KafkaSection;
-use super::section::{self, Section};
-use super::tree::Table;
-use super::{address, later};
+use super::section::{self, SectionReader};
+use super::tree::ConfigTable;
+use super::{address, planned};
 use crate::util::secret::Secret;
 
 /// The options of the connection. A sink may have further ones.
@@ -83,8 +83,8 @@ pub struct TargetSection {
     /// The definition of the sink's kind.
     known: Option<Kind>,
     cluster: Option<KafkaSection>,
-    pub(crate) own: Table,
-    pub(crate) at: Place,
+    pub(crate) own: ConfigTable,
+    pub(crate) at: Location,
 }
 
 impl PartialEq for TargetSection {
@@ -144,7 +144,7 @@ impl fmt::Debug for TargetSection {
     }
 }
 
-pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSection> {
+pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[Kind]) -> Option<TargetSection> {
     let names: Vec<&str> = kinds.iter().map(|kind| kind.name).collect();
     let (example, url_example) = kinds.first().map_or(("", ""), |kind| (kind.name, kind.example));
     let kind = section
@@ -167,18 +167,20 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
         }
         section::secret(node).cloned()
     });
-    let offsets = section.optional("offsets", |node| table_name(section::filled(node)?));
+    let offsets = section.optional("offsets", |node| table_name(section::non_empty(node)?));
     let durability = section.optional("durability", |node| match section::word(node, &Durability::WORDS)? {
-        "asynchronous" => held(known, Choice::AsynchronousCommit).map(|()| Durability::Asynchronous),
+        "asynchronous" => {
+            require_support(known, Choice::AsynchronousCommit).map(|()| Durability::Asynchronous)
+        }
         _ => Ok(Durability::Synchronous),
     });
     let pooler = section.optional("pooler", |node| match section::boolean(node)? {
-        true => held(known, Choice::Pooler).map(|()| true),
+        true => require_support(known, Choice::Pooler).map(|()| true),
         false => Ok(false),
     });
-    let mut own = Table::new();
+    let mut own = ConfigTable::new();
     for (key, node) in section.rest() {
-        if later::key(&section.path, &key) {
+        if planned::key(&section.path, &key) {
             section.problems.add(&node.at, section::unknown(&key, &section.path, &[]));
         } else {
             own.insert(key, node);
@@ -198,7 +200,7 @@ pub(crate) fn read(mut section: Section<'_>, kinds: &[Kind]) -> Option<TargetSec
     })
 }
 
-fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
+fn to_kafka(mut section: SectionReader<'_>, kind: &Kind) -> TargetSection {
     let one_cluster = "the target is always the cluster configured in [kafka], because a transaction cannot span two \
          clusters";
     let of_databases = "this option applies only to databases, and the target is a Kafka cluster";
@@ -226,7 +228,7 @@ fn to_kafka(mut section: Section<'_>, kind: &Kind) -> TargetSection {
 }
 
 /// Returns an error if the store of this kind does not support a feature.
-fn held(kind: Option<&Kind>, choice: Choice) -> Result<(), String> {
+fn require_support(kind: Option<&Kind>, choice: Choice) -> Result<(), String> {
     match kind.and_then(|kind| Some((kind.name, (kind.refuses)(choice)?))) {
         Some((kind, why)) => Err(format!("this is not supported for kind = {kind:?}: {why}")),
         None => Ok(()),

@@ -5,23 +5,23 @@
 
 use std::path::Path;
 
-use super::error::{ConfigError, Place};
+use super::error::{ConfigError, Location};
 
 /// The byte order mark, which Windows puts at the start of UTF-8 files.
-const MARK: char = '\u{feff}';
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Reads a file as UTF-8 text.
 pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
         let remedy = "specify another file with --config, or create one with \"oncesink init\"";
-        ConfigError::one(&Place::file(&name), format!("cannot be read: {error}; {remedy}"))
+        ConfigError::one(&Location::file(&name), format!("cannot be read: {error}; {remedy}"))
     })?;
     decoded(bytes, &name)
 }
 
 pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
-    let file = Place::file(name);
+    let file = Location::file(name);
     // Half of the bytes in a UTF-16 file are zero, and a zero byte never occurs in other text.
     if bytes.starts_with(&[0xff, 0xfe])
         || bytes.starts_with(&[0xfe, 0xff])
@@ -38,7 +38,7 @@ pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError>
         let bytes = error.as_bytes();
         let line = 1 + bytes[..at].iter().filter(|b| **b == b'\n').count();
         ConfigError::one(
-            &Place::line(name, line),
+            &Location::line(name, line),
             format!(
                 "the byte 0x{:02X} is not valid UTF-8: the file was probably saved as Windows-1252 or \
                  Latin-1; save it as UTF-8, or convert it with: iconv -f WINDOWS-1252 -t UTF-8",
@@ -49,13 +49,13 @@ pub(super) fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError>
 }
 
 /// Removes a leading byte order mark.
-pub(super) fn unmarked(text: &str) -> &str {
-    text.strip_prefix(MARK).unwrap_or(text)
+pub(super) fn without_bom(text: &str) -> &str {
+    text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text)
 }
 
 /// The characters that look like quotes or spaces but are not in TOML, each with a description and its
 /// replacement.
-const ALIKE: [(&str, &str, &str); 3] = [
+const LOOKALIKES: [(&str, &str, &str); 3] = [
     ("\u{201c}\u{201d}\u{201e}\u{201f}\u{ab}\u{bb}\u{2033}", "a curly quote", "\""),
     ("\u{2018}\u{2019}\u{201a}\u{201b}\u{2032}\u{b4}", "a curly quote", "'"),
     (
@@ -66,7 +66,7 @@ const ALIKE: [(&str, &str, &str); 3] = [
 ];
 
 /// Explains a TOML syntax error by the first lookalike character in its line, and gives its column.
-pub(super) fn looks_right(text: &str, offset: usize) -> Option<String> {
+pub(super) fn explain_lookalike(text: &str, offset: usize) -> Option<String> {
     let begin = text.get(..offset)?.rfind('\n').map_or(0, |at| at + 1);
     let line = text[begin..].lines().next()?;
     if line.trim_start().starts_with("```") {
@@ -74,7 +74,7 @@ pub(super) fn looks_right(text: &str, offset: usize) -> Option<String> {
     }
     let (column, character, (_, what, right)) =
         line.chars().enumerate().find_map(|(column, character)| {
-            let found = ALIKE.into_iter().find(|(alike, ..)| alike.contains(character))?;
+            let found = LOOKALIKES.into_iter().find(|(alike, ..)| alike.contains(character))?;
             Some((column + 1, character, found))
         })?;
     let shown = if right == " " { String::new() } else { format!(" {character}") };
@@ -115,7 +115,7 @@ mod tests {
             ),
             "{said}"
         );
-        assert_eq!(unmarked(&decoded(b"\xef\xbb\xbfa = 1".to_vec(), "f").unwrap()), "a = 1");
+        assert_eq!(without_bom(&decoded(b"\xef\xbb\xbfa = 1".to_vec(), "f").unwrap()), "a = 1");
     }
 
     #[test]
@@ -127,7 +127,7 @@ mod tests {
             ("b = x", 4, None),
             ("```toml\nb = 1", 0, Some("``` is Markdown")),
         ] {
-            let found = looks_right(text, offset);
+            let found = explain_lookalike(text, offset);
             assert_eq!(found.is_some(), said.is_some(), "{text}: {found:?}");
             assert!(found.unwrap_or_default().starts_with(said.unwrap_or_default()), "{text}");
         }

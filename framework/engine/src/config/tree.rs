@@ -5,20 +5,20 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::error::Place;
+use super::error::Location;
 use crate::util::secret::Secret;
 
-pub(crate) type Table = BTreeMap<String, Node>;
+pub(crate) type ConfigTable = BTreeMap<String, ConfigNode>;
 
 /// A configuration value with its location and its path, such as `sinks.orders.batch.rows`.
 #[derive(Clone, PartialEq)]
-pub(crate) struct Node {
-    pub(crate) at: Place,
+pub(crate) struct ConfigNode {
+    pub(crate) at: Location,
     pub(crate) path: String,
     pub(crate) value: Value,
 }
 
-impl Node {
+impl ConfigNode {
     /// Redacts a message that may quote this value, by hiding the parts that came from secret files or
     /// variables.
     pub(crate) fn hidden_in(&self, message: String) -> String {
@@ -39,8 +39,8 @@ pub(crate) enum Value {
     Boolean(bool),
     /// A date or time written without quotes.
     Time(String),
-    List(Vec<Node>),
-    Table(Table),
+    List(Vec<ConfigNode>),
+    Table(ConfigTable),
 }
 
 impl Value {
@@ -57,7 +57,7 @@ impl Value {
     }
 }
 
-impl fmt::Debug for Node {
+impl fmt::Debug for ConfigNode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.value {
             Value::Table(table) => f.debug_map().entries(table).finish(),

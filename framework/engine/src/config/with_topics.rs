@@ -5,11 +5,11 @@ use std::marker::PhantomData;
 
 use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 
-use super::de::{Failed, Items};
-use super::tree::{Node, Value};
+use super::de::{DeserializeError, ListAccess};
+use super::tree::{ConfigNode, Value};
 use crate::model::topics::Topics;
 
-/// The name of the newtype by which [`Root`] recognizes a request for the topics.
+/// The name of the newtype by which [`SinkConfigDeserializer`] recognizes a request for the topics.
 const NAME: &str = "oncesink::WithTopics";
 
 /// A sink's whole configuration, and the topics that the sink reads.
@@ -28,7 +28,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithTopics<T> {
     }
 }
 
-/// Takes the topics and the value from [`Root`], and only the value from any other deserializer.
+/// Takes the topics and the value from [`SinkConfigDeserializer`], and only the value from any other deserializer.
 struct WithTopicsVisitor<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for WithTopicsVisitor<T> {
@@ -52,19 +52,19 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for WithTopicsVisitor<T> {
 }
 
 /// The deserializer for a sink's configuration. It behaves like its node, and also supplies [`WithTopics`].
-pub(super) struct Root<'t> {
-    pub(super) node: Node,
+pub(super) struct SinkConfigDeserializer<'t> {
+    pub(super) node: ConfigNode,
     pub(super) topics: &'t [String],
 }
 
-impl<'de> Deserializer<'de> for Root<'_> {
-    type Error = Failed;
+impl<'de> Deserializer<'de> for SinkConfigDeserializer<'_> {
+    type Error = DeserializeError;
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         self.node.deserialize_any(visitor)
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Failed> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         visitor.visit_some(self)
     }
 
@@ -72,16 +72,16 @@ impl<'de> Deserializer<'de> for Root<'_> {
         self,
         name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, Failed> {
+    ) -> Result<V::Value, DeserializeError> {
         let Self { node, topics } = self;
         if name != NAME {
             return node.deserialize_newtype_struct(name, visitor);
         }
-        let beside = |value| Node { at: node.at.clone(), path: node.path.clone(), value };
+        let beside = |value| ConfigNode { at: node.at.clone(), path: node.path.clone(), value };
         // `Value::Time` is the one kind of text in which no reference is replaced.
         let listed = topics.iter().map(|topic| beside(Value::Time(topic.clone()))).collect();
         let listed = beside(Value::List(listed));
-        visitor.visit_seq(Items(vec![listed, node].into_iter()))
+        visitor.visit_seq(ListAccess(vec![listed, node].into_iter()))
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -89,7 +89,7 @@ impl<'de> Deserializer<'de> for Root<'_> {
         name: &'static str,
         variants: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Failed> {
+    ) -> Result<V::Value, DeserializeError> {
         self.node.deserialize_enum(name, variants, visitor)
     }
 

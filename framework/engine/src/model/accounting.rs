@@ -62,7 +62,7 @@ impl PartialEq for Written {
 /// How many records of one topic a batch read, and what happened to them.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicBooks {
+pub struct TopicCounts {
     pub(crate) topic: Arc<str>,
     pub(crate) read: usize,
     pub(crate) counts: Counts,
@@ -72,7 +72,7 @@ pub struct TopicBooks {
     pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
 }
 
-impl TopicBooks {
+impl TopicCounts {
     fn new(topic: &Arc<str>) -> Self {
         Self {
             topic: Arc::clone(topic),
@@ -91,19 +91,19 @@ impl TopicBooks {
 }
 
 /// Returns the framework's own counts for each topic: the records read, the duplicates and the bad records.
-fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicBooks> {
-    let mut opened: BTreeMap<Arc<str>, TopicBooks> = BTreeMap::new();
+fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicCounts> {
+    let mut opened: BTreeMap<Arc<str>, TopicCounts> = BTreeMap::new();
     for part in batch.parts() {
         let topic = &part.topic_partition().topic;
-        let books = opened.entry(Arc::clone(topic)).or_insert_with(|| TopicBooks::new(topic));
-        books.read += part.read();
-        books.duplicates += part.duplicates();
+        let topic_counts = opened.entry(Arc::clone(topic)).or_insert_with(|| TopicCounts::new(topic));
+        topic_counts.read += part.read();
+        topic_counts.duplicates += part.duplicates();
         for (_, bad) in part.bad_records() {
             match part.policy_at(bad.offset, policy) {
                 // This policy leaves out no bad records. If it did, the counts would not add up.
                 OnBadRecord::Stop => {}
-                OnBadRecord::DeadLetter => *books.dead_lettered.entry(bad.code()).or_default() += 1,
-                OnBadRecord::Skip => books.counts.skipped += 1,
+                OnBadRecord::DeadLetter => *topic_counts.dead_lettered.entry(bad.code()).or_default() += 1,
+                OnBadRecord::Skip => topic_counts.counts.skipped += 1,
             }
         }
     }
@@ -142,7 +142,7 @@ impl Written {
     /// # Errors
     ///
     /// Returns a description of the difference if the counts do not add up.
-    pub(crate) fn books(&self, batch: &Batch, policy: OnBadRecord) -> Result<Vec<TopicBooks>, String> {
+    pub(crate) fn reconcile(&self, batch: &Batch, policy: OnBadRecord) -> Result<Vec<TopicCounts>, String> {
         let mut given: BTreeMap<&Arc<str>, usize> = BTreeMap::new();
         for part in batch.parts() {
             *given.entry(&part.topic_partition().topic).or_default() += part.len();
@@ -161,18 +161,19 @@ impl Written {
             if counts.total() != given {
                 return Err(self.difference(topic, &counts, given, batch.len()));
             }
-            if let Some(books) = opened.get_mut(topic) {
-                books.counts.add(&counts);
-                books.rows = self.rows.get(topic).copied().unwrap_or(counts.records + counts.collapsed);
+            if let Some(topic_counts) = opened.get_mut(topic) {
+                topic_counts.counts.add(&counts);
+                topic_counts.rows =
+                    self.rows.get(topic).copied().unwrap_or(counts.records + counts.collapsed);
             }
         }
         if !whole && self.all > 0 {
             return Err(self.difference("", &self.total(), batch.len(), batch.len()));
         }
-        let books: Vec<TopicBooks> = opened.into_values().collect();
-        match books.iter().find(|books| books.total() != books.read) {
-            Some(books) => Err(unbalanced(books)),
-            None => Ok(books),
+        let topic_counts: Vec<TopicCounts> = opened.into_values().collect();
+        match topic_counts.iter().find(|topic_counts| topic_counts.total() != topic_counts.read) {
+            Some(topic_counts) => Err(unbalanced(topic_counts)),
+            None => Ok(topic_counts),
         }
     }
 
@@ -185,8 +186,8 @@ impl Written {
 }
 
 /// Describes a difference in the framework's own counts.
-fn unbalanced(books: &TopicBooks) -> String {
-    let (total, read, topic) = (books.total(), books.read, &books.topic);
+fn unbalanced(topic_counts: &TopicCounts) -> String {
+    let (total, read, topic) = (topic_counts.total(), topic_counts.read, &topic_counts.topic);
     format!("and the bad records account for {total} of {read} records of topic {topic:?}")
 }
 
@@ -215,11 +216,11 @@ mod tests {
     #[test]
     fn a_simple_sink_counts_all_and_every_topic_gets_its_share() {
         let batch = batch(&[("a", 0, 3), ("a", 1, 2), ("b", 0, 4), ("c", 0, 0)]);
-        let books = Written::records(9).books(&batch, OnBadRecord::Stop).unwrap();
-        let shares: Vec<_> = books.iter().map(|of| (&*of.topic, of.read, of.counts)).collect();
+        let topic_counts = Written::records(9).reconcile(&batch, OnBadRecord::Stop).unwrap();
+        let shares: Vec<_> = topic_counts.iter().map(|of| (&*of.topic, of.read, of.counts)).collect();
         assert_eq!(shares, [("a", 5, counts(5, 0)), ("b", 4, counts(4, 0)), ("c", 0, counts(0, 0))]);
         for wrong in [0, 8, 10] {
-            let error = Written::records(wrong).books(&batch, OnBadRecord::Stop).unwrap_err();
+            let error = Written::records(wrong).reconcile(&batch, OnBadRecord::Stop).unwrap_err();
             assert_eq!(error, format!("accounts for {wrong} of 9 records"));
         }
     }
@@ -231,8 +232,8 @@ mod tests {
         *written.topic("a") = counts(2, 1);
         written.topic("b").skipped += 4;
         assert_eq!(written.total(), counts(2, 5));
-        let books = written.books(&batch, OnBadRecord::Stop).unwrap();
-        let shares: Vec<_> = books.iter().map(|of| (&*of.topic, of.read, of.counts)).collect();
+        let topic_counts = written.reconcile(&batch, OnBadRecord::Stop).unwrap();
+        let shares: Vec<_> = topic_counts.iter().map(|of| (&*of.topic, of.read, of.counts)).collect();
         assert_eq!(shares, [("a", 3, counts(2, 1)), ("b", 4, counts(0, 4))]);
     }
 
@@ -242,16 +243,16 @@ mod tests {
         let mut written = Written::default();
         *written.topic("a") = counts(4, 0);
         *written.topic("b") = counts(3, 0);
-        let error = written.books(&batch, OnBadRecord::Stop).unwrap_err();
+        let error = written.reconcile(&batch, OnBadRecord::Stop).unwrap_err();
         assert_eq!(error, "accounts for 4 of 3 records of topic \"a\"");
 
         let mut foreign = Written::default();
         foreign.topic("x").records = 7;
-        assert!(foreign.books(&batch, OnBadRecord::Stop).unwrap_err().contains("topic \"x\""));
+        assert!(foreign.reconcile(&batch, OnBadRecord::Stop).unwrap_err().contains("topic \"x\""));
 
         let mut mixed = Written::records(4);
         *mixed.topic("a") = counts(3, 0);
-        assert!(mixed.books(&batch, OnBadRecord::Stop).is_err());
+        assert!(mixed.reconcile(&batch, OnBadRecord::Stop).is_err());
     }
 
     /// Builds a batch in which topic a has offsets 0 to 4, of which 1 and 3 are bad, and topic b has two bad
@@ -279,34 +280,38 @@ mod tests {
     #[test]
     fn what_was_set_aside_is_accounted_for_by_the_policy() {
         let batch = with_bad_records();
-        let sum =
-            |books: &[TopicBooks]| books.iter().map(|books| (books.read, books.counts)).collect::<Vec<_>>();
-        let dead = Written::records(3).books(&batch, OnBadRecord::DeadLetter).unwrap();
+        let sum = |topic_counts: &[TopicCounts]| {
+            topic_counts
+                .iter()
+                .map(|topic_counts| (topic_counts.read, topic_counts.counts))
+                .collect::<Vec<_>>()
+        };
+        let dead = Written::records(3).reconcile(&batch, OnBadRecord::DeadLetter).unwrap();
         assert_eq!(sum(&dead), [(5, counts(3, 0)), (2, counts(0, 0))]);
         assert_eq!(dead[0].dead_lettered, BTreeMap::from([("invalid_json", 1), ("check", 1)]));
         assert_eq!(dead[1].dead_lettered, BTreeMap::from([("check", 2)]));
 
-        let skipped = Written::records(3).books(&batch, OnBadRecord::Skip).unwrap();
+        let skipped = Written::records(3).reconcile(&batch, OnBadRecord::Skip).unwrap();
         assert_eq!(sum(&skipped), [(5, counts(3, 2)), (2, counts(0, 2))]);
-        assert!(skipped.iter().all(|books| books.dead_lettered.is_empty()));
+        assert!(skipped.iter().all(|topic_counts| topic_counts.dead_lettered.is_empty()));
         let mut told = Written::default();
         *told.topic("a") = counts(2, 1);
-        assert_eq!(sum(&told.books(&batch, OnBadRecord::Skip).unwrap())[0], (5, counts(2, 3)));
+        assert_eq!(sum(&told.reconcile(&batch, OnBadRecord::Skip).unwrap())[0], (5, counts(2, 3)));
 
         assert!(
-            Written::records(3).books(&batch, OnBadRecord::Stop).is_err(),
+            Written::records(3).reconcile(&batch, OnBadRecord::Stop).is_err(),
             "nothing is set aside under it"
         );
         for (written, policy) in
             [(5, OnBadRecord::DeadLetter), (7, OnBadRecord::DeadLetter), (2, OnBadRecord::Skip)]
         {
-            assert!(Written::records(written).books(&batch, policy).is_err(), "{written} {policy:?}");
+            assert!(Written::records(written).reconcile(&batch, policy).is_err(), "{written} {policy:?}");
         }
     }
 
     #[test]
     fn an_empty_batch_balances_with_nothing() {
-        assert!(Written::default().books(&batch(&[("a", 0, 0)]), OnBadRecord::Stop).is_ok());
-        assert!(Written::records(0).books(&batch(&[("a", 0, 0)]), OnBadRecord::Stop).is_ok());
+        assert!(Written::default().reconcile(&batch(&[("a", 0, 0)]), OnBadRecord::Stop).is_ok());
+        assert!(Written::records(0).reconcile(&batch(&[("a", 0, 0)]), OnBadRecord::Stop).is_ok());
     }
 }

@@ -12,7 +12,7 @@ use crate::util::names;
 #[non_exhaustive]
 pub struct Account {
     /// How often each field path in `columns.<column>` occurs in the sample.
-    pub places: Vec<Met>,
+    pub places: Vec<FieldPathMatch>,
     /// The nested fields next to a mapped field path that are dropped although no option says so.
     pub left_out: Vec<String>,
     /// The number of the rows' fields that are stored, and the total number of their fields. It is `None` if
@@ -35,7 +35,7 @@ pub struct Account {
 /// How many sampled records have a configured field path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Met {
+pub struct FieldPathMatch {
     /// The column that the path fills. It is empty for the path in the option `rows`.
     pub column: String,
     /// The field path, as written in the configuration.
@@ -50,7 +50,7 @@ pub struct Met {
 
 impl Account {
     /// Creates a report from the counts of the field paths and the dropped fields.
-    pub fn new(places: Vec<Met>, left_out: Vec<String>) -> Self {
+    pub fn new(places: Vec<FieldPathMatch>, left_out: Vec<String>) -> Self {
         Self { places, left_out, ..Self::default() }
     }
 
@@ -90,7 +90,7 @@ impl Account {
     }
 }
 
-impl Met {
+impl FieldPathMatch {
     /// Creates the count for one field path: `found` out of `of` records have it.
     pub fn new(column: String, path: String, found: usize, of: usize, instead: String) -> Self {
         Self { column, path, found, of, instead }
@@ -102,7 +102,7 @@ impl Met {
     }
 }
 
-impl std::fmt::Display for Met {
+impl std::fmt::Display for FieldPathMatch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { path, found, of, instead, .. } = self;
         if !self.is_missing() {
@@ -116,7 +116,7 @@ impl std::fmt::Display for Met {
 
 /// A summary of how a topic's mapping treats the fields of its records.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outlook {
+pub struct MappingSummary {
     /// How many of the given fields are stored.
     pub known: usize,
     /// A description of the write mode and the key.

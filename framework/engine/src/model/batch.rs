@@ -21,12 +21,12 @@ use crate::model::settings::OnBadRecord;
 
 /// A range of bytes in a slice's arena.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Span {
+pub(crate) struct ArenaSpan {
     start: u32,
     end: u32,
 }
 
-impl Span {
+impl ArenaSpan {
     pub(crate) fn of<'a>(&self, arena: &'a [u8]) -> &'a [u8] {
         arena.get(self.start as usize..self.end as usize).unwrap_or_default()
     }
@@ -35,17 +35,17 @@ impl Span {
 /// The location of a header's name and value in a slice's arena.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct HeaderSpan {
-    pub(crate) name: Span,
-    pub(crate) value: Option<Span>,
+    pub(crate) name: ArenaSpan,
+    pub(crate) value: Option<ArenaSpan>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Entry {
+struct RecordEntry {
     offset: i64,
     timestamp: Option<i64>,
     leader_epoch: Option<i32>,
-    key: Option<Span>,
-    value: Option<Span>,
+    key: Option<ArenaSpan>,
+    value: Option<ArenaSpan>,
     headers: (u32, u32),
 }
 
@@ -65,7 +65,7 @@ pub struct Slice {
     place: TopicPartition,
     interval: Interval,
     end: SliceEnd,
-    entries: Vec<Entry>,
+    entries: Vec<RecordEntry>,
     headers: Vec<HeaderSpan>,
     arena: Vec<u8>,
     lookups: SchemaLookups,
@@ -109,7 +109,7 @@ impl Slice {
     }
 
     #[inline]
-    fn view(&self, entry: &Entry) -> Record<'_> {
+    fn view(&self, entry: &RecordEntry) -> Record<'_> {
         let (first, last) = entry.headers;
         Record {
             place: &self.place,
@@ -198,7 +198,7 @@ impl SliceBuilder {
             self.slice.headers.push(span);
         }
         let headers = (first, self.slice.headers.len() as u32);
-        self.slice.entries.push(Entry { offset, timestamp, leader_epoch, key, value, headers });
+        self.slice.entries.push(RecordEntry { offset, timestamp, leader_epoch, key, value, headers });
         self.slice.interval.to = after(offset);
         self.slice.end = SliceEnd { leader_epoch, timestamp };
     }
@@ -212,10 +212,10 @@ impl SliceBuilder {
         }
     }
 
-    fn copy(&mut self, bytes: &[u8]) -> Span {
+    fn copy(&mut self, bytes: &[u8]) -> ArenaSpan {
         let start = self.slice.arena.len() as u32;
         self.slice.arena.extend_from_slice(bytes);
-        Span { start, end: self.slice.arena.len() as u32 }
+        ArenaSpan { start, end: self.slice.arena.len() as u32 }
     }
 
     /// Returns the topic and partition.

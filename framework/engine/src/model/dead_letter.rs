@@ -4,7 +4,7 @@
 
 use crate::model::error::{BadRecord, Reason};
 use crate::model::record::{Record, TopicPartition};
-use crate::model::store::LetterRoom;
+use crate::model::store::DeadLetterLimit;
 
 /// A bad record with its bytes, borrowed from its batch.
 #[derive(Clone, Copy)]
@@ -80,9 +80,9 @@ impl<'r> DeadLetter<'r> {
     }
 
     /// Returns an error for this record if it is too large for the database to store as a dead letter.
-    pub(crate) fn beyond(&self, room: &LetterRoom) -> Option<BadRecord> {
+    pub(crate) fn beyond(&self, room: &DeadLetterLimit) -> Option<BadRecord> {
         let bytes = self.bytes() + self.headers().map_or(0, |headers| headers.len());
-        let LetterRoom { bytes: most, limit } = room;
+        let DeadLetterLimit { bytes: most, limit } = room;
         (bytes > *most).then(|| BadRecord {
             message: format!(
                 "{}. It cannot be kept as a dead letter either: it has {bytes} bytes, but at most {most} \

@@ -7,7 +7,7 @@ use std::fmt;
 
 use crate::model::record::TopicPartition;
 
-type Source = Box<dyn Error + Send + Sync>;
+type BoxedError = Box<dyn Error + Send + Sync>;
 
 /// The class of a failure, which decides how the framework reacts to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -67,7 +67,7 @@ pub struct Failure {
     /// sink waits for it to be fixed.
     pub refused: bool,
     /// The underlying error.
-    pub source: Option<Source>,
+    pub source: Option<BoxedError>,
     /// The errors that occurred while cleaning up after this one.
     pub later: Vec<String>,
 }
@@ -151,7 +151,7 @@ impl Failure {
 
     /// Adds the underlying error.
     #[must_use]
-    pub fn with_source(mut self, source: impl Into<Source>) -> Self {
+    pub fn with_source(mut self, source: impl Into<BoxedError>) -> Self {
         self.source = Some(source.into());
         self
     }

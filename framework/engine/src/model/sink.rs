@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
 use crate::model::accounting::Written;
-use crate::model::answers::{Account, Origin, Outlook, Preview, Touches};
+use crate::model::answers::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::SinkError;
 use crate::model::record::Record;
@@ -143,7 +143,7 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// Reports which of these top-level fields a topic's mapping uses, and how the topic's records are
     /// written. Returns `None` if the sink cannot tell. The result is shown to users before they run the
     /// sink.
-    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<Outlook> {
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
         let _ = (topic, fields);
         None
     }

@@ -191,7 +191,7 @@ pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<
 
 /// The state of the loop that runs DDL and reopens a sink until its tables are ready.
 #[derive(Default)]
-pub(crate) struct Rounds {
+pub(crate) struct TablePreparation {
     /// The last DDL that was run, and its result.
     tried: Option<(Alteration, Result<(), Failure>)>,
     /// The tables in use, as read before the sink was opened. A table that another process has created since
@@ -199,7 +199,7 @@ pub(crate) struct Rounds {
     in_use: Vec<(String, String)>,
 }
 
-impl Rounds {
+impl TablePreparation {
     /// Runs the needed DDL and returns whether the sink may write. If not, the caller must reopen the sink
     /// and call this again.
     pub(crate) async fn is_ready(

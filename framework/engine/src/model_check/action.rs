@@ -1,13 +1,13 @@
 //! The actions of the model: the normal steps of its participants, and the faults.
 
-use super::consumer::Line;
+use super::consumer::Channel;
 use crate::model::error::Class;
 
 /// A transition of the model. Processes, partitions and open transactions are identified by their index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum ModelAction {
     /// The consumer group assigns a partition to a process.
-    Give {
+    Assign {
         partition: usize,
         owner: usize,
     },
@@ -18,7 +18,7 @@ pub(super) enum Action {
     /// An idle writer reads records from one or both partitions and starts a transaction.
     Begin {
         owner: usize,
-        which: Which,
+        which: PartitionChoice,
     },
     /// A writer reads records from one partition while its transaction is running.
     Read {
@@ -60,17 +60,17 @@ pub(super) enum Action {
         late: usize,
     },
     /// An abandoned claim reaches the database.
-    Haunt {
-        ghost: usize,
+    LateClaim {
+        abandoned: usize,
     },
     /// A process learns that the group has taken partitions away from it.
-    Hear {
+    NoticeLoss {
         owner: usize,
     },
     /// A message is delivered on one of the channels within a process.
     Deliver {
         owner: usize,
-        line: Line,
+        line: Channel,
     },
     /// The deadline of a revoke passes.
     Overdue {
@@ -84,18 +84,18 @@ pub(super) enum Action {
     Start {
         partition: usize,
     },
-    Fault(Fault),
+    Fault(InjectedFault),
 }
 
 /// The partitions that a transaction covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Which {
+pub(super) enum PartitionChoice {
     First,
     Second,
     Both,
 }
 
-impl Which {
+impl PartitionChoice {
     pub(super) fn partitions(self) -> &'static [usize] {
         match self {
             Self::First => &[0],
@@ -107,7 +107,7 @@ impl Which {
 
 /// A failure or an operator command that the model injects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fault {
+pub(super) enum InjectedFault {
     /// A COMMIT succeeds, but its reply is lost.
     AnswerLost { owner: usize },
     /// The connection is lost during COMMIT, and the transaction is rolled back.

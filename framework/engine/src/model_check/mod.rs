@@ -34,11 +34,11 @@ const PARTITIONS: usize = 2;
 const OWNERS: usize = 2;
 
 /// An array with one element for each partition.
-type Places<T> = [T; PARTITIONS];
+type PerPartition<T> = [T; PARTITIONS];
 
 /// The depth of the searches, which `ONCESINK_MODEL` selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Effort {
+enum SearchDepth {
     /// At most two faults per run, which is fast enough for every commit.
     Quick,
     /// The value `three` uses each scenario's whole budget, which is up to three faults per run.
@@ -48,7 +48,7 @@ enum Effort {
     Deep,
 }
 
-impl Effort {
+impl SearchDepth {
     fn wanted() -> Self {
         match std::env::var("ONCESINK_MODEL").as_deref() {
             Err(_) | Ok("") => Self::Quick,
@@ -61,7 +61,7 @@ impl Effort {
 
 /// Bugs that can be injected into the modelled event loops, like those in the patches in `tests/mutants`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-struct Errors {
+struct LoopBugs {
     /// A COMMIT without an answer counts as rolled back.
     silence_is_rollback: bool,
     /// A rejected COMMIT is sent again, and the server accepts it because no transaction is open.
@@ -82,6 +82,6 @@ fn say(line: &str) {
 }
 
 fn place(partition: usize) -> TopicPartition {
-    static PLACES: OnceLock<Places<TopicPartition>> = OnceLock::new();
+    static PLACES: OnceLock<PerPartition<TopicPartition>> = OnceLock::new();
     PLACES.get_or_init(|| [0, 1].map(|partition| TopicPartition::new("t", partition)))[partition].clone()
 }

@@ -2,136 +2,136 @@
 //! notices each. The mutants of the state machines themselves are patches in `tests/mutants` that name a test
 //! in [`super::scenarios`].
 
-use super::scenarios::{Kind, PLAIN, Scene};
+use super::scenarios::{FaultKind, PLAIN, Scenario};
 use super::search::search;
-use super::store::Flaws;
-use super::{Errors, say};
+use super::store::StoreBugs;
+use super::{LoopBugs, say};
 
 /// An injected bug, the scenario that exposes it, and the violation that the search must report.
-struct Mutant {
+struct ModelMutant {
     name: &'static str,
-    scene: Scene,
+    scenario: Scenario,
     shows: &'static str,
 }
 
-const FLAWS: Flaws = PLAIN.flaws;
-const ERRORS: Errors = PLAIN.errors;
+const STORE_BUGS: StoreBugs = PLAIN.store_bugs;
+const LOOP_BUGS: LoopBugs = PLAIN.loop_bugs;
 const MOVED: &str = "an offset was moved by somebody whose it is not";
 const ONCE: &str = "every record is stored once";
 const STUCK: &str = "nothing leads on to the end";
 
-const MUTANTS: &[Mutant] = &[
-    Mutant {
+const MUTANTS: &[ModelMutant] = &[
+    ModelMutant {
         name: "no-fence",
-        scene: Scene {
-            faults: &[Kind::Frozen],
+        scenario: Scenario {
+            faults: &[FaultKind::Frozen],
             budget: 1,
-            flaws: Flaws { no_epoch: true, no_token: true, no_expected_offset: true, ..FLAWS },
+            store_bugs: StoreBugs { no_epoch: true, no_token: true, no_expected_offset: true, ..STORE_BUGS },
             ..PLAIN
         },
         shows: MOVED,
     },
-    Mutant {
+    ModelMutant {
         // A random token alone is enough to fence. The epoch matters only if the tokens are equal.
         name: "no-epoch",
-        scene: Scene {
-            faults: &[Kind::Frozen],
+        scenario: Scenario {
+            faults: &[FaultKind::Frozen],
             budget: 1,
-            dull_tokens: true,
-            flaws: Flaws { no_epoch: true, ..FLAWS },
+            constant_tokens: true,
+            store_bugs: StoreBugs { no_epoch: true, ..STORE_BUGS },
             ..PLAIN
         },
         shows: MOVED,
     },
-    Mutant {
+    ModelMutant {
         name: "no-token",
-        scene: Scene {
-            faults: &[Kind::Failover, Kind::Frozen],
+        scenario: Scenario {
+            faults: &[FaultKind::Failover, FaultKind::Frozen],
             budget: 2,
-            flaws: Flaws { no_token: true, ..FLAWS },
+            store_bugs: StoreBugs { no_token: true, ..STORE_BUGS },
             ..PLAIN
         },
         shows: MOVED,
     },
-    Mutant {
+    ModelMutant {
         name: "no-expected-offset",
-        scene: Scene {
-            faults: &[Kind::Failover],
+        scenario: Scenario {
+            faults: &[FaultKind::Failover],
             budget: 1,
-            flaws: Flaws { no_expected_offset: true, ..FLAWS },
+            store_bugs: StoreBugs { no_expected_offset: true, ..STORE_BUGS },
             ..PLAIN
         },
         shows: ONCE,
     },
-    Mutant {
+    ModelMutant {
         name: "claim-keeps-fence",
-        scene: Scene {
-            faults: &[Kind::Frozen],
+        scenario: Scenario {
+            faults: &[FaultKind::Frozen],
             budget: 1,
-            flaws: Flaws { claim_keeps_fence: true, ..FLAWS },
+            store_bugs: StoreBugs { claim_keeps_fence: true, ..STORE_BUGS },
             ..PLAIN
         },
         shows: MOVED,
     },
-    Mutant {
+    ModelMutant {
         // A store with row locks, such as Postgres, keeps the old session out even without raising the fence.
         name: "settle-without-raise",
-        scene: Scene {
-            faults: &[Kind::LeftOpen],
+        scenario: Scenario {
+            faults: &[FaultKind::LeftOpen],
             budget: 1,
             compares_at_commit: true,
-            flaws: Flaws { settle_without_raise: true, ..FLAWS },
+            store_bugs: StoreBugs { settle_without_raise: true, ..STORE_BUGS },
             ..PLAIN
         },
         shows: "what was settled as not done was done later",
     },
-    Mutant {
+    ModelMutant {
         name: "silence-taken-for-rollback",
-        scene: Scene {
-            faults: &[Kind::AnswerLost],
+        scenario: Scenario {
+            faults: &[FaultKind::AnswerLost],
             budget: 1,
-            errors: Errors { silence_is_rollback: true, ..ERRORS },
+            loop_bugs: LoopBugs { silence_is_rollback: true, ..LOOP_BUGS },
             ..PLAIN
         },
         shows: "what was in doubt runs again without having been settled",
     },
-    Mutant {
+    ModelMutant {
         name: "commit-resent",
-        scene: Scene {
-            faults: &[Kind::Refused(crate::model::error::Class::Transient)],
+        scenario: Scenario {
+            faults: &[FaultKind::Refused(crate::model::error::Class::Transient)],
             budget: 1,
-            errors: Errors { commit_resent: true, ..ERRORS },
+            loop_bugs: LoopBugs { commit_resent: true, ..LOOP_BUGS },
             ..PLAIN
         },
         shows: "an offset is believed that is not stored",
     },
-    Mutant {
+    ModelMutant {
         name: "part-of-the-advance-is-enough",
-        scene: Scene {
-            faults: &[Kind::Frozen],
+        scenario: Scenario {
+            faults: &[FaultKind::Frozen],
             budget: 1,
-            errors: Errors { part_is_enough: true, ..ERRORS },
+            loop_bugs: LoopBugs { part_is_enough: true, ..LOOP_BUGS },
             ..PLAIN
         },
         shows: ONCE,
     },
-    Mutant {
+    ModelMutant {
         name: "offset-committed-apart",
-        scene: Scene {
-            faults: &[Kind::CommitLost],
+        scenario: Scenario {
+            faults: &[FaultKind::CommitLost],
             budget: 1,
-            errors: Errors { offset_apart: true, ..ERRORS },
+            loop_bugs: LoopBugs { offset_apart: true, ..LOOP_BUGS },
             ..PLAIN
         },
         shows: ONCE,
     },
-    Mutant {
+    ModelMutant {
         name: "position-remembered",
-        scene: Scene {
+        scenario: Scenario {
             log: ["rr", "."],
-            faults: &[Kind::Revoked],
+            faults: &[FaultKind::Revoked],
             budget: 2,
-            errors: Errors { position_remembered: true, ..ERRORS },
+            loop_bugs: LoopBugs { position_remembered: true, ..LOOP_BUGS },
             ..PLAIN
         },
         shows: STUCK,
@@ -141,8 +141,8 @@ const MUTANTS: &[Mutant] = &[
 #[test]
 fn every_guarantee_that_is_taken_out_is_missed() {
     let mut unseen = Vec::new();
-    for Mutant { name, scene, shows } in MUTANTS {
-        let found = search(Scene { name, ..*scene }, 1);
+    for ModelMutant { name, scenario, shows } in MUTANTS {
+        let found = search(Scenario { name, ..*scenario }, 1);
         match found.broken {
             Some(broken) if broken.starts_with(shows) => say(&format!("{}: found, {shows}", found.told)),
             other => {

@@ -8,19 +8,19 @@
 
 use uuid::Uuid;
 
-use super::consumer::Order;
-use super::owner::{Owner, at};
-use super::world::World;
+use super::consumer::ConsumerCommand;
+use super::owner::{ModelProcess, at};
+use super::world::ModelWorld;
 use super::{OWNERS, PARTITIONS, place};
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
-use crate::runtime::growing_numbers::Number;
+use crate::runtime::growing_numbers::GrowingNumber;
 use crate::runtime::supervisor::state as partitions;
 use crate::runtime::writer::state as writing;
 
 /// The counters and tokens that occur in a state. Each list is sorted before it is used.
 #[derive(Default)]
-struct Observation {
+struct NumberRenaming {
     claims: [Vec<u64>; OWNERS],
     tenures: [Vec<u64>; OWNERS],
     epochs: [Vec<i64>; PARTITIONS],
@@ -31,10 +31,10 @@ struct Observation {
     epochs_matter: bool,
 }
 
-impl World {
+impl ModelWorld {
     /// Replaces every counter and token with the smallest equivalent value.
-    pub(super) fn make_small(&mut self, epochs_matter: bool) {
-        let mut seen = Observation { epochs_matter, ..Observation::default() };
+    pub(super) fn normalize_numbers(&mut self, epochs_matter: bool) {
+        let mut seen = NumberRenaming { epochs_matter, ..NumberRenaming::default() };
         self.numbers(&mut |owner, number| seen.see(owner, number));
         for list in seen.claims.iter_mut().chain(&mut seen.tenures) {
             list.sort_unstable();
@@ -48,15 +48,15 @@ impl World {
     }
 
     /// Visits every counter and fence, in a fixed order.
-    fn numbers(&mut self, show: &mut dyn FnMut(usize, Number<'_>)) {
+    fn numbers(&mut self, show: &mut dyn FnMut(usize, GrowingNumber<'_>)) {
         let places = [0, 1].map(place);
         for rows in std::iter::once(&mut self.stored).chain(&mut self.past) {
             for (partition, fence) in rows.twin.fences() {
-                show(0, Number::Fence(&places[partition], fence));
+                show(0, GrowingNumber::Fence(&places[partition], fence));
             }
         }
         for step in self.open.iter_mut().flat_map(|open| &mut open.steps) {
-            show(0, Number::Fence(&step.place, &mut step.fence));
+            show(0, GrowingNumber::Fence(&step.place, &mut step.fence));
         }
         for (number, owner) in self.owners.iter_mut().enumerate() {
             owner.numbers(&mut |found| show(number, found));
@@ -64,75 +64,75 @@ impl World {
     }
 }
 
-impl Owner {
-    fn numbers(&mut self, show: &mut dyn FnMut(Number<'_>)) {
+impl ModelProcess {
+    fn numbers(&mut self, show: &mut dyn FnMut(GrowingNumber<'_>)) {
         self.machine.numbers(show);
         self.writer.numbers(show);
         let flight = self.flight.iter_mut().flat_map(|flight| &mut flight.steps);
         for step in flight.chain(self.settle.iter_mut().flatten()).chain(&mut self.doubted) {
-            show(Number::Fence(&step.place, &mut step.fence));
+            show(GrowingNumber::Fence(&step.place, &mut step.fence));
         }
         if let Some(token) = &mut self.token {
             let mut fence = Fence { epoch: 0, token: *token };
             // This token belongs to no partition, so its epoch is ignored.
-            show(Number::Fence(&TopicPartition { partition: -1, ..place(0) }, &mut fence));
+            show(GrowingNumber::Fence(&TopicPartition { partition: -1, ..place(0) }, &mut fence));
             *token = fence.token;
         }
-        self.claims.iter_mut().flatten().for_each(|claim| show(Number::Claim(claim)));
+        self.claims.iter_mut().flatten().for_each(|claim| show(GrowingNumber::Claim(claim)));
         for late in &mut self.late {
-            show(Number::Claim(&mut late.claim));
-            show(Number::Fence(&place(late.partition), &mut late.fence));
+            show(GrowingNumber::Claim(&mut late.claim));
+            show(GrowingNumber::Fence(&place(late.partition), &mut late.fence));
         }
-        for order in self.consumer.held.iter_mut().chain(&mut self.lines.to_consumer) {
-            if let Order::Assign { tenure, claim, .. } = order {
-                show(Number::Claim(claim));
-                show(Number::Tenure(tenure));
+        for order in self.consumer.held.iter_mut().chain(&mut self.channels.to_consumer) {
+            if let ConsumerCommand::Assign { tenure, claim, .. } = order {
+                show(GrowingNumber::Claim(claim));
+                show(GrowingNumber::Tenure(tenure));
             }
         }
-        self.lines.to_writer.iter_mut().for_each(|event| in_instruction(event, show));
-        let reports = self.lines.from_writer.iter_mut().chain(&mut self.lines.from_consumer);
+        self.channels.to_writer.iter_mut().for_each(|event| in_instruction(event, show));
+        let reports = self.channels.from_writer.iter_mut().chain(&mut self.channels.from_consumer);
         reports.for_each(|event| in_report(event, show));
-        self.consumer.given.iter_mut().flatten().for_each(|tenure| show(Number::Tenure(tenure)));
-        show(Number::LastTenure(&mut self.consumer.tenures));
+        self.consumer.given.iter_mut().flatten().for_each(|tenure| show(GrowingNumber::Tenure(tenure)));
+        show(GrowingNumber::LastTenure(&mut self.consumer.tenures));
     }
 }
 
-fn in_instruction(event: &mut writing::Event, show: &mut dyn FnMut(Number<'_>)) {
+fn in_instruction(event: &mut writing::WriterEvent, show: &mut dyn FnMut(GrowingNumber<'_>)) {
     match event {
-        writing::Event::HandedOver { place, claim, fence, .. } => {
-            show(Number::Claim(claim));
-            show(Number::Fence(place, fence));
+        writing::WriterEvent::HandedOver { place, claim, fence, .. } => {
+            show(GrowingNumber::Claim(claim));
+            show(GrowingNumber::Fence(place, fence));
         }
-        writing::Event::Released { claim, .. } => show(Number::Claim(claim)),
+        writing::WriterEvent::Released { claim, .. } => show(GrowingNumber::Claim(claim)),
         other => panic!("no instruction: {other:?}"),
     }
 }
 
-fn in_report(event: &mut partitions::Event, show: &mut dyn FnMut(Number<'_>)) {
-    use partitions::Event::*;
+fn in_report(event: &mut partitions::PartitionEvent, show: &mut dyn FnMut(GrowingNumber<'_>)) {
+    use partitions::PartitionEvent::*;
     match event {
-        Assigned { tenure, .. } => show(Number::Tenure(tenure)),
+        Assigned { tenure, .. } => show(GrowingNumber::Tenure(tenure)),
         HandedOver { claim, .. }
         | Released { claim, .. }
         | Positioned { claim, .. }
         | NotPositioned { claim, .. }
-        | Gone { claim, .. } => show(Number::Claim(claim)),
+        | Gone { claim, .. } => show(GrowingNumber::Claim(claim)),
         Stored { place, claim, fence, .. } | Refenced { place, claim, fence } => {
-            show(Number::Claim(claim));
-            show(Number::Fence(place, fence));
+            show(GrowingNumber::Claim(claim));
+            show(GrowingNumber::Fence(place, fence));
         }
         Revoked(_) | Lost(_) | Unassigned(_) | Halt { .. } => {}
         other => panic!("no report: {other:?}"),
     }
 }
 
-impl Observation {
-    fn see(&mut self, owner: usize, number: Number<'_>) {
+impl NumberRenaming {
+    fn see(&mut self, owner: usize, number: GrowingNumber<'_>) {
         match number {
-            Number::Claim(claim) => self.claims[owner].push(claim.0),
-            Number::LastClaim(_) | Number::LastTenure(_) => {}
-            Number::Tenure(tenure) => self.tenures[owner].push(tenure.0),
-            Number::Fence(place, fence) => {
+            GrowingNumber::Claim(claim) => self.claims[owner].push(claim.0),
+            GrowingNumber::LastClaim(_) | GrowingNumber::LastTenure(_) => {}
+            GrowingNumber::Tenure(tenure) => self.tenures[owner].push(tenure.0),
+            GrowingNumber::Fence(place, fence) => {
                 if place.partition >= 0 {
                     self.epochs[at(place)].push(fence.epoch);
                 } else {
@@ -145,15 +145,15 @@ impl Observation {
         }
     }
 
-    fn replace(&self, owner: usize, number: Number<'_>) {
+    fn replace(&self, owner: usize, number: GrowingNumber<'_>) {
         let rank =
             |list: &[u64], number: u64| list.iter().take_while(|other| **other < number).count() as u64 + 1;
         match number {
-            Number::Claim(claim) => claim.0 = rank(&self.claims[owner], claim.0),
-            Number::LastClaim(last) => *last = self.claims[owner].len() as u64,
-            Number::Tenure(tenure) => tenure.0 = rank(&self.tenures[owner], tenure.0),
-            Number::LastTenure(last) => *last = self.tenures[owner].len() as u64,
-            Number::Fence(place, fence) => {
+            GrowingNumber::Claim(claim) => claim.0 = rank(&self.claims[owner], claim.0),
+            GrowingNumber::LastClaim(last) => *last = self.claims[owner].len() as u64,
+            GrowingNumber::Tenure(tenure) => tenure.0 = rank(&self.tenures[owner], tenure.0),
+            GrowingNumber::LastTenure(last) => *last = self.tenures[owner].len() as u64,
+            GrowingNumber::Fence(place, fence) => {
                 if place.partition >= 0 {
                     fence.epoch = if self.epochs_matter {
                         self.small_epoch(at(place), fence.epoch)

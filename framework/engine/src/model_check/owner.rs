@@ -9,27 +9,31 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::consumer::{Consumer, Line, Lines, Order};
-use super::{Errors, Places, place};
+use super::consumer::{Channel, Channels, ConsumerCommand, ModelConsumer};
+use super::{LoopBugs, PerPartition, place};
 use crate::clients::kafka::ClaimNumber;
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::record::TopicPartition;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{Fence, Step};
-use crate::runtime::supervisor::state::{self as partitions, Found, Halt, Partitions, Start};
-use crate::runtime::writer::Gone;
-use crate::runtime::writer::state::{self as writing, Report, Taken, Verdict, WriterState};
+use crate::runtime::supervisor::state::{
+    self as partitions, ClaimFinding, PartitionHalt, PartitionMachine, StartPosition,
+};
+use crate::runtime::writer::GiveUpReason;
+use crate::runtime::writer::state::{
+    self as writing, RecordAcceptance, SettleOutcome, WriterReport, WriterState,
+};
 
 /// One running process in the model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Owner {
-    pub(super) machine: Partitions,
+pub(super) struct ModelProcess {
+    pub(super) machine: PartitionMachine,
     pub(super) writer: WriterState,
-    pub(super) consumer: Consumer,
+    pub(super) consumer: ModelConsumer,
     /// The records that were read and are not in a transaction yet.
-    pub(super) gathering: Places<Option<Gathered>>,
+    pub(super) gathering: PerPartition<Option<ReadRecords>>,
     /// The running transaction.
-    pub(super) flight: Option<Attempt>,
+    pub(super) flight: Option<ModelTransaction>,
     /// The steps of the commit in doubt that has to be settled.
     pub(super) settle: Option<Vec<Step>>,
     /// The token that every attempt of the current settle writes.
@@ -39,22 +43,22 @@ pub(super) struct Owner {
     /// Whether the writer is in a back-off.
     pub(super) waiting: bool,
     /// The claims that have been requested but not made yet.
-    pub(super) claims: Places<Option<ClaimNumber>>,
+    pub(super) claims: PerPartition<Option<ClaimNumber>>,
     /// The results of claims that are still in flight.
-    pub(super) late: Vec<Late>,
-    pub(super) lines: Lines,
+    pub(super) late: Vec<DelayedClaim>,
+    pub(super) channels: Channels,
     /// Whether the process has been asked to stop.
     pub(super) is_ending: bool,
     /// Whether messages on the channels can be delayed.
     pub(super) is_slow: bool,
     /// The offset at which this process first had each partition. Only the injected bug `position_remembered`
     /// uses it.
-    pub(super) remembered: Places<Option<i64>>,
+    pub(super) remembered: PerPartition<Option<i64>>,
 }
 
 /// The records that were read from one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Gathered {
+pub(super) struct ReadRecords {
     pub(super) from: i64,
     pub(super) to: i64,
     pub(super) records: Vec<i64>,
@@ -62,7 +66,7 @@ pub(super) struct Gathered {
 
 /// A running transaction in the model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Attempt {
+pub(super) struct ModelTransaction {
     pub(super) parts: Vec<Part>,
     pub(super) steps: Vec<Step>,
     /// Whether the transaction is to be cancelled, unless COMMIT has been sent.
@@ -71,7 +75,7 @@ pub(super) struct Attempt {
 
 /// The delayed result of a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Late {
+pub(super) struct DelayedClaim {
     pub(super) partition: usize,
     pub(super) claim: ClaimNumber,
     pub(super) fence: Fence,
@@ -80,11 +84,11 @@ pub(super) struct Late {
 
 /// An externally visible action of a modelled process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum WriterMessage {
+pub(super) enum ProcessOutput {
     /// A revoke is answered.
     Returned(Vec<TopicPartition>),
     /// A commit in doubt has been settled.
-    Settled(Verdict),
+    Settled(SettleOutcome),
     /// A transaction begins.
     Ran,
     /// A transaction begins that repeats unsettled work under the same fence.
@@ -98,24 +102,24 @@ pub(super) enum WriterMessage {
     Fatal,
 }
 
-impl Owner {
+impl ModelProcess {
     pub(super) fn new(is_slow: bool) -> Self {
         Self {
-            machine: Partitions::new(1),
+            machine: PartitionMachine::new(1),
             writer: WriterState::new(OnBadRecord::Stop),
-            consumer: Consumer::default(),
-            gathering: Places::default(),
+            consumer: ModelConsumer::default(),
+            gathering: PerPartition::default(),
             flight: None,
             settle: None,
             token: None,
             doubted: Vec::new(),
             waiting: false,
-            claims: Places::default(),
+            claims: PerPartition::default(),
             late: Vec::new(),
-            lines: Lines::default(),
+            channels: Channels::default(),
             is_ending: false,
             is_slow,
-            remembered: Places::default(),
+            remembered: PerPartition::default(),
         }
     }
 
@@ -126,9 +130,12 @@ impl Owner {
             Some(if is_record { crate::model::position::after(offset) } else { offset });
         let taken =
             if is_record { self.writer.take(&place, offset) } else { self.writer.pass(&place, offset) };
-        let Taken::From(from) = taken else { return };
-        let gathered =
-            self.gathering[partition].get_or_insert_with(|| Gathered { from, to: from, records: Vec::new() });
+        let RecordAcceptance::From(from) = taken else { return };
+        let gathered = self.gathering[partition].get_or_insert_with(|| ReadRecords {
+            from,
+            to: from,
+            records: Vec::new(),
+        });
         if is_record {
             gathered.records.push(offset);
             gathered.to = crate::model::position::after(offset);
@@ -138,92 +145,100 @@ impl Owner {
     }
 
     /// Passes the records that were read to the writer as a batch.
-    pub(super) fn gather(&mut self, errors: Errors) -> Vec<WriterMessage> {
+    pub(super) fn gather(&mut self, loop_bugs: LoopBugs) -> Vec<ProcessOutput> {
         let gathered = std::mem::take(&mut self.gathering);
         let parts = gathered.into_iter().enumerate().filter_map(|(partition, gathered)| {
-            let Gathered { from, to, records } = gathered?;
+            let ReadRecords { from, to, records } = gathered?;
             let mut builder = SliceBuilder::new(place(partition), from);
             records.iter().for_each(|offset| builder.push(*offset, None, None, None, Some(b"v"), []));
             builder.pass_to(to);
             Some(Part::whole(Arc::new(builder.build())))
         });
         let parts = parts.collect();
-        self.write(writing::Event::Gathered { parts }, errors)
+        self.write(writing::WriterEvent::Gathered { parts }, loop_bugs)
     }
 
     /// Sends an event to the partition state machine.
-    pub(super) fn tell(&mut self, event: partitions::Event, errors: Errors) -> Vec<WriterMessage> {
-        let mut said = Vec::new();
-        self.partitions(event, &mut said);
-        self.go_on(said, errors)
+    pub(super) fn tell(
+        &mut self,
+        event: partitions::PartitionEvent,
+        loop_bugs: LoopBugs,
+    ) -> Vec<ProcessOutput> {
+        let mut outputs = Vec::new();
+        self.partitions(event, &mut outputs);
+        self.go_on(outputs, loop_bugs)
     }
 
     /// Sends an event to the writer's state machine.
-    pub(super) fn write(&mut self, event: writing::Event, errors: Errors) -> Vec<WriterMessage> {
-        let mut said = Vec::new();
-        self.writer(event, errors, &mut said);
-        self.go_on(said, errors)
+    pub(super) fn write(&mut self, event: writing::WriterEvent, loop_bugs: LoopBugs) -> Vec<ProcessOutput> {
+        let mut outputs = Vec::new();
+        self.writer(event, loop_bugs, &mut outputs);
+        self.go_on(outputs, loop_bugs)
     }
 
     /// Delivers all pending messages, unless the scenario delays them.
-    pub(super) fn go_on(&mut self, mut said: Vec<WriterMessage>, errors: Errors) -> Vec<WriterMessage> {
+    pub(super) fn go_on(
+        &mut self,
+        mut outputs: Vec<ProcessOutput>,
+        loop_bugs: LoopBugs,
+    ) -> Vec<ProcessOutput> {
         while !self.is_slow
-            && let Some(line) = Line::ALL.into_iter().find(|line| !self.lines.is_empty(*line))
+            && let Some(line) = Channel::ALL.into_iter().find(|line| !self.channels.is_empty(*line))
         {
-            said.extend(self.deliver(line, errors));
+            outputs.extend(self.deliver(line, loop_bugs));
         }
-        said
+        outputs
     }
 
     /// Delivers the first message on a channel.
-    pub(super) fn deliver(&mut self, line: Line, errors: Errors) -> Vec<WriterMessage> {
-        let mut said = Vec::new();
+    pub(super) fn deliver(&mut self, line: Channel, loop_bugs: LoopBugs) -> Vec<ProcessOutput> {
+        let mut outputs = Vec::new();
         match line {
-            Line::ToWriter => {
-                if let Some(event) = self.lines.to_writer.pop_front() {
-                    self.writer(event, errors, &mut said);
+            Channel::ToWriter => {
+                if let Some(event) = self.channels.to_writer.pop_front() {
+                    self.writer(event, loop_bugs, &mut outputs);
                 }
             }
-            Line::FromWriter | Line::FromConsumer => {
+            Channel::FromWriter | Channel::FromConsumer => {
                 let line = match line {
-                    Line::FromWriter => &mut self.lines.from_writer,
-                    _ => &mut self.lines.from_consumer,
+                    Channel::FromWriter => &mut self.channels.from_writer,
+                    _ => &mut self.channels.from_consumer,
                 };
                 if let Some(event) = line.pop_front() {
-                    self.partitions(event, &mut said);
+                    self.partitions(event, &mut outputs);
                 }
             }
-            Line::ToConsumer => {
-                if let Some(order) = self.lines.to_consumer.pop_front() {
-                    self.order(order, &mut said);
+            Channel::ToConsumer => {
+                if let Some(order) = self.channels.to_consumer.pop_front() {
+                    self.order(order, &mut outputs);
                 }
             }
         }
-        said
+        outputs
     }
 
-    fn partitions(&mut self, event: partitions::Event, said: &mut Vec<WriterMessage>) {
+    fn partitions(&mut self, event: partitions::PartitionEvent, outputs: &mut Vec<ProcessOutput>) {
         for effect in self.machine.step(event) {
-            self.supervise(effect, said);
+            self.supervise(effect, outputs);
         }
     }
 
-    fn writer(&mut self, event: writing::Event, errors: Errors, said: &mut Vec<WriterMessage>) {
+    fn writer(&mut self, event: writing::WriterEvent, loop_bugs: LoopBugs, outputs: &mut Vec<ProcessOutput>) {
         for effect in self.writer.step(event) {
-            if let Some(event) = self.carry_out(effect, errors, said) {
-                self.lines.from_writer.push_back(event);
+            if let Some(event) = self.carry_out(effect, loop_bugs, outputs) {
+                self.channels.from_writer.push_back(event);
             }
         }
     }
 
     /// Carries out an effect of the partition state machine, as `supervisor/run.rs` does.
-    fn supervise(&mut self, effect: partitions::Effect, said: &mut Vec<WriterMessage>) {
-        let (to_writer, to_consumer) = (&mut self.lines.to_writer, &mut self.lines.to_consumer);
+    fn supervise(&mut self, effect: partitions::PartitionEffect, outputs: &mut Vec<ProcessOutput>) {
+        let (to_writer, to_consumer) = (&mut self.channels.to_writer, &mut self.channels.to_consumer);
         match effect {
-            partitions::Effect::Claim { place, claim, .. } => self.claims[at(&place)] = Some(claim),
-            partitions::Effect::HandOver { place, claim, fence, start, alone, .. } => {
+            partitions::PartitionEffect::Claim { place, claim, .. } => self.claims[at(&place)] = Some(claim),
+            partitions::PartitionEffect::HandOver { place, claim, fence, start, alone, .. } => {
                 let (start, waited) = (start.offset, 0);
-                to_writer.push_back(writing::Event::HandedOver {
+                to_writer.push_back(writing::WriterEvent::HandedOver {
                     place,
                     claim,
                     fence,
@@ -233,97 +248,101 @@ impl Owner {
                     dead_letter_until: 0,
                 });
             }
-            partitions::Effect::Release { place, claim, finish, .. } => {
-                to_writer.push_back(writing::Event::Released { place, claim, finish });
+            partitions::PartitionEffect::Release { place, claim, finish, .. } => {
+                to_writer.push_back(writing::WriterEvent::Released { place, claim, finish });
             }
-            partitions::Effect::Assign { place, tenure, claim, start, .. } => {
-                to_consumer.push_back(Order::Assign { place, tenure, claim, offset: start.offset });
+            partitions::PartitionEffect::Assign { place, tenure, claim, start, .. } => {
+                to_consumer.push_back(ConsumerCommand::Assign { place, tenure, claim, offset: start.offset });
             }
-            partitions::Effect::Unassign { place } => to_consumer.push_back(Order::Unassign(vec![place])),
-            partitions::Effect::AnswerRevoke { places } => to_consumer.push_back(Order::AnswerRevoke(places)),
-            partitions::Effect::Halted { place, halt } => {
+            partitions::PartitionEffect::Unassign { place } => {
+                to_consumer.push_back(ConsumerCommand::Unassign(vec![place]))
+            }
+            partitions::PartitionEffect::AnswerRevoke { places } => {
+                to_consumer.push_back(ConsumerCommand::AnswerRevoke(places))
+            }
+            partitions::PartitionEffect::Halted { place, halt } => {
                 let fence = self.machine.get(&place).and_then(|partition| partition.fence);
                 if let (Some(fence), Some(state @ ("stopped" | "stuck"))) = (fence, halt.noted()) {
-                    said.push(WriterMessage::Noted(place, fence, state));
+                    outputs.push(ProcessOutput::Noted(place, fence, state));
                 }
             }
-            partitions::Effect::Drained => said.push(WriterMessage::Drained),
-            partitions::Effect::AwaitRevoke => {}
+            partitions::PartitionEffect::Drained => outputs.push(ProcessOutput::Drained),
+            partitions::PartitionEffect::AwaitRevoke => {}
         }
     }
 
     /// Carries out an effect of the writer's state machine, as `writer/run.rs` does.
     fn carry_out(
         &mut self,
-        effect: writing::Effect,
-        errors: Errors,
-        said: &mut Vec<WriterMessage>,
-    ) -> Option<partitions::Event> {
+        effect: writing::WriterEffect,
+        loop_bugs: LoopBugs,
+        outputs: &mut Vec<ProcessOutput>,
+    ) -> Option<partitions::PartitionEvent> {
         let event = match effect {
-            writing::Effect::AcknowledgeHandOver { place, claim } => {
-                partitions::Event::HandedOver { place, claim }
+            writing::WriterEffect::AcknowledgeHandOver { place, claim } => {
+                partitions::PartitionEvent::HandedOver { place, claim }
             }
-            writing::Effect::AcknowledgeRelease { place, claim } => {
-                partitions::Event::Released { place, claim }
+            writing::WriterEffect::AcknowledgeRelease { place, claim } => {
+                partitions::PartitionEvent::Released { place, claim }
             }
-            writing::Effect::Discard { place } => {
+            writing::WriterEffect::Discard { place } => {
                 self.gathering[at(&place)] = None;
                 return None;
             }
-            writing::Effect::Run { parts, steps, .. } => {
+            writing::WriterEffect::Run { parts, steps, .. } => {
                 assert!(self.flight.is_none() && self.settle.is_none(), "one transaction at a time");
                 (self.waiting, self.token) = (false, None);
                 let repeats = |step: &Step| {
                     self.doubted.iter().any(|old| (&old.place, old.fence) == (&step.place, step.fence))
                 };
-                said.push(if steps.iter().any(repeats) {
-                    WriterMessage::RanUnsettled
+                outputs.push(if steps.iter().any(repeats) {
+                    ProcessOutput::RanUnsettled
                 } else {
-                    WriterMessage::Ran
+                    ProcessOutput::Ran
                 });
-                self.flight = Some(Attempt { parts, steps, withdrawn: false });
+                self.flight = Some(ModelTransaction { parts, steps, withdrawn: false });
                 return None;
             }
-            writing::Effect::Examine { .. } => unreachable!("the model has no suspicious errors"),
-            writing::Effect::Reopen | writing::Effect::Reread => return None,
-            writing::Effect::Withdraw => {
+            writing::WriterEffect::Examine { .. } => unreachable!("the model has no suspicious errors"),
+            writing::WriterEffect::Reopen | writing::WriterEffect::Reread => return None,
+            writing::WriterEffect::Withdraw => {
                 if let Some(flight) = &mut self.flight {
                     flight.withdrawn = true;
                 }
                 return None;
             }
-            writing::Effect::BackOff { .. } => {
+            writing::WriterEffect::BackOff { .. } => {
                 self.waiting = true;
                 return None;
             }
-            writing::Effect::Settle { steps } => {
+            writing::WriterEffect::Settle { steps } => {
                 self.waiting = false;
                 self.token.get_or_insert_with(Uuid::new_v4);
                 self.settle = Some(steps);
                 return None;
             }
-            writing::Effect::Verdict(verdict) => {
-                said.push(WriterMessage::Settled(verdict));
+            writing::WriterEffect::Verdict(verdict) => {
+                outputs.push(ProcessOutput::Settled(verdict));
                 return None;
             }
-            writing::Effect::Report(Report::Stored { place, claim, offset, fence, .. }) => {
-                said.push(WriterMessage::Stored(place.clone(), fence, offset));
-                partitions::Event::Stored { place, claim, offset, fence }
+            writing::WriterEffect::Report(WriterReport::Stored { place, claim, offset, fence, .. }) => {
+                outputs.push(ProcessOutput::Stored(place.clone(), fence, offset));
+                partitions::PartitionEvent::Stored { place, claim, offset, fence }
             }
-            writing::Effect::Report(Report::Refenced { place, claim, fence }) => {
-                partitions::Event::Refenced { place, claim, fence }
+            writing::WriterEffect::Report(WriterReport::Refenced { place, claim, fence }) => {
+                partitions::PartitionEvent::Refenced { place, claim, fence }
             }
-            writing::Effect::Report(Report::Gone { place, why: Gone::NotMine, .. })
-                if errors.fenced_gives_up =>
-            {
-                let halt = Halt::stopped("fenced");
-                partitions::Event::Halt { place, halt }
+            writing::WriterEffect::Report(WriterReport::Gone {
+                place, why: GiveUpReason::NotMine, ..
+            }) if loop_bugs.fenced_gives_up => {
+                let halt = PartitionHalt::stopped("fenced");
+                partitions::PartitionEvent::Halt { place, halt }
             }
-            writing::Effect::Report(Report::Gone { place, claim, why }) => {
-                partitions::Event::Gone { place, claim, why }
+            writing::WriterEffect::Report(WriterReport::Gone { place, claim, why }) => {
+                partitions::PartitionEvent::Gone { place, claim, why }
             }
-            writing::Effect::Report(Report::Fatal) => {
-                said.push(WriterMessage::Fatal);
+            writing::WriterEffect::Report(WriterReport::Fatal) => {
+                outputs.push(ProcessOutput::Fatal);
                 return None;
             }
         };
@@ -337,17 +356,17 @@ impl Owner {
         claim: ClaimNumber,
         fence: Fence,
         offset: i64,
-        errors: Errors,
-    ) -> Vec<WriterMessage> {
+        loop_bugs: LoopBugs,
+    ) -> Vec<ProcessOutput> {
         let place = place(partition);
         if !self.machine.is_current(&place, claim) {
             return Vec::new();
         }
-        let mut start = Start { offset, leader_epoch: None };
-        if errors.position_remembered {
+        let mut start = StartPosition { offset, leader_epoch: None };
+        if loop_bugs.position_remembered {
             start.offset = *self.remembered[partition].get_or_insert(offset);
         }
-        self.tell(partitions::Event::Claimed { place, claim, fence, start }, errors)
+        self.tell(partitions::PartitionEvent::Claimed { place, claim, fence, start }, loop_bugs)
     }
 
     /// Passes the result of a claim that found a reason to halt to the state machine.
@@ -355,13 +374,13 @@ impl Owner {
         &mut self,
         partition: usize,
         claim: ClaimNumber,
-        halt: Halt,
-        found: Found,
-        errors: Errors,
-    ) -> Vec<WriterMessage> {
+        halt: PartitionHalt,
+        found: ClaimFinding,
+        loop_bugs: LoopBugs,
+    ) -> Vec<ProcessOutput> {
         let place = place(partition);
         self.machine.learn(&place, claim, found);
-        self.tell(partitions::Event::ClaimHalted { place, claim, halt }, errors)
+        self.tell(partitions::PartitionEvent::ClaimHalted { place, claim, halt }, loop_bugs)
     }
 }
 

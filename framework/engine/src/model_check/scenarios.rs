@@ -1,19 +1,19 @@
 //! The combinations of faults that are searched. A search over all faults would not finish, but each of these
 //! scenarios does.
 
-use super::action::Fault;
+use super::action::InjectedFault;
 use super::search::search;
-use super::store::Flaws;
-use super::{Effort, Errors, OWNERS, PARTITIONS, Places, say};
+use super::store::StoreBugs;
+use super::{LoopBugs, OWNERS, PARTITIONS, PerPartition, SearchDepth, say};
 use crate::model::error::Class;
 
 /// The log, the faults and the limits of one search.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Scene {
+pub(super) struct Scenario {
     pub(super) name: &'static str,
     /// The content of each partition: `r` is a record, `b` is a bad record, and `.` is an offset without a
     /// record.
-    pub(super) log: Places<&'static str>,
+    pub(super) log: PerPartition<&'static str>,
     /// The maximum number of records from one partition in a transaction.
     pub(super) batch: usize,
     /// Whether records are read while a transaction is running.
@@ -22,7 +22,7 @@ pub(super) struct Scene {
     pub(super) is_slow: bool,
     /// Whether each process starts with one partition. Otherwise the first process has both.
     pub(super) spread: bool,
-    pub(super) faults: &'static [Kind],
+    pub(super) faults: &'static [FaultKind],
     /// The maximum number of faults in one run.
     pub(super) budget: u8,
     /// The maximum number of commits that a failover loses.
@@ -31,23 +31,23 @@ pub(super) struct Scene {
     /// files does.
     pub(super) compares_at_commit: bool,
     /// Whether all tokens are equal.
-    pub(super) dull_tokens: bool,
-    pub(super) flaws: Flaws,
-    pub(super) errors: Errors,
+    pub(super) constant_tokens: bool,
+    pub(super) store_bugs: StoreBugs,
+    pub(super) loop_bugs: LoopBugs,
 }
 
-impl Scene {
+impl Scenario {
     /// Returns whether epochs must be kept, because they can recur or because only they distinguish two
     /// claims.
     pub(super) fn epochs_matter(&self, budget: u8) -> bool {
-        let fails_over = self.faults.contains(&Kind::Failover);
-        self.dull_tokens || fails_over && (budget > 0 || self.flaws.no_token)
+        let fails_over = self.faults.contains(&FaultKind::Failover);
+        self.constant_tokens || fails_over && (budget > 0 || self.store_bugs.no_token)
     }
 }
 
 /// A kind of fault, for any process or partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum FaultKind {
     AnswerLost,
     CommitLost,
     LeftOpen,
@@ -67,39 +67,41 @@ pub(super) enum Kind {
     Expired,
 }
 
-impl Kind {
+impl FaultKind {
     /// Returns this kind of fault for every process and partition.
-    pub(super) fn all(self) -> Vec<Fault> {
-        let owners = |fault: fn(usize) -> Fault| (0..OWNERS).map(fault).collect();
-        let partitions = |fault: fn(usize) -> Fault| (0..PARTITIONS).map(fault).collect();
-        let claims = |fault: fn(usize, usize) -> Fault| {
+    pub(super) fn all(self) -> Vec<InjectedFault> {
+        let owners = |fault: fn(usize) -> InjectedFault| (0..OWNERS).map(fault).collect();
+        let partitions = |fault: fn(usize) -> InjectedFault| (0..PARTITIONS).map(fault).collect();
+        let claims = |fault: fn(usize, usize) -> InjectedFault| {
             (0..OWNERS)
                 .flat_map(|owner| (0..PARTITIONS).map(move |partition| fault(owner, partition)))
                 .collect()
         };
         match self {
-            Self::AnswerLost => owners(|owner| Fault::AnswerLost { owner }),
-            Self::CommitLost => owners(|owner| Fault::CommitLost { owner }),
-            Self::LeftOpen => owners(|owner| Fault::LeftOpen { owner }),
-            Self::Refused(class) => (0..OWNERS).map(|owner| Fault::Refused { owner, class }).collect(),
-            Self::SettleLost => owners(|owner| Fault::SettleLost { owner }),
-            Self::Killed => owners(|owner| Fault::Killed { owner }),
-            Self::Stopped => owners(|owner| Fault::Stopped { owner }),
-            Self::Renewed => owners(|owner| Fault::Renewed { owner }),
-            Self::Frozen => owners(|owner| Fault::Frozen { owner }),
-            Self::Revoked => partitions(|partition| Fault::Revoked { partition }),
-            Self::ClaimSlow => claims(|owner, partition| Fault::ClaimSlow { owner, partition }),
-            Self::ClaimTwice => claims(|owner, partition| Fault::ClaimTwice { owner, partition }),
-            Self::Failover => vec![Fault::Failover { lost: 1 }, Fault::Failover { lost: 2 }],
-            Self::Reset => partitions(|partition| Fault::Reset { partition }),
-            Self::Skipped => partitions(|partition| Fault::Skipped { partition }),
-            Self::Recreated => vec![Fault::Recreated],
-            Self::Expired => partitions(|partition| Fault::Expired { partition }),
+            Self::AnswerLost => owners(|owner| InjectedFault::AnswerLost { owner }),
+            Self::CommitLost => owners(|owner| InjectedFault::CommitLost { owner }),
+            Self::LeftOpen => owners(|owner| InjectedFault::LeftOpen { owner }),
+            Self::Refused(class) => {
+                (0..OWNERS).map(|owner| InjectedFault::Refused { owner, class }).collect()
+            }
+            Self::SettleLost => owners(|owner| InjectedFault::SettleLost { owner }),
+            Self::Killed => owners(|owner| InjectedFault::Killed { owner }),
+            Self::Stopped => owners(|owner| InjectedFault::Stopped { owner }),
+            Self::Renewed => owners(|owner| InjectedFault::Renewed { owner }),
+            Self::Frozen => owners(|owner| InjectedFault::Frozen { owner }),
+            Self::Revoked => partitions(|partition| InjectedFault::Revoked { partition }),
+            Self::ClaimSlow => claims(|owner, partition| InjectedFault::ClaimSlow { owner, partition }),
+            Self::ClaimTwice => claims(|owner, partition| InjectedFault::ClaimTwice { owner, partition }),
+            Self::Failover => vec![InjectedFault::Failover { lost: 1 }, InjectedFault::Failover { lost: 2 }],
+            Self::Reset => partitions(|partition| InjectedFault::Reset { partition }),
+            Self::Skipped => partitions(|partition| InjectedFault::Skipped { partition }),
+            Self::Recreated => vec![InjectedFault::Recreated],
+            Self::Expired => partitions(|partition| InjectedFault::Expired { partition }),
         }
     }
 }
 
-pub(super) const PLAIN: Scene = Scene {
+pub(super) const PLAIN: Scenario = Scenario {
     name: "plain",
     log: ["rrr", "rrr"],
     batch: 1,
@@ -110,15 +112,15 @@ pub(super) const PLAIN: Scene = Scene {
     budget: 0,
     failover_max: 2,
     compares_at_commit: false,
-    dull_tokens: false,
-    flaws: Flaws {
+    constant_tokens: false,
+    store_bugs: StoreBugs {
         no_epoch: false,
         no_token: false,
         no_expected_offset: false,
         settle_without_raise: false,
         claim_keeps_fence: false,
     },
-    errors: Errors {
+    loop_bugs: LoopBugs {
         silence_is_rollback: false,
         commit_resent: false,
         position_remembered: false,
@@ -128,14 +130,14 @@ pub(super) const PLAIN: Scene = Scene {
     },
 };
 
-/// Searches a scenario to the depth that [`Effort`] selects, and asserts that no property is violated.
-fn holds(scene: Scene) {
-    let found = match Effort::wanted() {
-        Effort::Quick => search(Scene { budget: scene.budget.min(2), ..scene }, 1),
-        Effort::Three => search(scene, 1),
-        Effort::Deep => {
+/// Searches a scenario to the depth that [`SearchDepth`] selects, and asserts that no property is violated.
+fn holds(scenario: Scenario) {
+    let found = match SearchDepth::wanted() {
+        SearchDepth::Quick => search(Scenario { budget: scenario.budget.min(2), ..scenario }, 1),
+        SearchDepth::Three => search(scenario, 1),
+        SearchDepth::Deep => {
             let threads = std::thread::available_parallelism().map_or(1, usize::from);
-            search(Scene { batch: 1, budget: 3, ..scene }, threads)
+            search(Scenario { batch: 1, budget: 3, ..scenario }, threads)
         }
     };
     say(&found.told);
@@ -144,31 +146,31 @@ fn holds(scene: Scene) {
 
 #[test]
 fn commits_whose_outcome_is_unknown() {
-    let faults = &[Kind::AnswerLost, Kind::CommitLost, Kind::LeftOpen, Kind::SettleLost];
-    holds(Scene { name: "commits whose outcome is unknown", faults, budget: 3, ..PLAIN });
+    let faults = &[FaultKind::AnswerLost, FaultKind::CommitLost, FaultKind::LeftOpen, FaultKind::SettleLost];
+    holds(Scenario { name: "commits whose outcome is unknown", faults, budget: 3, ..PLAIN });
 }
 
 #[test]
 fn commits_whose_outcome_is_unknown_while_more_is_read() {
-    let faults = &[Kind::AnswerLost, Kind::LeftOpen, Kind::SettleLost, Kind::Revoked];
-    holds(Scene { name: "the same while more is read", faults, budget: 2, reads_ahead: true, ..PLAIN });
+    let faults = &[FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::SettleLost, FaultKind::Revoked];
+    holds(Scenario { name: "the same while more is read", faults, budget: 2, reads_ahead: true, ..PLAIN });
 }
 
 #[test]
 fn transactions_that_are_refused() {
     let faults = &[
-        Kind::Refused(Class::Transient),
-        Kind::Refused(Class::Timeout),
-        Kind::Refused(Class::SickObject),
-        Kind::CommitLost,
+        FaultKind::Refused(Class::Transient),
+        FaultKind::Refused(Class::Timeout),
+        FaultKind::Refused(Class::SickObject),
+        FaultKind::CommitLost,
     ];
-    holds(Scene { name: "transactions that are refused", faults, budget: 3, batch: 3, ..PLAIN });
+    holds(Scenario { name: "transactions that are refused", faults, budget: 3, batch: 3, ..PLAIN });
 }
 
 #[test]
 fn partitions_that_move_while_in_doubt() {
-    let faults = &[Kind::Revoked, Kind::AnswerLost, Kind::LeftOpen];
-    holds(Scene {
+    let faults = &[FaultKind::Revoked, FaultKind::AnswerLost, FaultKind::LeftOpen];
+    holds(Scenario {
         name: "partitions that move while in doubt",
         faults,
         budget: 3,
@@ -180,26 +182,32 @@ fn partitions_that_move_while_in_doubt() {
 
 #[test]
 fn processes_that_are_killed() {
-    let faults = &[Kind::Killed, Kind::LeftOpen, Kind::Revoked];
-    holds(Scene { name: "processes that are killed", faults, budget: 3, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Killed, FaultKind::LeftOpen, FaultKind::Revoked];
+    holds(Scenario { name: "processes that are killed", faults, budget: 3, batch: 3, ..PLAIN });
 }
 
 #[test]
 fn processes_that_end_in_order_or_begin_anew() {
-    let faults = &[Kind::Stopped, Kind::Renewed, Kind::Revoked, Kind::AnswerLost];
-    holds(Scene { name: "processes that end in order or begin anew", faults, budget: 2, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Stopped, FaultKind::Renewed, FaultKind::Revoked, FaultKind::AnswerLost];
+    holds(Scenario {
+        name: "processes that end in order or begin anew",
+        faults,
+        budget: 2,
+        batch: 3,
+        ..PLAIN
+    });
 }
 
 #[test]
 fn a_process_that_freezes_and_wakes_up() {
-    let faults = &[Kind::Frozen];
-    holds(Scene { name: "a process that freezes and wakes up", faults, budget: 1, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Frozen];
+    holds(Scenario { name: "a process that freezes and wakes up", faults, budget: 1, batch: 3, ..PLAIN });
 }
 
 #[test]
 fn a_process_that_freezes_in_doubt() {
-    let faults = &[Kind::Frozen, Kind::AnswerLost, Kind::LeftOpen];
-    holds(Scene {
+    let faults = &[FaultKind::Frozen, FaultKind::AnswerLost, FaultKind::LeftOpen];
+    holds(Scenario {
         name: "a process that freezes in doubt",
         faults,
         budget: 2,
@@ -211,45 +219,66 @@ fn a_process_that_freezes_in_doubt() {
 
 #[test]
 fn claims_that_come_late_and_out_of_order() {
-    let faults = &[Kind::ClaimSlow, Kind::ClaimTwice, Kind::Revoked];
-    holds(Scene { name: "claims late and out of order", faults, budget: 3, batch: 3, spread: true, ..PLAIN });
+    let faults = &[FaultKind::ClaimSlow, FaultKind::ClaimTwice, FaultKind::Revoked];
+    holds(Scenario {
+        name: "claims late and out of order",
+        faults,
+        budget: 3,
+        batch: 3,
+        spread: true,
+        ..PLAIN
+    });
 }
 
 #[test]
 fn a_database_that_loses_its_last_commits() {
-    let faults = &[Kind::Failover, Kind::AnswerLost, Kind::LeftOpen];
-    holds(Scene { name: "a database that loses its last commits", faults, budget: 3, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Failover, FaultKind::AnswerLost, FaultKind::LeftOpen];
+    holds(Scenario { name: "a database that loses its last commits", faults, budget: 3, batch: 3, ..PLAIN });
 }
 
 #[test]
 fn a_database_that_loses_claims() {
-    let faults = &[Kind::Failover, Kind::Revoked];
-    holds(Scene { name: "a database that loses claims", faults, budget: 3, batch: 3, spread: true, ..PLAIN });
+    let faults = &[FaultKind::Failover, FaultKind::Revoked];
+    holds(Scenario {
+        name: "a database that loses claims",
+        faults,
+        budget: 3,
+        batch: 3,
+        spread: true,
+        ..PLAIN
+    });
 }
 
 #[test]
 fn a_store_that_compares_at_its_commit() {
-    let faults = &[Kind::LeftOpen, Kind::Killed, Kind::SettleLost];
+    let faults = &[FaultKind::LeftOpen, FaultKind::Killed, FaultKind::SettleLost];
     let name = "a store that compares at its commit";
-    holds(Scene { name, faults, budget: 3, batch: 3, compares_at_commit: true, ..PLAIN });
+    holds(Scenario { name, faults, budget: 3, batch: 3, compares_at_commit: true, ..PLAIN });
 }
 
 #[test]
 fn a_person_who_resets() {
-    let faults = &[Kind::Reset, Kind::AnswerLost, Kind::LeftOpen, Kind::Revoked];
-    holds(Scene { name: "a person who resets", faults, budget: 2, batch: 2, ..PLAIN });
+    let faults = &[FaultKind::Reset, FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::Revoked];
+    holds(Scenario { name: "a person who resets", faults, budget: 2, batch: 2, ..PLAIN });
 }
 
 #[test]
 fn a_bad_record_that_stops_and_is_skipped() {
-    let faults = &[Kind::Skipped, Kind::Reset, Kind::AnswerLost, Kind::Revoked];
-    holds(Scene { name: "a bad record, skipped", log: ["rbr", "rrr"], faults, budget: 2, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Skipped, FaultKind::Reset, FaultKind::AnswerLost, FaultKind::Revoked];
+    holds(Scenario {
+        name: "a bad record, skipped",
+        log: ["rbr", "rrr"],
+        faults,
+        budget: 2,
+        batch: 3,
+        ..PLAIN
+    });
 }
 
 #[test]
 fn offsets_without_records() {
-    let faults = &[Kind::AnswerLost, Kind::LeftOpen, Kind::Revoked];
-    holds(Scene {
+    let faults = &[FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::Revoked];
+    holds(Scenario {
         name: "offsets without records",
         log: ["r.r.", ".rr."],
         faults,
@@ -261,19 +290,19 @@ fn offsets_without_records() {
 
 #[test]
 fn a_topic_that_is_created_again() {
-    let faults = &[Kind::Recreated, Kind::AnswerLost, Kind::ClaimSlow, Kind::Revoked];
-    holds(Scene { name: "a topic that is created again", faults, budget: 2, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Recreated, FaultKind::AnswerLost, FaultKind::ClaimSlow, FaultKind::Revoked];
+    holds(Scenario { name: "a topic that is created again", faults, budget: 2, batch: 3, ..PLAIN });
 }
 
 #[test]
 fn records_that_expire() {
-    let faults = &[Kind::Expired, Kind::Revoked, Kind::AnswerLost];
-    holds(Scene { name: "records that expire", faults, budget: 3, batch: 3, ..PLAIN });
+    let faults = &[FaultKind::Expired, FaultKind::Revoked, FaultKind::AnswerLost];
+    holds(Scenario { name: "records that expire", faults, budget: 3, batch: 3, ..PLAIN });
 }
 
 #[test]
 fn words_that_take_their_time_within_a_process() {
-    let faults = &[Kind::Revoked, Kind::AnswerLost, Kind::ClaimTwice];
+    let faults = &[FaultKind::Revoked, FaultKind::AnswerLost, FaultKind::ClaimTwice];
     let name = "words that take their time within a process";
-    holds(Scene { name, log: ["r", "r"], faults, budget: 1, is_slow: true, ..PLAIN });
+    holds(Scenario { name, log: ["r", "r"], faults, budget: 1, is_slow: true, ..PLAIN });
 }

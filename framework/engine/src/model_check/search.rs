@@ -13,32 +13,32 @@ use std::time::Instant;
 
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
-use super::action::Action;
-use super::scenarios::Scene;
-use super::world::World;
+use super::action::ModelAction;
+use super::scenarios::Scenario;
+use super::world::ModelWorld;
 
 /// A state of the model, with the hash that identifies it.
 #[derive(Clone, Debug)]
-pub(super) struct State {
-    world: Arc<World>,
+pub(super) struct HashedWorld {
+    world: Arc<ModelWorld>,
     number: u64,
 }
 
-impl State {
-    fn of(world: World) -> Self {
-        let mut mixer = Mixer(0);
+impl HashedWorld {
+    fn new(world: ModelWorld) -> Self {
+        let mut mixer = StateHasher(0);
         world.hash(&mut mixer);
         Self { world: Arc::new(world), number: mixer.finish() }
     }
 }
 
-impl PartialEq for State {
+impl PartialEq for HashedWorld {
     fn eq(&self, other: &Self) -> bool {
         self.number == other.number
     }
 }
 
-impl Hash for State {
+impl Hash for HashedWorld {
     fn hash<H: Hasher>(&self, state: &mut H) {
         state.write_u64(self.number);
     }
@@ -46,9 +46,9 @@ impl Hash for State {
 
 /// A hasher that is fast without optimization. Each word is mixed in reversibly, so two states that differ in
 /// one word never collide.
-struct Mixer(u64);
+struct StateHasher(u64);
 
-impl Hasher for Mixer {
+impl Hasher for StateHasher {
     fn finish(&self) -> u64 {
         self.0
     }
@@ -81,51 +81,51 @@ impl Hasher for Mixer {
 
 /// A transition that the search has taken.
 #[derive(Clone, Copy)]
-struct Taken {
+struct Transition {
     from: u64,
     to: u64,
-    action: Action,
+    action: ModelAction,
 }
 
 /// The transitions and final states that the search has found.
 #[derive(Default)]
-struct Graph {
-    taken: Vec<Taken>,
+struct StateGraph {
+    taken: Vec<Transition>,
     done: Vec<u64>,
 }
 
-struct Searched {
-    scene: Scene,
-    graph: Arc<Mutex<Graph>>,
+struct ScenarioModel {
+    scenario: Scenario,
+    graph: Arc<Mutex<StateGraph>>,
 }
 
-impl Model for Searched {
-    type State = State;
-    type Action = Action;
+impl Model for ScenarioModel {
+    type State = HashedWorld;
+    type Action = ModelAction;
 
-    fn init_states(&self) -> Vec<State> {
-        vec![State::of(World::new(&self.scene))]
+    fn init_states(&self) -> Vec<HashedWorld> {
+        vec![HashedWorld::new(ModelWorld::new(&self.scenario))]
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        if state.world.is_done(&self.scene) {
+    fn actions(&self, state: &HashedWorld, actions: &mut Vec<ModelAction>) {
+        if state.world.is_done(&self.scenario) {
             self.graph.lock().unwrap().done.push(state.number);
         }
-        state.world.actions(&self.scene, actions);
+        state.world.actions(&self.scenario, actions);
     }
 
-    fn next_state(&self, last: &State, action: Action) -> Option<State> {
-        let next = State::of(last.world.next(&self.scene, action)?);
-        self.graph.lock().unwrap().taken.push(Taken { from: last.number, to: next.number, action });
+    fn next_state(&self, last: &HashedWorld, action: ModelAction) -> Option<HashedWorld> {
+        let next = HashedWorld::new(last.world.next(&self.scenario, action)?);
+        self.graph.lock().unwrap().taken.push(Transition { from: last.number, to: next.number, action });
         Some(next)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("every record is stored once", |model: &Self, state: &State| {
-                state.world.is_exact(&model.scene)
+            Property::always("every record is stored once", |model: &Self, state: &HashedWorld| {
+                state.world.is_exact(&model.scenario)
             }),
-            Property::always("what is settled and believed is true", |_: &Self, state: &State| {
+            Property::always("what is settled and believed is true", |_: &Self, state: &HashedWorld| {
                 state.world.wrong.is_none()
             }),
         ]
@@ -133,7 +133,7 @@ impl Model for Searched {
 }
 
 /// The result of a search.
-pub(super) struct Found {
+pub(super) struct SearchResult {
     /// A line with the statistics of the search.
     pub(super) told: String,
     /// The violated property, with the steps that lead to the violation.
@@ -142,15 +142,15 @@ pub(super) struct Found {
 
 /// Searches a scenario completely, or until the first violation. With one thread, the result is deterministic
 /// and has the shortest path.
-pub(super) fn search(scene: Scene, threads: usize) -> Found {
+pub(super) fn search(scenario: Scenario, threads: usize) -> SearchResult {
     let began = Instant::now();
-    let graph = Arc::new(Mutex::new(Graph::default()));
-    let model = Searched { scene, graph: Arc::clone(&graph) };
+    let graph = Arc::new(Mutex::new(StateGraph::default()));
+    let model = ScenarioModel { scenario, graph: Arc::clone(&graph) };
     let checker =
         model.checker().threads(threads).finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
     let unsafe_path = checker.discoveries().into_iter().next().map(|(name, path)| {
         let last = path.last_state().world.wrong.unwrap_or(name);
-        let steps: Vec<Action> = path.into_actions();
+        let steps: Vec<ModelAction> = path.into_actions();
         format!("{last}, after{}", listed(&steps))
     });
     let graph = std::mem::take(&mut *graph.lock().unwrap());
@@ -159,27 +159,27 @@ pub(super) fn search(scene: Scene, threads: usize) -> Found {
         let stuck = graph.stuck()?;
         Some(format!("nothing leads on to the end, after{}", listed(&stuck)))
     });
-    let Scene { name, budget, .. } = scene;
+    let Scenario { name, budget, .. } = scenario;
     let told = format!(
         "model: {name}: {states} states, {steps} steps, up to {budget} faults a run, {:.1} s",
         began.elapsed().as_secs_f64()
     );
-    Found { told, broken }
+    SearchResult { told, broken }
 }
 
-fn listed(steps: &[Action]) -> String {
+fn listed(steps: &[ModelAction]) -> String {
     steps.iter().fold(String::new(), |mut text, step| {
         let _ = write!(text, "\n    {step:?}");
         text
     })
 }
 
-impl Graph {
+impl StateGraph {
     /// Returns the shortest path to a state from which the end cannot be reached without a fault, or `None`
     /// if there is no such state.
-    fn stuck(&self) -> Option<Vec<Action>> {
+    fn stuck(&self) -> Option<Vec<ModelAction>> {
         let mut before: HashMap<u64, Vec<u64>> = HashMap::new();
-        for taken in self.taken.iter().filter(|taken| !matches!(taken.action, Action::Fault(_))) {
+        for taken in self.taken.iter().filter(|taken| !matches!(taken.action, ModelAction::Fault(_))) {
             before.entry(taken.to).or_default().push(taken.from);
         }
         let mut leads: HashSet<u64> = self.done.iter().copied().collect();
@@ -192,7 +192,7 @@ impl Graph {
             }
         }
         let stuck = self.taken.iter().find(|taken| !leads.contains(&taken.to))?;
-        let mut came: HashMap<u64, Taken> = HashMap::new();
+        let mut came: HashMap<u64, Transition> = HashMap::new();
         for taken in &self.taken {
             came.entry(taken.to).or_insert(*taken);
         }

@@ -1,134 +1,144 @@
 //! Applies the normal steps of the processes and the group, and checks what the processes report against the
 //! database.
 
-use super::action::Action;
-use super::owner::{Late, WriterMessage, at};
-use super::scenarios::Scene;
-use super::world::{Open, World, end, identity, wanted, what};
+use super::action::ModelAction;
+use super::owner::{DelayedClaim, ProcessOutput, at};
+use super::scenarios::Scenario;
+use super::world::{ModelWorld, OrphanedTransaction, end, identity, symbol_at, wanted};
 use super::{PARTITIONS, place};
 use crate::model::store::Claim;
-use crate::runtime::supervisor::state::{self as partitions, Found, Halt};
-use crate::runtime::writer::state::{self as writing, Break, Verdict};
+use crate::runtime::supervisor::state::{self as partitions, ClaimFinding, PartitionHalt};
+use crate::runtime::writer::state::{self as writing, ReadInterruption, SettleOutcome};
 
-impl World {
-    pub(super) fn step(&mut self, scene: &Scene, step: Action) -> Option<()> {
-        let errors = scene.errors;
+impl ModelWorld {
+    pub(super) fn step(&mut self, scenario: &Scenario, step: ModelAction) -> Option<()> {
+        let loop_bugs = scenario.loop_bugs;
         match step {
-            Action::Give { partition, owner } => {
+            ModelAction::Assign { partition, owner } => {
                 self.group[partition] = Some(owner);
-                let said = self.owners[owner].give(partition, errors);
-                self.heed(scene, owner, said);
+                let outputs = self.owners[owner].give(partition, loop_bugs);
+                self.apply_outputs(scenario, owner, outputs);
             }
-            Action::Claim { owner, partition } => self.claim(scene, owner, partition),
-            Action::Begin { owner, which } => {
-                which.partitions().iter().for_each(|partition| self.read(scene, owner, *partition));
-                let said = self.owners[owner].gather(errors);
-                self.heed(scene, owner, said);
+            ModelAction::Claim { owner, partition } => self.claim(scenario, owner, partition),
+            ModelAction::Begin { owner, which } => {
+                which.partitions().iter().for_each(|partition| self.read(scenario, owner, *partition));
+                let outputs = self.owners[owner].gather(loop_bugs);
+                self.apply_outputs(scenario, owner, outputs);
             }
-            Action::Read { owner, partition } => self.read(scene, owner, partition),
-            Action::Gather { owner } => {
-                let said = self.owners[owner].gather(errors);
-                self.heed(scene, owner, said);
+            ModelAction::Read { owner, partition } => self.read(scenario, owner, partition),
+            ModelAction::Gather { owner } => {
+                let outputs = self.owners[owner].gather(loop_bugs);
+                self.apply_outputs(scenario, owner, outputs);
             }
-            Action::Transact { owner } => self.transact(scene, owner),
-            Action::Withdraw { owner } => {
+            ModelAction::Transact { owner } => self.transact(scenario, owner),
+            ModelAction::Withdraw { owner } => {
                 self.owners[owner].flight = None;
-                self.write(scene, owner, writing::Event::Withdrawn);
+                self.write(scenario, owner, writing::WriterEvent::Withdrawn);
             }
-            Action::Settle { owner } => {
+            ModelAction::Settle { owner } => {
                 let verdicts = self.settle(owner)?;
                 self.owners[owner].token = None;
-                self.write(scene, owner, writing::Event::Settled { verdicts });
+                self.write(scenario, owner, writing::WriterEvent::Settled { verdicts });
             }
-            Action::Wake { owner } => {
+            ModelAction::Wake { owner } => {
                 self.owners[owner].waiting = false;
-                self.write(scene, owner, writing::Event::BackedOff);
+                self.write(scenario, owner, writing::WriterEvent::BackedOff);
             }
-            Action::Look { owner, partition } => {
-                self.tell(scene, owner, partitions::Event::OutsideWord(place(partition)));
+            ModelAction::Look { owner, partition } => {
+                self.tell(
+                    scenario,
+                    owner,
+                    partitions::PartitionEvent::RowChangedExternally(place(partition)),
+                );
             }
-            Action::End { open, commits } => self.end(open, commits),
-            Action::Arrive { owner, late } => {
-                let Late { partition, claim, fence, offset } = self.owners[owner].late.remove(late);
-                let said = self.owners[owner].claimed(partition, claim, fence, offset, errors);
-                self.heed(scene, owner, said);
+            ModelAction::End { open, commits } => self.end(open, commits),
+            ModelAction::Arrive { owner, late } => {
+                let DelayedClaim { partition, claim, fence, offset } = self.owners[owner].late.remove(late);
+                let outputs = self.owners[owner].claimed(partition, claim, fence, offset, loop_bugs);
+                self.apply_outputs(scenario, owner, outputs);
             }
-            Action::Haunt { ghost } => {
-                let (owner, partition) = self.ghosts.remove(ghost);
+            ModelAction::LateClaim { abandoned } => {
+                let (owner, partition) = self.abandoned_claims.remove(abandoned);
                 drop(self.ask(owner, partition));
             }
-            Action::Hear { owner } => {
-                let lost = std::mem::take(&mut self.unheard[owner]);
+            ModelAction::NoticeLoss { owner } => {
+                let lost = std::mem::take(&mut self.unnoticed_losses[owner]);
                 let lost: Vec<usize> = (0..PARTITIONS).filter(|partition| lost[*partition]).collect();
-                let said = self.owners[owner].lose(&lost, errors);
-                self.heed(scene, owner, said);
+                let outputs = self.owners[owner].lose(&lost, loop_bugs);
+                self.apply_outputs(scenario, owner, outputs);
             }
-            Action::Deliver { owner, line } => {
-                let said = self.owners[owner].deliver(line, errors);
-                self.heed(scene, owner, said);
+            ModelAction::Deliver { owner, line } => {
+                let outputs = self.owners[owner].deliver(line, loop_bugs);
+                self.apply_outputs(scenario, owner, outputs);
             }
-            Action::Overdue { owner } => self.tell(scene, owner, partitions::Event::RevokeOverdue),
-            Action::DrainOverdue { owner } => self.tell(scene, owner, partitions::Event::DrainOverdue),
-            Action::Start { partition } => self.reset(partition),
-            Action::Fault(_) => {}
+            ModelAction::Overdue { owner } => {
+                self.tell(scenario, owner, partitions::PartitionEvent::RevokeOverdue)
+            }
+            ModelAction::DrainOverdue { owner } => {
+                self.tell(scenario, owner, partitions::PartitionEvent::DrainOverdue)
+            }
+            ModelAction::Start { partition } => self.reset(partition),
+            ModelAction::Fault(_) => {}
         }
         Some(())
     }
 
-    pub(super) fn tell(&mut self, scene: &Scene, owner: usize, event: partitions::Event) {
-        let said = self.owners[owner].tell(event, scene.errors);
-        self.heed(scene, owner, said);
+    pub(super) fn tell(&mut self, scenario: &Scenario, owner: usize, event: partitions::PartitionEvent) {
+        let outputs = self.owners[owner].tell(event, scenario.loop_bugs);
+        self.apply_outputs(scenario, owner, outputs);
     }
 
-    pub(super) fn write(&mut self, scene: &Scene, owner: usize, event: writing::Event) {
-        let said = self.owners[owner].write(event, scene.errors);
-        self.heed(scene, owner, said);
+    pub(super) fn write(&mut self, scenario: &Scenario, owner: usize, event: writing::WriterEvent) {
+        let outputs = self.owners[owner].write(event, scenario.loop_bugs);
+        self.apply_outputs(scenario, owner, outputs);
     }
 
     /// Applies the externally visible actions of a process, and checks them against the database.
-    pub(super) fn heed(&mut self, scene: &Scene, owner: usize, said: Vec<WriterMessage>) {
-        for said in said {
-            match said {
-                WriterMessage::Returned(places) => {
+    pub(super) fn apply_outputs(&mut self, scenario: &Scenario, owner: usize, outputs: Vec<ProcessOutput>) {
+        for output in outputs {
+            match output {
+                ProcessOutput::Returned(places) => {
                     for place in places {
                         if self.group[at(&place)] == Some(owner) {
                             self.group[at(&place)] = None;
                         }
                     }
                 }
-                WriterMessage::Settled(verdict) => {
+                ProcessOutput::Settled(verdict) => {
                     let applied = self.stored.applied[owner];
-                    if verdict == Verdict::Applied && !applied || verdict == Verdict::NotApplied && applied {
+                    if verdict == SettleOutcome::Applied && !applied
+                        || verdict == SettleOutcome::NotApplied && applied
+                    {
                         self.wrong = Some("a settled outcome is not true");
                     }
                     for open in self.doubted(owner) {
-                        open.denied |= verdict == Verdict::NotApplied;
+                        open.denied |= verdict == SettleOutcome::NotApplied;
                     }
                     self.leave_doubt(owner);
                 }
-                WriterMessage::Stored(place, fence, offset) => {
+                ProcessOutput::Stored(place, fence, offset) => {
                     let row = self.stored.twin.row(&place);
                     if row.is_some_and(|row| row.fence == fence && row.offset != offset) {
                         self.wrong = Some("an offset is believed that is not stored");
                     }
                 }
-                WriterMessage::Noted(place, fence, state) => {
+                ProcessOutput::Noted(place, fence, state) => {
                     self.stored.twin.note_state(&place, fence, state, None)
                 }
-                WriterMessage::Ran => {
+                ProcessOutput::Ran => {
                     self.leave_doubt(owner);
                 }
-                WriterMessage::RanUnsettled => {
+                ProcessOutput::RanUnsettled => {
                     self.wrong = Some("what was in doubt runs again without having been settled")
                 }
-                WriterMessage::Drained => self.begin_anew(scene, owner),
-                WriterMessage::Fatal => self.wrong = Some("a process ended by itself"),
+                ProcessOutput::Drained => self.begin_anew(scenario, owner),
+                ProcessOutput::Fatal => self.wrong = Some("a process ended by itself"),
             }
         }
     }
 
     /// Returns the open transactions whose outcome a process does not know yet.
-    pub(super) fn doubted(&mut self, owner: usize) -> impl Iterator<Item = &mut Open> {
+    pub(super) fn doubted(&mut self, owner: usize) -> impl Iterator<Item = &mut OrphanedTransaction> {
         self.open.iter_mut().filter(move |open| open.owner == owner && open.is_doubted)
     }
 
@@ -151,9 +161,9 @@ impl World {
     }
 
     /// Runs a claim and checks its position, as `supervisor/claimer.rs` does.
-    pub(super) fn claim(&mut self, scene: &Scene, owner: usize, partition: usize) {
+    pub(super) fn claim(&mut self, scenario: &Scenario, owner: usize, partition: usize) {
         let Some(claim) = self.owners[owner].claims[partition].take() else { return };
-        let said = match self.ask(owner, partition) {
+        let outputs = match self.ask(owner, partition) {
             Some(Claim::Claimed(claimed)) => {
                 let mut offset = claimed.offset;
                 let start = self.log_start[partition];
@@ -163,32 +173,36 @@ impl World {
                     self.account(partition, offset, start);
                     offset = start;
                 }
-                self.owners[owner].claimed(partition, claim, claimed.fence, offset, scene.errors)
+                self.owners[owner].claimed(partition, claim, claimed.fence, offset, scenario.loop_bugs)
             }
             Some(Claim::Refused(refusal)) => {
-                let found = Found::Others(refusal.fence);
-                let halt = Halt::refused("another topic");
-                self.owners[owner].halted(partition, claim, halt, found, scene.errors)
+                let found = ClaimFinding::OtherIdentity(refusal.fence);
+                let halt = PartitionHalt::refused("another topic");
+                self.owners[owner].halted(partition, claim, halt, found, scenario.loop_bugs)
             }
             _ => return,
         };
-        self.heed(scene, owner, said);
+        self.apply_outputs(scenario, owner, outputs);
     }
 
     /// Reads as many records as fit in one transaction, or the remaining ones and the end of the partition.
-    pub(super) fn read(&mut self, scene: &Scene, owner: usize, partition: usize) {
-        let end = end(scene, partition);
-        for _ in 0..scene.batch {
+    pub(super) fn read(&mut self, scenario: &Scenario, owner: usize, partition: usize) {
+        let end = end(scenario, partition);
+        for _ in 0..scenario.batch {
             let Some(next) = self.owners[owner].consumer.fetching[partition].filter(|next| *next < end)
             else {
                 return;
             };
             if next < self.log_start[partition] {
                 self.owners[owner].consumer.fetching[partition] = None;
-                let why = Break::OutOfRange;
-                return self.write(scene, owner, writing::Event::Broken { place: place(partition), why });
+                let why = ReadInterruption::OutOfRange;
+                return self.write(
+                    scenario,
+                    owner,
+                    writing::WriterEvent::Broken { place: place(partition), why },
+                );
             }
-            let record = (next..end).find(|offset| what(scene, partition, *offset) != b'.');
+            let record = (next..end).find(|offset| symbol_at(scenario, partition, *offset) != b'.');
             self.owners[owner].read(partition, record.unwrap_or(end), record.is_some());
         }
     }

@@ -9,14 +9,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::store::claim_rules::{self, Locked};
-use oncesink_engine::store::operator_rules::{self, Moved, Standing, VerbError};
+use oncesink_engine::store::operator_rules::{self, CommandError, LockedRow, Moved};
 use oncesink_engine::store::{Claim, Fence, Identity, Row, Settled, Step, TopicIdentity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
 /// Bugs that can be injected into the modelled store, like those in the patches in `tests/mutants`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Flaws {
+pub(super) struct StoreBugs {
     /// The advance does not compare the epoch.
     pub(super) no_epoch: bool,
     /// The advance does not compare the token.
@@ -31,7 +31,7 @@ pub(super) struct Flaws {
 
 /// The identity columns of an offset row.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Whose {
+pub(super) struct RowIdentity {
     cluster_id: Option<Arc<str>>,
     topic_id: Option<Arc<str>>,
     sink: Option<Arc<str>>,
@@ -40,12 +40,12 @@ pub(super) struct Whose {
 
 /// One row of `kafka_offsets`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Stored {
+pub(super) struct ModelOffsetRow {
     pub(super) offset: i64,
     pub(super) fence: Fence,
     leader_epoch: Option<i32>,
     pub(super) state: Option<&'static str>,
-    whose: Arc<Whose>,
+    row_identity: Arc<RowIdentity>,
 }
 
 /// The number of a transaction that is open on the modelled server.
@@ -53,19 +53,19 @@ pub(super) type Transaction = u8;
 
 /// An in-memory store with the offset rows of one topic and their locks.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Twin {
-    pub(super) rows: Vec<Option<Stored>>,
+pub(super) struct ModelStore {
+    pub(super) rows: Vec<Option<ModelOffsetRow>>,
     /// The uncommitted updates of open transactions. Each of these rows is locked.
-    pending: Vec<Pending>,
+    pending: Vec<PendingUpdate>,
     topic_id: Arc<str>,
     /// Whether all tokens are equal, as with a broken random number generator.
-    pub(super) dull: bool,
-    pub(super) flaws: Flaws,
+    pub(super) has_constant_tokens: bool,
+    pub(super) store_bugs: StoreBugs,
 }
 
 /// An uncommitted update of an offset row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Pending {
+struct PendingUpdate {
     by: Transaction,
     partition: usize,
     offset: i64,
@@ -74,13 +74,13 @@ struct Pending {
 
 /// The error for a statement that would wait for another transaction's lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Waits;
+pub(super) struct WouldBlock;
 
 fn index(place: &TopicPartition) -> usize {
     usize::try_from(place.partition).unwrap()
 }
 
-impl Twin {
+impl ModelStore {
     /// Creates a store with a newly registered topic whose partitions begin at `start`.
     pub(super) fn registered(
         identity: &Identity,
@@ -88,30 +88,30 @@ impl Twin {
         partitions: usize,
         start: i64,
     ) -> Self {
-        let whose = Arc::new(Whose {
+        let row_identity = Arc::new(RowIdentity {
             cluster_id: Some(identity.cluster_id.clone()),
             topic_id: Some(topic.id.clone()),
             sink: Some(topic.target.clone()),
             owner: None,
         });
         let fence = Fence { epoch: 0, token: Uuid::nil() };
-        let row = Stored { offset: start, fence, leader_epoch: None, state: None, whose };
+        let row = ModelOffsetRow { offset: start, fence, leader_epoch: None, state: None, row_identity };
         Self {
             rows: vec![Some(row); partitions],
             pending: Vec::new(),
             topic_id: topic.id.clone(),
-            dull: false,
-            flaws: Flaws::default(),
+            has_constant_tokens: false,
+            store_bugs: StoreBugs::default(),
         }
     }
 
-    pub(super) fn row(&self, place: &TopicPartition) -> Option<&Stored> {
+    pub(super) fn row(&self, place: &TopicPartition) -> Option<&ModelOffsetRow> {
         self.rows.get(index(place))?.as_ref()
     }
 
     /// Returns the id of the topic that a row's offset belongs to.
     pub(super) fn topic_id(&self, place: &TopicPartition) -> Option<&str> {
-        self.row(place)?.whose.topic_id.as_deref()
+        self.row(place)?.row_identity.topic_id.as_deref()
     }
 
     /// Returns whether a transaction other than `own` has locked this row.
@@ -142,16 +142,16 @@ impl Twin {
         let (mut claims, raises) = claim_rules::claims(identity, wanted, absent, locked);
         for (want, mut fence) in raises {
             let Some(row) = &mut self.rows[index(&want.place)] else { continue };
-            if self.dull {
+            if self.has_constant_tokens {
                 fence.token = Uuid::nil();
             }
-            if !self.flaws.claim_keeps_fence {
+            if !self.store_bugs.claim_keeps_fence {
                 row.fence = fence;
             }
             let told = |told: &Arc<str>| Some(told).filter(|told| !told.is_empty()).cloned();
-            row.whose = Arc::new(Whose {
-                cluster_id: told(&identity.cluster_id).or_else(|| row.whose.cluster_id.clone()),
-                topic_id: told(&want.topic.id).or_else(|| row.whose.topic_id.clone()),
+            row.row_identity = Arc::new(RowIdentity {
+                cluster_id: told(&identity.cluster_id).or_else(|| row.row_identity.cluster_id.clone()),
+                topic_id: told(&want.topic.id).or_else(|| row.row_identity.topic_id.clone()),
                 sink: Some(want.topic.target.clone()),
                 owner: Some(identity.owner.clone()),
             });
@@ -168,26 +168,30 @@ impl Twin {
 
     /// Models [`oncesink_engine::store::Store::advance`] in a new transaction. If it would wait for a lock,
     /// the transaction is rolled back.
-    pub(super) fn advance(&mut self, transaction: Transaction, steps: &[Step]) -> Result<Vec<bool>, Waits> {
+    pub(super) fn advance(
+        &mut self,
+        transaction: Transaction,
+        steps: &[Step],
+    ) -> Result<Vec<bool>, WouldBlock> {
         let mut matched = Vec::with_capacity(steps.len());
         for step in steps {
             let partition = index(&step.place);
             let matches = self.row(&step.place).is_some_and(|row| self.matches(row, step));
             if matches && self.is_held(partition, Some(transaction)) {
                 self.roll_back(transaction);
-                return Err(Waits);
+                return Err(WouldBlock);
             }
             matched.push(matches);
             if matches {
                 let (offset, leader_epoch) = (step.interval.to, step.end.leader_epoch);
-                self.pending.push(Pending { by: transaction, partition, offset, leader_epoch });
+                self.pending.push(PendingUpdate { by: transaction, partition, offset, leader_epoch });
             }
         }
         Ok(matched)
     }
 
-    fn matches(&self, row: &Stored, step: &Step) -> bool {
-        let Flaws { no_epoch, no_token, no_expected_offset, .. } = self.flaws;
+    fn matches(&self, row: &ModelOffsetRow, step: &Step) -> bool {
+        let StoreBugs { no_epoch, no_token, no_expected_offset, .. } = self.store_bugs;
         (no_epoch || row.fence.epoch == step.fence.epoch)
             && (no_token || row.fence.token == step.fence.token)
             && (no_expected_offset || row.offset == step.interval.from)
@@ -212,14 +216,14 @@ impl Twin {
     }
 
     /// Models [`oncesink_engine::store::Store::settle`].
-    pub(super) fn settle(&mut self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Waits> {
+    pub(super) fn settle(&mut self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, WouldBlock> {
         if steps.iter().any(|step| self.row(&step.place).is_some() && self.is_locked(&step.place)) {
-            return Err(Waits);
+            return Err(WouldBlock);
         }
-        let token = if self.dull { Uuid::nil() } else { token };
+        let token = if self.has_constant_tokens { Uuid::nil() } else { token };
         let mut verdicts = Vec::with_capacity(steps.len());
         for step in steps {
-            let raise = !self.flaws.settle_without_raise;
+            let raise = !self.store_bugs.settle_without_raise;
             let row = self.rows.get_mut(index(&step.place)).and_then(Option::as_mut);
             let found = row.as_ref().map(|row| (row.fence, row.offset));
             let mut verdict = claim_rules::settled(step, token, found.as_ref());
@@ -253,12 +257,12 @@ impl Twin {
         fence: Fence,
         from: i64,
         to: i64,
-    ) -> Result<bool, Waits> {
+    ) -> Result<bool, WouldBlock> {
         if self.row(place).is_none_or(|row| row.fence != fence || row.offset != from) {
             return Ok(false);
         }
         if self.is_locked(place) {
-            return Err(Waits);
+            return Err(WouldBlock);
         }
         let Some(row) = &mut self.rows[index(place)] else { return Ok(false) };
         (row.offset, row.leader_epoch) = (to, None);
@@ -281,7 +285,7 @@ impl Twin {
     }
 
     /// Models `oncesink skip`.
-    pub(super) fn skip(&mut self, place: &TopicPartition, expect: i64) -> Result<Moved, VerbError> {
+    pub(super) fn skip(&mut self, place: &TopicPartition, expect: i64) -> Result<Moved, CommandError> {
         let row = operator_rules::standing(self.standing(place), "g", place)?;
         let moved = operator_rules::skipped(place, expect, &row)?;
         self.move_to(place, moved.new.unwrap_or(row.offset), self.leader_epoch(place));
@@ -290,7 +294,7 @@ impl Twin {
 
     /// Models `oncesink resume`.
     #[allow(dead_code, reason = "asked by the comparison with Postgres alone")]
-    pub(super) fn resume(&mut self, place: &TopicPartition) -> Result<Moved, VerbError> {
+    pub(super) fn resume(&mut self, place: &TopicPartition) -> Result<Moved, CommandError> {
         let row = operator_rules::standing(self.standing(place), "g", place)?;
         let moved = operator_rules::resumed(place, &row)?;
         self.move_to(place, row.offset, self.leader_epoch(place));
@@ -307,7 +311,7 @@ impl Twin {
         expect: Option<i64>,
         to: i64,
         topic_id: &str,
-    ) -> Result<Moved, VerbError> {
+    ) -> Result<Moved, CommandError> {
         let row = self.standing(place);
         let count = i32::try_from(self.rows.len()).unwrap();
         let moved = operator_rules::reset_one("g", place, expect, to, Some(count), row.as_ref())?;
@@ -315,19 +319,19 @@ impl Twin {
         self.move_to(place, to, None);
         if let Some(row) = &mut self.rows[index(place)] {
             let topic_id = Some(topic_id.into());
-            row.whose = Arc::new(Whose { topic_id, ..Whose::clone(&row.whose) });
+            row.row_identity = Arc::new(RowIdentity { topic_id, ..RowIdentity::clone(&row.row_identity) });
         }
         Ok(moved)
     }
 
-    fn standing(&self, place: &TopicPartition) -> Option<Standing> {
+    fn standing(&self, place: &TopicPartition) -> Option<LockedRow> {
         let row = self.row(place)?;
-        Some(Standing { offset: row.offset, state: row.state.map(str::to_owned) })
+        Some(LockedRow { offset: row.offset, state: row.state.map(str::to_owned) })
     }
 
     /// Does what every operator command does to a row: it sets the offset, raises the fence and ends a stop.
     fn move_to(&mut self, place: &TopicPartition, to: i64, leader_epoch: Option<i32>) {
-        let token = if self.dull { Uuid::nil() } else { Uuid::new_v4() };
+        let token = if self.has_constant_tokens { Uuid::nil() } else { Uuid::new_v4() };
         if let Some(row) = &mut self.rows[index(place)] {
             row.fence = Fence { epoch: row.fence.epoch + 1, token };
             (row.offset, row.leader_epoch) = (to, leader_epoch);
@@ -346,17 +350,17 @@ impl Twin {
     }
 }
 
-impl Stored {
+impl ModelOffsetRow {
     fn locked(&self) -> Locked {
         let owned = |text: &Option<Arc<str>>| text.as_deref().map(str::to_owned);
         Locked {
             offset: self.offset,
             fence: self.fence,
-            cluster_id: owned(&self.whose.cluster_id),
-            topic_id: owned(&self.whose.topic_id),
-            sink: owned(&self.whose.sink),
+            cluster_id: owned(&self.row_identity.cluster_id),
+            topic_id: owned(&self.row_identity.topic_id),
+            sink: owned(&self.row_identity.sink),
             leader_epoch: self.leader_epoch,
-            owner: owned(&self.whose.owner),
+            owner: owned(&self.row_identity.owner),
             state: self.state.map(str::to_owned),
         }
     }

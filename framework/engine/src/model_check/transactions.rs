@@ -1,11 +1,11 @@
 //! Models the database transactions: those that `writer/transaction.rs` runs, and those that continue without
 //! their client.
 
-use super::owner::{Attempt, at};
+use super::owner::{ModelTransaction, at};
 use super::place;
-use super::scenarios::Scene;
-use super::store::{Transaction, Waits};
-use super::world::{Open, World, what};
+use super::scenarios::Scenario;
+use super::store::{Transaction, WouldBlock};
+use super::world::{ModelWorld, OrphanedTransaction, symbol_at};
 use crate::model::batch::Part;
 use crate::model::error::{BadRecord, Reason};
 use crate::model::store::Step;
@@ -23,9 +23,10 @@ pub(super) fn records(parts: &[Part]) -> Vec<(usize, i64)> {
 }
 
 /// Returns the first bad record in these parts.
-pub(super) fn bad(scene: &Scene, parts: &[Part]) -> Option<BadRecord> {
-    let (partition, offset) =
-        records(parts).into_iter().find(|(partition, offset)| what(scene, *partition, *offset) == b'b')?;
+pub(super) fn bad(scenario: &Scenario, parts: &[Part]) -> Option<BadRecord> {
+    let (partition, offset) = records(parts)
+        .into_iter()
+        .find(|(partition, offset)| symbol_at(scenario, *partition, *offset) == b'b')?;
     Some(BadRecord {
         place: place(partition),
         offset,
@@ -37,43 +38,44 @@ pub(super) fn bad(scene: &Scene, parts: &[Part]) -> Option<BadRecord> {
     })
 }
 
-impl World {
+impl ModelWorld {
     /// Advances the offsets in a new transaction. Returns `None` if the transaction would not get as far as
     /// COMMIT.
-    pub(super) fn advance(&mut self, scene: &Scene, flight: &Attempt) -> Option<()> {
+    pub(super) fn advance(&mut self, scenario: &Scenario, flight: &ModelTransaction) -> Option<()> {
         let matched = self.stored.twin.advance(OURS, &flight.steps).ok()?;
-        (!matched.contains(&false) && bad(scene, &flight.parts).is_none()).then_some(())
+        (!matched.contains(&false) && bad(scenario, &flight.parts).is_none()).then_some(())
     }
 
     /// Runs a whole transaction, as `writer/transaction.rs` does.
-    pub(super) fn transact(&mut self, scene: &Scene, owner: usize) {
+    pub(super) fn transact(&mut self, scenario: &Scenario, owner: usize) {
         let Some(flight) = self.owners[owner].flight.take() else { return };
         let event = match self.stored.twin.advance(OURS, &flight.steps) {
-            Err(Waits) => {
+            Err(WouldBlock) => {
                 let places = flight.steps.iter().map(|step| &step.place);
                 let locked = places.filter(|place| self.stored.twin.is_locked(place)).cloned().collect();
-                writing::Event::Contended { locked }
+                writing::WriterEvent::Contended { locked }
             }
             Ok(matched)
-                if matched.contains(&false) && !(scene.errors.part_is_enough && matched.contains(&true)) =>
+                if matched.contains(&false)
+                    && !(scenario.loop_bugs.part_is_enough && matched.contains(&true)) =>
             {
                 self.stored.twin.roll_back(OURS);
-                writing::Event::NotMine { matched }
+                writing::WriterEvent::NotMine { matched }
             }
-            Ok(matched) => match bad(scene, &flight.parts) {
+            Ok(matched) => match bad(scenario, &flight.parts) {
                 Some(bad) => {
                     self.stored.twin.roll_back(OURS);
-                    writing::Event::Bad { records: vec![bad] }
+                    writing::WriterEvent::Bad { records: vec![bad] }
                 }
                 None => {
                     let moved = flight.steps.iter().zip(matched).filter(|(_, matched)| *matched);
                     let moved: Vec<Step> = moved.map(|(step, _)| step.clone()).collect();
                     self.commit(owner, OURS, &moved, &records(&flight.parts));
-                    writing::Event::Committed
+                    writing::WriterEvent::Committed
                 }
             },
         };
-        self.write(scene, owner, event);
+        self.write(scenario, owner, event);
     }
 
     /// Commits rows and offsets. It checks independently that the process owns the offsets, whatever the
@@ -103,7 +105,8 @@ impl World {
 
     /// Commits or rolls back a transaction that has lost its client.
     pub(super) fn end(&mut self, open: usize, commits: bool) {
-        let Open { owner, is_held, is_doubted, transaction, steps, records, denied } = self.open.remove(open);
+        let OrphanedTransaction { owner, is_held, is_doubted, transaction, steps, records, denied } =
+            self.open.remove(open);
         if !commits {
             return self.stored.twin.roll_back(transaction);
         }

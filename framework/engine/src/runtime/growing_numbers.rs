@@ -5,7 +5,7 @@ use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 
 /// A mutable reference to a counter or a fence in a state.
-pub(crate) enum Number<'a> {
+pub(crate) enum GrowingNumber<'a> {
     Claim(&'a mut ClaimNumber),
     /// The highest claim number issued so far.
     LastClaim(&'a mut u64),

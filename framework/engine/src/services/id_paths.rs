@@ -4,7 +4,7 @@ use crate::clients::kafka::Monitor;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, Dedupe};
 use crate::model::store::Store;
-use crate::model::store::operator_rules::VerbError;
+use crate::model::store::operator_rules::CommandError;
 
 /// What happens to the stored ids when `dedupe` changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,14 +28,16 @@ pub async fn change_paths<S: Store>(
     dedupe: &Dedupe,
     stored: StoredIds,
     reason: &str,
-) -> Result<u64, VerbError> {
+) -> Result<u64, CommandError> {
     let (ids, new) = (inbox::of(store)?, dedupe.paths());
     let Some(paths) = ids.paths() else {
-        return Err(VerbError::Unsupported("its store does not record where event ids come from".to_owned()));
+        return Err(CommandError::Unsupported(
+            "its store does not record where event ids come from".to_owned(),
+        ));
     };
     let members = monitor.members(group).await;
     if members.map_err(|error| Failure::new(Class::Transient, format!("Kafka: {error}")))? > 0 {
-        return Err(VerbError::Refused(format!(
+        return Err(CommandError::Refused(format!(
             "group {group} has members; nothing was changed. Stop every process of the sink first. A killed \
              process stays a member until its session times out"
         )));
@@ -44,7 +46,7 @@ pub async fn change_paths<S: Store>(
     let deleted = match (stored, old) {
         (StoredIds::Forget, _) => paths.delete_ids().await?,
         (StoredIds::Keep, Some(old)) if old.len() != new.len() => {
-            return Err(VerbError::Refused(format!(
+            return Err(CommandError::Refused(format!(
                 "the stored ids of {} can never match those of {}; nothing was changed. Use forget-ids",
                 old.join(" + "),
                 new.join(" + ")

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use crate::clients::kafka::{Ends, LogReader, Monitor, MonitorError};
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Failure};
-use crate::model::inbox::{BatchIds, Dedupe, Sighting};
+use crate::model::inbox::{BatchIds, Dedupe, EventIdEntry};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
@@ -127,6 +127,6 @@ impl Pieces {
 ///
 /// # Errors
 /// Returns the records that have no event ID.
-pub fn event_ids(part: &Part, dedupe: &Dedupe, group: &str) -> Result<Vec<Sighting>, Vec<BadRecord>> {
+pub fn event_ids(part: &Part, dedupe: &Dedupe, group: &str) -> Result<Vec<EventIdEntry>, Vec<BadRecord>> {
     BatchIds::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
 }

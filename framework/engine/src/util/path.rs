@@ -49,9 +49,9 @@ impl Path {
         let names = names(text).ok_or_else(unknown)?;
         let (first, below) = names.split_first().ok_or_else(unknown)?;
         let rest: Vec<String> = below.iter().map(|name| name.text.to_owned()).collect();
-        let index = below.iter().position(Name::is_index);
+        let index = below.iter().position(PathSegment::is_index);
         match (first.text, rest.as_slice()) {
-            ("value" | "key", _) if index.is_some() => Err(into_an_array(text, first.text, &rest, index)),
+            ("value" | "key", _) if index.is_some() => Err(array_index_error(text, first.text, &rest, index)),
             ("value", _) => Ok(Self::Value(rest)),
             ("key", _) => Ok(Self::Key(rest)),
             // A header name is taken literally, including any dots.
@@ -87,12 +87,12 @@ impl fmt::Display for Path {
 }
 
 /// One segment of a field path.
-struct Name<'t> {
+struct PathSegment<'t> {
     text: &'t str,
     quoted: bool,
 }
 
-impl Name<'_> {
+impl PathSegment<'_> {
     /// Returns whether the segment looks like an array index, such as `lines[0]` or `lines[*]`.
     fn is_index(&self) -> bool {
         !self.quoted && self.text.ends_with(']') && self.text.contains('[')
@@ -101,7 +101,7 @@ impl Name<'_> {
 
 /// Returns the error for a path with an array index, which would otherwise be treated as a field name and
 /// never found.
-fn into_an_array(text: &str, first: &str, names: &[String], index: Option<usize>) -> String {
+fn array_index_error(text: &str, first: &str, names: &[String], index: Option<usize>) -> String {
     let name = index.and_then(|index| names.get(index)).map_or("", String::as_str);
     let array: Vec<&str> = names.iter().take(index.unwrap_or(0)).map(String::as_str).collect();
     let array = [&[first], array.as_slice(), &[name.split('[').next().unwrap_or_default()]].concat();
@@ -115,7 +115,7 @@ fn into_an_array(text: &str, first: &str, names: &[String], index: Option<usize>
 
 /// Splits a path at its dots. A quoted segment may contain dots. Returns `None` for an empty segment or an
 /// unclosed quote.
-fn names(text: &str) -> Option<Vec<Name<'_>>> {
+fn names(text: &str) -> Option<Vec<PathSegment<'_>>> {
     let mut names = Vec::new();
     let mut rest = text;
     loop {
@@ -127,7 +127,7 @@ fn names(text: &str) -> Option<Vec<Name<'_>>> {
         if text.is_empty() {
             return None;
         }
-        names.push(Name { text, quoted });
+        names.push(PathSegment { text, quoted });
         match after.strip_prefix('.') {
             Some(after) => rest = after,
             None if after.is_empty() => return Some(names),

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::environment::Environment;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Part {
+enum SecretPart {
     /// Literal text.
     Fixed(String),
     /// An environment variable. Its value is read once, because the environment of a process does not change.
@@ -24,7 +24,7 @@ enum Part {
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret {
     template: Arc<str>,
-    parts: Arc<[Part]>,
+    parts: Arc<[SecretPart]>,
     value: Arc<str>,
     /// The value of each reference, paired with the reference as it is written.
     references: Arc<[(String, String)]>,
@@ -37,7 +37,7 @@ impl Secret {
         Self {
             template: text.as_str().into(),
             value: text.as_str().into(),
-            parts: [Part::Fixed(text)].into(),
+            parts: [SecretPart::Fixed(text)].into(),
             references: Arc::default(),
         }
     }
@@ -49,7 +49,7 @@ impl Secret {
     /// Fails for an unknown source, an unreadable file or an unset variable. The message contains no value.
     pub(crate) fn resolve(template: &str, environment: &Environment) -> Result<Self, String> {
         let parts = parse(template, environment)?;
-        let texts = parts.iter().map(Part::text).collect::<Result<Vec<_>, _>>()?;
+        let texts = parts.iter().map(SecretPart::text).collect::<Result<Vec<_>, _>>()?;
         let value = texts.concat().into();
         let references = parts.iter().zip(texts).filter_map(|(part, text)| Some((text, part.reference()?)));
         let references = references.filter(|(text, _)| !text.is_empty()).collect();
@@ -75,7 +75,7 @@ impl Secret {
     /// # Errors
     /// Fails if a file can no longer be read.
     pub fn current(&self) -> Result<String, String> {
-        self.parts.iter().map(Part::text).collect()
+        self.parts.iter().map(SecretPart::text).collect()
     }
 
     /// Redacts a message that may quote this secret, by replacing the value of each reference with the
@@ -128,7 +128,7 @@ impl fmt::Display for Secret {
     }
 }
 
-fn parse(template: &str, environment: &Environment) -> Result<Vec<Part>, String> {
+fn parse(template: &str, environment: &Environment) -> Result<Vec<SecretPart>, String> {
     let mut parts = Vec::new();
     let mut fixed = String::new();
     let mut rest = template;
@@ -149,14 +149,14 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<Part>, String>
             None => fixed.push_str(&from[..=end]),
             Some(("env", name)) => match environment.get(name) {
                 Some(value) => {
-                    parts.push(Part::Fixed(std::mem::take(&mut fixed)));
-                    parts.push(Part::Variable { name: name.to_owned(), value: value.to_owned() });
+                    parts.push(SecretPart::Fixed(std::mem::take(&mut fixed)));
+                    parts.push(SecretPart::Variable { name: name.to_owned(), value: value.to_owned() });
                 }
                 None => return Err(format!("the environment variable {name} is not set")),
             },
             Some(("file", path)) => {
-                parts.push(Part::Fixed(std::mem::take(&mut fixed)));
-                parts.push(Part::File(path.into()));
+                parts.push(SecretPart::Fixed(std::mem::take(&mut fixed)));
+                parts.push(SecretPart::File(path.into()));
             }
             Some((source, _)) => {
                 return Err(format!(
@@ -167,11 +167,11 @@ fn parse(template: &str, environment: &Environment) -> Result<Vec<Part>, String>
         rest = &from[end + 1..];
     }
     fixed.push_str(rest);
-    parts.push(Part::Fixed(fixed));
+    parts.push(SecretPart::Fixed(fixed));
     Ok(parts)
 }
 
-impl Part {
+impl SecretPart {
     /// Returns the current value of this part.
     fn text(&self) -> Result<String, String> {
         let path = match self {

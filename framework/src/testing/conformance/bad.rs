@@ -1,6 +1,6 @@
 //! Scenarios for bad records and for the classification of failures.
 
-use oncesink_engine::attempt::{Outcome, open_on};
+use oncesink_engine::attempt::{TransactionOutcome, open_on};
 use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Sink};
@@ -52,13 +52,15 @@ pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
         owner.policy = OnBadRecord::Stop;
         let outcome = owner.fly(parts()).await;
         let found = match &outcome {
-            Outcome::Bad(bad) => bad.iter().all(|bad| bad.place == subject.place(0) && bad.offset == at),
-            Outcome::RolledBack(failure) => failure.class == Class::BadRecord,
+            TransactionOutcome::Bad(bad) => {
+                bad.iter().all(|bad| bad.place == subject.place(0) && bad.offset == at)
+            }
+            TransactionOutcome::RolledBack(failure) => failure.class == Class::BadRecord,
             _ => false,
         };
         let expected = format!("a batch with a bad record at offset {at} to be refused because of it");
         ensure(found, expected, || match &outcome {
-            Outcome::Committed(_) => TAKEN.to_owned(),
+            TransactionOutcome::Committed(_) => TAKEN.to_owned(),
             other => told(other),
         })?;
         for partition in [0, 1] {
@@ -117,12 +119,14 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     let (right, overtaken) = match &second {
         // The attempt was still waiting for the lock and was dropped, as after a timeout in the framework.
         Err(_) => (true, false),
-        Ok(Outcome::Contended(places)) => (places.is_empty() || *places == [subject.place(0)], false),
-        Ok(Outcome::RolledBack(failure)) => {
+        Ok(TransactionOutcome::Contended(places)) => {
+            (places.is_empty() || *places == [subject.place(0)], false)
+        }
+        Ok(TransactionOutcome::RolledBack(failure)) => {
             (matches!(failure.class, Class::Transient | Class::Timeout | Class::SickObject), false)
         }
         // In a store without locks, the second transaction wins and the first must fail.
-        Ok(outcome) => (matches!(outcome, Outcome::Committed(_)), true),
+        Ok(outcome) => (matches!(outcome, TransactionOutcome::Committed(_)), true),
     };
     ensure(
         right,
@@ -134,7 +138,7 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     let outcome = owner.landed(landed);
     let expected = if overtaken { "not to commit: another came first" } else { "to commit" };
     ensure(
-        matches!(outcome, Outcome::Committed(_)) != overtaken,
+        matches!(outcome, TransactionOutcome::Committed(_)) != overtaken,
         format!("the transaction that began first {expected}"),
         || told(&outcome),
     )?;

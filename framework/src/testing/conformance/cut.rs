@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::task::Poll;
 
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::Outcome;
+use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
 use super::super::owner::told;
@@ -53,7 +53,7 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
             Some(landed) => {
                 let outcome = owner.landed(landed);
                 ensure(
-                    matches!(outcome, Outcome::Committed(_)),
+                    matches!(outcome, TransactionOutcome::Committed(_)),
                     "an undisturbed transaction to commit",
                     || told(&outcome),
                 )?;

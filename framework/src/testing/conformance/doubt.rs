@@ -2,7 +2,7 @@
 //! committed.
 
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::Outcome;
+use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
 use super::super::owner::told;
@@ -26,7 +26,7 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
         owner.script.doubt_next(doubt);
         let outcome = owner.fly(parts.clone()).await;
         ensure(
-            matches!(outcome, Outcome::InDoubt(..)),
+            matches!(outcome, TransactionOutcome::InDoubt(..)),
             "a COMMIT whose answer is lost to be in doubt",
             || told(&outcome),
         )?;

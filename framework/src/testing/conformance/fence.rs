@@ -1,7 +1,7 @@
 //! Scenarios for fencing: only the current owner may advance an offset, and only from its stored value.
 
 use oncesink_engine::Sink;
-use oncesink_engine::attempt::Outcome;
+use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::{Claim, Settled, Store};
 use uuid::Uuid;
 
@@ -21,7 +21,7 @@ async fn refused<T: Target, K: Sink<T::Store>>(
     let stood = subject.offset(0).await?;
     let outcome = owner.fly(vec![subject.part(log, 0, from, to)]).await;
     ensure(
-        matches!(&outcome, Outcome::NotMine(matched) if *matched == [false]),
+        matches!(&outcome, TransactionOutcome::NotMine(matched) if *matched == [false]),
         format!("{why}: the step {from}..{to} to be refused by the advance"),
         || told(&outcome),
     )?;
@@ -99,7 +99,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     old.script.go_on();
     let landed = within.await;
     let outcome = old.landed(landed);
-    let committed = matches!(outcome, Outcome::Committed(_));
+    let committed = matches!(outcome, TransactionOutcome::Committed(_));
     let stood = new.claim(0).await?;
     match early {
         Ok(Claim::Claimed(claimed)) if claimed.offset == 6 => {
@@ -133,10 +133,12 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         let (one, other) = (old.flight(part()), new.flight(part()));
         let (one, other) = tokio::join!(one, other);
         let (one, other) = (old.landed(one), new.landed(other));
-        ensure(!matches!(one, Outcome::Committed(_)), "the older claim's transaction not to commit", || {
-            told(&one)
-        })?;
-        if !matches!(other, Outcome::Committed(_)) {
+        ensure(
+            !matches!(one, TransactionOutcome::Committed(_)),
+            "the older claim's transaction not to commit",
+            || told(&one),
+        )?;
+        if !matches!(other, TransactionOutcome::Committed(_)) {
             new.write(part()).await.map_err(|finding| {
                 Finding::new(finding.expected, format!("{}; before that: {}", finding.seen, told(&other)))
             })?;
@@ -172,7 +174,7 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T,
         let landed = frozen.await;
         let outcome = old.landed(landed);
         ensure(
-            !matches!(outcome, Outcome::Committed(_)),
+            !matches!(outcome, TransactionOutcome::Committed(_)),
             "the frozen owner's transaction not to commit after the takeover",
             || told(&outcome),
         )?;

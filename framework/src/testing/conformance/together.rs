@@ -1,6 +1,6 @@
 //! Scenarios for atomicity: rows and offsets become visible together or not at all.
 
-use oncesink_engine::attempt::Outcome;
+use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, Sink};
 
@@ -51,9 +51,11 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     owner.script.stop_at([]);
     drop(flying);
     let outcome = owner.landed(landed);
-    ensure(matches!(outcome, Outcome::Committed(_)), "a batch of five records to be committed", || {
-        told(&outcome)
-    })?;
+    ensure(
+        matches!(outcome, TransactionOutcome::Committed(_)),
+        "a batch of five records to be committed",
+        || told(&outcome),
+    )?;
     for (partition, to) in [(0, 3), (1, 2)] {
         let offset = subject.offset(partition).await?;
         ensure(offset == to, format!("after COMMIT: the offset of partition {partition} at {to}"), || {

@@ -14,13 +14,13 @@ use std::time::{Duration, Instant};
 
 use rdkafka::ClientConfig;
 
-use super::greeting;
-use crate::clients::diagnose::{self, Files, Keys, Met, Verify};
+use super::listener_probe;
+use crate::clients::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use crate::clients::kafka::login;
 use crate::clients::kafka::refusal::is_login_unanswered;
 
 /// The names of the TLS properties in the `[kafka]` section.
-const KEYS: Keys = Keys {
+const KEYS: TlsOptionNames = TlsOptionNames {
     address: "brokers",
     ca: "ssl.ca.location",
     certificate: "ssl.certificate.location",
@@ -35,18 +35,20 @@ const OTHERS: Duration = Duration::from_millis(300);
 
 /// The last connection error that librdkafka logged, with its time.
 #[derive(Debug, Default)]
-pub(crate) struct LastWords(Mutex<Option<(Instant, String)>>);
+pub(crate) struct LastConnectionError(Mutex<Option<(Instant, String)>>);
 
-impl LastWords {
+impl LastConnectionError {
     /// Records an error, unless it is less informative than the previous one. A refusal is often followed by
     /// a bare "disconnected".
-    pub(crate) fn note(&self, words: &str) {
+    pub(crate) fn note(&self, error_text: &str) {
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let telling = |words: &str| Hint::in_words(words).map_or(0, Hint::weight);
+        let telling = |error_text: &str| {
+            ConnectionErrorCause::from_error(error_text).map_or(0, ConnectionErrorCause::weight)
+        };
         let keep =
-            last.as_ref().is_some_and(|(at, old)| at.elapsed() < FRESH && telling(old) > telling(words));
+            last.as_ref().is_some_and(|(at, old)| at.elapsed() < FRESH && telling(old) > telling(error_text));
         if !keep {
-            *last = Some((Instant::now(), words.to_owned()));
+            *last = Some((Instant::now(), error_text.to_owned()));
         }
     }
 
@@ -58,23 +60,25 @@ impl LastWords {
     /// Returns the last error, unless it is too old.
     pub(crate) fn get(&self) -> Option<String> {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        last.as_ref().filter(|(at, _)| at.elapsed() < FRESH).map(|(_, words)| words.clone())
+        last.as_ref().filter(|(at, _)| at.elapsed() < FRESH).map(|(_, error_text)| error_text.clone())
     }
 
     /// Returns whether a request that was sent at this time is not worth waiting for, because the brokers
     /// refuse the connection.
     pub(crate) fn is_hopeless(&self, asked: Instant) -> bool {
         let last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        last.as_ref().is_some_and(|(at, words)| {
+        last.as_ref().is_some_and(|(at, error_text)| {
             // librdkafka logs an error only once in 30 s, so one from just before the request counts too.
-            *at + RECENT >= asked && at.elapsed() >= OTHERS && Hint::in_words(words).is_some()
+            *at + RECENT >= asked
+                && at.elapsed() >= OTHERS
+                && ConnectionErrorCause::from_error(error_text).is_some()
         })
     }
 }
 
 /// The likely cause of a connection error that librdkafka logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Hint {
+pub(crate) enum ConnectionErrorCause {
     ServerCertificate,
     ClientCertificate,
     Password,
@@ -86,14 +90,14 @@ pub(crate) enum Hint {
     Closed,
 }
 
-impl Hint {
-    pub(crate) fn in_words(words: &str) -> Option<Self> {
-        let says = |part: &str| words.contains(part);
-        Some(if is_login_unanswered(words) {
+impl ConnectionErrorCause {
+    pub(crate) fn from_error(error_text: &str) -> Option<Self> {
+        let says = |part: &str| error_text.contains(part);
+        Some(if is_login_unanswered(error_text) {
             return None;
         } else if says("certificate verify failed") || says("Failed to verify broker certificate") {
             Self::ServerCertificate
-        } else if diagnose::refuses_a_certificate(words)
+        } else if diagnose::refuses_a_certificate(error_text)
             || says("client SSL authentication might be required")
         {
             Self::ClientCertificate
@@ -117,20 +121,21 @@ impl Hint {
 }
 
 /// Removes the thread name and the variable timing details from a librdkafka error.
-pub(crate) fn plain(words: &str) -> &str {
-    let words = words.split(" (after ").next().unwrap_or_default();
-    match words.split_once("]: ") {
+pub(crate) fn plain(error_text: &str) -> &str {
+    let error_text = error_text.split(" (after ").next().unwrap_or_default();
+    match error_text.split_once("]: ") {
         Some((thread, rest)) if thread.starts_with("[thrd:") => rest,
-        _ => words,
+        _ => error_text,
     }
 }
 
 /// Returns a message with the address of a broker that refuses us, the cause and the option to fix. Returns
 /// `None` if no broker is known to refuse. This can block for a few seconds.
-pub(crate) fn refusal(words: Option<&str>, config: &ClientConfig) -> Option<String> {
-    let words = words.map(plain).unwrap_or_default();
+pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option<String> {
+    let error_text = error_text.map(plain).unwrap_or_default();
     let told = |host: &str, port: u16, what: String| format!("{host}:{port}: {what}");
-    let (Some(hint), Some((host, port))) = (Hint::in_words(words), place(words)) else {
+    let (Some(hint), Some((host, port))) = (ConnectionErrorCause::from_error(error_text), place(error_text))
+    else {
         // librdkafka logs nothing when a listener that requires a login closes the connection of a client
         // without one.
         let brokers = config.get("bootstrap.servers").unwrap_or_default().split(',');
@@ -138,36 +143,42 @@ pub(crate) fn refusal(words: Option<&str>, config: &ClientConfig) -> Option<Stri
         return brokers.find_map(|(host, port)| Some(told(host, port, listener(host, port, config)?)));
     };
     let what = match hint {
-        Hint::ServerCertificate | Hint::ClientCertificate => certificates(hint, host, port, config)?,
-        Hint::Password if config.get(login::METHOD).is_some() => refused_token(words, config),
-        Hint::Password => {
+        ConnectionErrorCause::ServerCertificate | ConnectionErrorCause::ClientCertificate => {
+            certificates(hint, host, port, config)?
+        }
+        ConnectionErrorCause::Password if config.get(login::METHOD).is_some() => {
+            refused_token(error_text, config)
+        }
+        ConnectionErrorCause::Password => {
             "the broker rejects the user name or the password. Check sasl.username and sasl.password"
                 .to_owned()
         }
-        Hint::Mechanism => {
-            let offered = words.rsplit("supported mechanisms: ").next().unwrap_or_default();
+        ConnectionErrorCause::Mechanism => {
+            let offered = error_text.rsplit("supported mechanisms: ").next().unwrap_or_default();
             format!(
                 "the broker supports only these SASL mechanisms: {offered}. Set sasl.mechanism to one of \
                  them"
             )
         }
-        Hint::NoSasl => {
+        ConnectionErrorCause::NoSasl => {
             "this listener does not use SASL authentication. Set security.protocol to a value without SASL, \
              or use another listener in brokers"
                 .to_owned()
         }
-        Hint::Closed => listener(host, port, config)?,
+        ConnectionErrorCause::Closed => listener(host, port, config)?,
     };
     Some(told(host, port, what))
 }
 
-fn refused_token(words: &str, config: &ClientConfig) -> String {
-    let said = words.split_once("SASL authentication error: ").map_or(words, |(_, said)| said);
-    let cure = match config.get(login::METHOD) {
+fn refused_token(error_text: &str, config: &ClientConfig) -> String {
+    let broker_message = error_text
+        .split_once("SASL authentication error: ")
+        .map_or(error_text, |(_, broker_message)| broker_message);
+    let fix = match config.get(login::METHOD) {
         Some(login::MSK) => "the region, and whether the IAM policy allows kafka-cluster:Connect",
         _ => "the issuer, audience, scope and sasl.oauthbearer.extensions that it expects",
     };
-    format!("the broker refuses the token ({said}). Check {cure}")
+    format!("the broker refuses the token ({broker_message}). Check {fix}")
 }
 
 /// Probes a listener, and returns a message if its protocol differs from the configured one. Returns `None`
@@ -175,21 +186,21 @@ fn refused_token(words: &str, config: &ClientConfig) -> String {
 fn listener(host: &str, port: u16, config: &ClientConfig) -> Option<String> {
     let protocol = config.get("security.protocol").unwrap_or("plaintext").to_ascii_lowercase();
     let (with_tls, with_sasl) = (protocol.ends_with("ssl"), protocol.starts_with("sasl"));
-    if with_tls && greeting::in_plain(host, port) {
+    if with_tls && listener_probe::answers_plaintext(host, port) {
         let right = if with_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" };
         return Some(format!(
             "this listener does not use TLS. Use another listener in brokers, or set security.protocol = \
              {right:?}"
         ));
     }
-    if !with_tls && greeting::through_tls(host, port) {
+    if !with_tls && listener_probe::answers_tls(host, port) {
         let right = if with_sasl { "SASL_SSL" } else { "SSL" };
         return Some(format!(
             "this listener requires TLS. Set security.protocol = {right:?}, or use another listener in \
              brokers"
         ));
     }
-    let offered = if with_sasl { None } else { greeting::mechanisms(host, port, with_tls) }?;
+    let offered = if with_sasl { None } else { listener_probe::mechanisms(host, port, with_tls) }?;
     let right = if with_tls { "SASL_SSL" } else { "SASL_PLAINTEXT" };
     Some(format!(
         "this listener requires a user name and a password. Set security.protocol = {right:?}, \
@@ -203,34 +214,36 @@ pub(crate) fn flaw_of_files(config: &ClientConfig) -> Option<String> {
     protocol.contains("ssl").then(|| files(config).flaw(&KEYS)).flatten()
 }
 
-fn files(config: &ClientConfig) -> Files {
+fn files(config: &ClientConfig) -> TlsFiles {
     let path = |key| config.get(key).filter(|path| !path.is_empty()).map(PathBuf::from);
     let ca = path(KEYS.ca).filter(|ca| ca.as_os_str() != "probe");
     match (path(KEYS.certificate), path(KEYS.key)) {
         // The certificate or the key may be given in another form than a file, so neither is checked.
-        (Some(certificate), Some(key)) => Files { ca, certificate: Some(certificate), key: Some(key) },
-        _ => Files { ca, ..Files::default() },
+        (Some(certificate), Some(key)) => TlsFiles { ca, certificate: Some(certificate), key: Some(key) },
+        _ => TlsFiles { ca, ..TlsFiles::default() },
     }
 }
 
-fn certificates(hint: Hint, host: &str, port: u16, config: &ClientConfig) -> Option<String> {
+fn certificates(hint: ConnectionErrorCause, host: &str, port: u16, config: &ClientConfig) -> Option<String> {
     let files = files(config);
     let by_name = config.get("ssl.endpoint.identification.algorithm") != Some("none");
-    let verify = if by_name { Verify::AuthorityAndName } else { Verify::Authority };
-    let met = match diagnose::reach(host, port) {
-        Ok(stream) => diagnose::meet(stream, host, &files, verify),
-        Err(_) => Met::Silent,
+    let verify = if by_name { TlsVerification::AuthorityAndName } else { TlsVerification::Authority };
+    let probe_result = match diagnose::reach(host, port) {
+        Ok(stream) => diagnose::probe_tls(stream, host, &files, verify),
+        Err(_) => TlsProbeResult::NoAnswer,
     };
-    diagnose::words(&met, host, &files, &KEYS).or_else(|| match hint {
-        Hint::ServerCertificate => Some(format!("its certificate cannot be verified. Check {}", KEYS.ca)),
-        _ => diagnose::words(&Met::Refused, host, &files, &KEYS),
+    diagnose::explain_probe(&probe_result, host, &files, &KEYS).or_else(|| match hint {
+        ConnectionErrorCause::ServerCertificate => {
+            Some(format!("its certificate cannot be verified. Check {}", KEYS.ca))
+        }
+        _ => diagnose::explain_probe(&TlsProbeResult::Refused, host, &files, &KEYS),
     })
 }
 
 /// Extracts the host and port from an error such as `sasl_ssl://broker:9093/bootstrap: ...`. There is no
 /// scheme if neither TLS nor SASL is used.
-pub(crate) fn place(words: &str) -> Option<(&str, u16)> {
-    let rest = words.split_once("://").map_or(words, |(_, rest)| rest).split('/').next()?;
+pub(crate) fn place(error_text: &str) -> Option<(&str, u16)> {
+    let rest = error_text.split_once("://").map_or(error_text, |(_, rest)| rest).split('/').next()?;
     // A coordinator's name precedes its address, as in "GroupCoordinator: broker:9093".
     address(rest.rsplit(' ').next()?)
 }
@@ -252,28 +265,28 @@ mod tests {
     #[test]
     fn words_are_read() {
         let cases = [
-            (UNTRUSTED, Some(Hint::ServerCertificate)),
+            (UNTRUSTED, Some(ConnectionErrorCause::ServerCertificate)),
             (
                 "ssl://b:1/1: Receive failed: error:0A000412:SSL routines::sslv3 alert bad certificate: SSL alert number 42",
-                Some(Hint::ClientCertificate),
+                Some(ConnectionErrorCause::ClientCertificate),
             ),
             (
                 "sasl_ssl://b:1/1: SASL PLAIN mechanism handshake failed: Broker: Unsupported SASL mechanism: broker's supported mechanisms: SCRAM-SHA-512",
-                Some(Hint::Mechanism),
+                Some(ConnectionErrorCause::Mechanism),
             ),
             (
                 "sasl_ssl://b:1/1: SASL authentication error: Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-512",
-                Some(Hint::Password),
+                Some(ConnectionErrorCause::Password),
             ),
             (
                 "sasl_ssl://b:1/1: SSL handshake failed: Disconnected: connecting to a PLAINTEXT broker listener?",
-                Some(Hint::Closed),
+                Some(ConnectionErrorCause::Closed),
             ),
-            (CLOSED, Some(Hint::Closed)),
+            (CLOSED, Some(ConnectionErrorCause::Closed)),
             ("b:1/1: Connect to ipv4#127.0.0.1:1 failed: Connection refused", None),
         ];
-        for (words, hint) in cases {
-            assert_eq!(Hint::in_words(words), hint, "{words}");
+        for (error_text, hint) in cases {
+            assert_eq!(ConnectionErrorCause::from_error(error_text), hint, "{error_text}");
         }
         assert_eq!(place(plain(UNTRUSTED)), Some(("b", 9093)));
         assert_eq!(place("localhost:26548/bootstrap: Disconnected"), Some(("localhost", 26548)));
@@ -290,9 +303,9 @@ mod tests {
             "SASL authentication error: SaslAuthenticateRequest failed: Local: Broker transport failure",
             "SASL authentication error: SaslAuthenticateRequest failed: Local: Timed out in queue",
         ] {
-            let words = format!("sasl_ssl://b:1/1: {failed}");
-            assert!(!is_of_login(ErrorCode::Authentication, &words), "{words}");
-            assert_eq!(refusal(Some(&words), &ClientConfig::new()), None, "{words}");
+            let error_text = format!("sasl_ssl://b:1/1: {failed}");
+            assert!(!is_of_login(ErrorCode::Authentication, &error_text), "{error_text}");
+            assert_eq!(refusal(Some(&error_text), &ClientConfig::new()), None, "{error_text}");
         }
         let refused = "sasl_ssl://b:1/1: SASL authentication error: Authentication failed: Invalid username";
         assert!(is_of_login(ErrorCode::Authentication, refused));
@@ -302,15 +315,15 @@ mod tests {
 
     #[test]
     fn a_bare_disconnect_does_not_hide_what_was_said_before() {
-        let words = LastWords::default();
-        assert_eq!(words.get(), None);
-        words.note(CLOSED);
-        assert_eq!(words.get().as_deref(), Some(CLOSED));
-        words.note(UNTRUSTED);
-        words.note(CLOSED);
-        assert_eq!(words.get().as_deref(), Some(UNTRUSTED));
-        words.forget();
-        assert_eq!(words.get(), None);
+        let error_text = LastConnectionError::default();
+        assert_eq!(error_text.get(), None);
+        error_text.note(CLOSED);
+        assert_eq!(error_text.get().as_deref(), Some(CLOSED));
+        error_text.note(UNTRUSTED);
+        error_text.note(CLOSED);
+        assert_eq!(error_text.get().as_deref(), Some(UNTRUSTED));
+        error_text.forget();
+        assert_eq!(error_text.get(), None);
     }
 
     #[test]

@@ -7,33 +7,35 @@ use openssl::asn1::Asn1Time;
 use openssl::pkey::PKey;
 use openssl::x509::X509;
 
-use super::Keys;
+use super::TlsOptionNames;
 
 /// The TLS files that the configuration names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Files {
+pub struct TlsFiles {
     /// A file or directory with CA certificates.
     pub ca: Option<PathBuf>,
     pub certificate: Option<PathBuf>,
     pub key: Option<PathBuf>,
 }
 
-impl Files {
+impl TlsFiles {
     /// Returns the first problem with the files, in terms of the configuration's option names. Returns `None`
     /// if none is found.
-    pub fn flaw(&self, keys: &Keys) -> Option<String> {
+    pub fn flaw(&self, keys: &TlsOptionNames) -> Option<String> {
         self.check(keys).err()
     }
 
-    fn check(&self, keys: &Keys) -> Result<(), String> {
+    fn check(&self, keys: &TlsOptionNames) -> Result<(), String> {
         if let Some(ca) = self.ca.as_deref().filter(|ca| !ca.is_dir()) {
             certificates(ca, keys.ca)?;
         }
         let (certificate, key) = match (&self.certificate, &self.key) {
             (None, None) => return Ok(()),
             (Some(certificate), Some(key)) => (certificate, key),
-            (Some(certificate), None) => return Err(lonely(certificate, keys.certificate, keys.key)),
-            (None, Some(key)) => return Err(lonely(key, keys.key, keys.certificate)),
+            (Some(certificate), None) => {
+                return Err(missing_counterpart(certificate, keys.certificate, keys.key));
+            }
+            (None, Some(key)) => return Err(missing_counterpart(key, keys.key, keys.certificate)),
         };
         let certificates = certificates(certificate, keys.certificate)?;
         let Some(own) = certificates.first() else { return Ok(()) };
@@ -73,7 +75,7 @@ impl Files {
     }
 }
 
-fn lonely(path: &Path, given: &str, missing: &str) -> String {
+fn missing_counterpart(path: &Path, given: &str, missing: &str) -> String {
     format!("{given} = {} cannot be used without {missing}. Set both", path.display())
 }
 
@@ -97,8 +99,8 @@ fn contains(bytes: &[u8], word: &str) -> bool {
 mod tests {
     use super::*;
 
-    const KEYS: Keys =
-        Keys { address: "brokers", ca: "the.ca", certificate: "the.certificate", key: "the.key" };
+    const KEYS: TlsOptionNames =
+        TlsOptionNames { address: "brokers", ca: "the.ca", certificate: "the.certificate", key: "the.key" };
 
     #[test]
     fn what_is_not_there_or_no_pem_is_named_by_its_key() {
@@ -108,14 +110,14 @@ mod tests {
         std::fs::write(&text, "no PEM").unwrap();
         let cases = [
             (
-                Files { ca: nowhere.clone(), ..Files::default() },
+                TlsFiles { ca: nowhere.clone(), ..TlsFiles::default() },
                 "the.ca = /nowhere/at/all.pem: cannot be read",
             ),
-            (Files { ca: Some(text.clone()), ..Files::default() }, "no certificate in PEM form"),
-            (Files { certificate: nowhere.clone(), ..Files::default() }, "without the.key"),
-            (Files { key: nowhere.clone(), ..Files::default() }, "without the.certificate"),
+            (TlsFiles { ca: Some(text.clone()), ..TlsFiles::default() }, "no certificate in PEM form"),
+            (TlsFiles { certificate: nowhere.clone(), ..TlsFiles::default() }, "without the.key"),
+            (TlsFiles { key: nowhere.clone(), ..TlsFiles::default() }, "without the.certificate"),
             (
-                Files { certificate: nowhere.clone(), key: Some(text.clone()), ..Files::default() },
+                TlsFiles { certificate: nowhere.clone(), key: Some(text.clone()), ..TlsFiles::default() },
                 "the.certificate = /nowhere/at/all.pem: cannot be read",
             ),
         ];
@@ -125,10 +127,10 @@ mod tests {
         }
         std::fs::remove_file(text).unwrap();
         assert_eq!(
-            Files { ca: Some(folder), ..Files::default() }.flaw(&KEYS),
+            TlsFiles { ca: Some(folder), ..TlsFiles::default() }.flaw(&KEYS),
             None,
             "a folder of authorities"
         );
-        assert_eq!(Files::default().flaw(&KEYS), None);
+        assert_eq!(TlsFiles::default().flaw(&KEYS), None);
     }
 }

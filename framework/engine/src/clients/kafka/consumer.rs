@@ -15,11 +15,11 @@ use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaResult;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::context::{CallbackEvent, Context};
+use super::context::{CallbackContext, CallbackEvent};
 use super::events::{Command, Event, FatalKind};
 use super::ffi::{self, ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
 use super::login::{self, TokenStatus};
-use super::membership::{Action, Input, RebalanceState};
+use super::membership::{MembershipAction, MembershipInput, RebalanceState};
 use super::mirror::{self, MirrorCommitter, MirroredOffsets};
 use super::settings::ConsumerSettings;
 use super::{ErrorCode, Oversized, assignment};
@@ -147,7 +147,7 @@ pub(crate) fn start_mirrored(
     seat: Option<Seat>,
     mirror: Option<MirroredOffsets>,
 ) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
-    let client = login::create(&settings.client_config(), Context::default())
+    let client = login::create(&settings.client_config(), CallbackContext::default())
         .map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
     let client: SharedClient = Arc::new(std::mem::ManuallyDrop::new(client));
@@ -240,13 +240,13 @@ impl ConsumerThread {
         self.clock.tick();
         self.serve()?;
         while let Some(command) = self.next_command()? {
-            let input = Input::from_command(command).map_err(LoopExit::Stop)?;
+            let input = MembershipInput::from_command(command).map_err(LoopExit::Stop)?;
             self.step(input);
             // Handle any rebalance that arrived meanwhile, so that the next command does not act on stale
             // state.
             self.serve()?;
         }
-        self.step(Input::Tick);
+        self.step(MembershipInput::Tick);
         self.publish_membership();
         self.commit_mirrored_offsets();
         Ok(())
@@ -360,9 +360,9 @@ impl ConsumerThread {
 
     fn handle(&mut self, note: CallbackEvent) {
         match note {
-            CallbackEvent::Assigned(places) => self.step(Input::Assigned(places)),
-            CallbackEvent::Revoked(places) => self.step(Input::Revoked(places)),
-            CallbackEvent::Lost(places) => self.step(Input::Lost(places)),
+            CallbackEvent::Assigned(places) => self.step(MembershipInput::Assigned(places)),
+            CallbackEvent::Revoked(places) => self.step(MembershipInput::Revoked(places)),
+            CallbackEvent::Lost(places) => self.step(MembershipInput::Lost(places)),
             CallbackEvent::Error { code, reason } => self.send(match Oversized::in_words(&reason) {
                 Some(refused) => Event::Oversized(refused),
                 None => Event::Error { code, reason },
@@ -376,33 +376,33 @@ impl ConsumerThread {
                 // The affected partitions are unknown, so all count as lost. The next assignment starts
                 // afresh.
                 let places = assignment::assigned(&self.client);
-                self.step(Input::Lost(places));
+                self.step(MembershipInput::Lost(places));
             }
         }
     }
 
-    fn step(&mut self, input: Input) {
+    fn step(&mut self, input: MembershipInput) {
         for action in self.membership.step(input, Instant::now()) {
             self.act(action);
         }
     }
 
-    fn act(&self, action: Action) {
+    fn act(&self, action: MembershipAction) {
         match action {
-            Action::AnswerAssign => assignment::answer_assign(&self.client),
-            Action::AnswerRevoke(places) => assignment::answer_revoke(&self.client, &places),
-            Action::Unassign(places) => assignment::unassign(&self.client, &places),
-            Action::Assign(list) => {
+            MembershipAction::AnswerAssign => assignment::answer_assign(&self.client),
+            MembershipAction::AnswerRevoke(places) => assignment::answer_revoke(&self.client, &places),
+            MembershipAction::Unassign(places) => assignment::unassign(&self.client, &places),
+            MembershipAction::Assign(list) => {
                 for answer in assignment::assign(&self.client, &self.queues, list) {
                     self.send(answer);
                 }
             }
-            Action::Subscribe(topics) => {
+            MembershipAction::Subscribe(topics) => {
                 if let Err(error) = subscribe(&self.client, &topics) {
                     tracing::warn!(%error, "the subscription could not be changed");
                 }
             }
-            Action::Send(event) => self.send(event),
+            MembershipAction::Send(event) => self.send(event),
         }
     }
 

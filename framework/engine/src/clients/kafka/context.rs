@@ -37,12 +37,12 @@ pub(super) enum CallbackEvent {
 
 /// The consumer's librdkafka context. It queues the events of the callbacks in order.
 #[derive(Debug, Default)]
-pub(super) struct Context {
+pub(super) struct CallbackContext {
     notes: Mutex<VecDeque<CallbackEvent>>,
     warned: RecentWarnings,
 }
 
-impl Context {
+impl CallbackContext {
     fn notes(&self) -> MutexGuard<'_, VecDeque<CallbackEvent>> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -57,7 +57,7 @@ impl Context {
     }
 }
 
-impl ClientContext for Context {
+impl ClientContext for CallbackContext {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
         // The monitor's client has the same configuration, and already logs the warnings about it.
         let is_warning = (level as i32) <= RDKafkaLogLevel::Warning as i32;
@@ -82,7 +82,7 @@ impl ClientContext for Context {
     }
 }
 
-impl ConsumerContext for Context {
+impl ConsumerContext for CallbackContext {
     fn commit_callback(&self, result: KafkaResult<()>, list: &TopicPartitionList) {
         let of_each = |()| list.elements().iter().try_for_each(|element| element.error());
         self.note(CallbackEvent::Mirrored(result.and_then(of_each)));

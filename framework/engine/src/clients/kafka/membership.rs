@@ -17,7 +17,7 @@ use crate::model::record::TopicPartition;
 
 /// An input to the rebalance state machine: a callback, a command or the passing of time.
 #[derive(Debug)]
-pub(super) enum Input {
+pub(super) enum MembershipInput {
     Assigned(Vec<TopicPartition>),
     Revoked(Vec<TopicPartition>),
     Lost(Vec<TopicPartition>),
@@ -31,7 +31,7 @@ pub(super) enum Input {
     Tick,
 }
 
-impl Input {
+impl MembershipInput {
     /// Converts a command into an input. A stop command does not concern the group, so its deadline is
     /// returned as the error.
     pub(super) fn from_command(command: Command) -> Result<Self, Duration> {
@@ -46,7 +46,7 @@ impl Input {
 
 /// An action for the consumer thread. Actions are carried out in order.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(super) enum MembershipAction {
     /// Answer an assignment with an empty incremental assign.
     AnswerAssign,
     /// Answer a revocation by unassigning those of the partitions that are assigned, even if that is none.
@@ -111,40 +111,44 @@ impl RebalanceState {
         self.owned.keys().filter(|place| !revoked.contains(place))
     }
 
-    /// Returns when the next [`Input::Tick`] is needed.
+    /// Returns when the next [`MembershipInput::Tick`] is needed.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.waiting.as_ref().map(|waiting| waiting.deadline)
     }
 
     /// Handles one input, and returns the actions to carry out.
-    pub(super) fn step(&mut self, input: Input, now: Instant) -> Vec<Action> {
+    pub(super) fn step(&mut self, input: MembershipInput, now: Instant) -> Vec<MembershipAction> {
         let mut actions = self.react(input, now);
         if self.waiting.is_none() && self.rejoining_until.is_none_or(|until| until <= now) {
-            actions.extend(self.subscription.take().map(Action::Subscribe));
+            actions.extend(self.subscription.take().map(MembershipAction::Subscribe));
         }
         actions
     }
 
-    fn react(&mut self, input: Input, now: Instant) -> Vec<Action> {
+    fn react(&mut self, input: MembershipInput, now: Instant) -> Vec<MembershipAction> {
         match input {
-            Input::Assigned(places) => self.assigned(places),
-            Input::Revoked(places) => self.revoked(places, now),
-            Input::Lost(places) => {
+            MembershipInput::Assigned(places) => self.assigned(places),
+            MembershipInput::Revoked(places) => self.revoked(places, now),
+            MembershipInput::Lost(places) => {
                 self.rejoining_until = Some(now + REJOIN_MAX);
                 self.give_up(places)
             }
-            Input::Subscribe(topics) => {
+            MembershipInput::Subscribe(topics) => {
                 self.subscription = Some(topics);
                 Vec::new()
             }
-            Input::Assign(starts) if self.waiting.is_some() => self.defer(DeferredCommand::Assign(starts)),
-            Input::Assign(starts) => self.assign(starts),
-            Input::Unassign { places, revoke: true } if self.is_answer(&places) => self.answer(places),
-            Input::Unassign { places, .. } if self.waiting.is_some() => {
+            MembershipInput::Assign(starts) if self.waiting.is_some() => {
+                self.defer(DeferredCommand::Assign(starts))
+            }
+            MembershipInput::Assign(starts) => self.assign(starts),
+            MembershipInput::Unassign { places, revoke: true } if self.is_answer(&places) => {
+                self.answer(places)
+            }
+            MembershipInput::Unassign { places, .. } if self.waiting.is_some() => {
                 self.defer(DeferredCommand::Unassign(places))
             }
-            Input::Unassign { places, .. } => unassign(places),
-            Input::Tick => match &self.waiting {
+            MembershipInput::Unassign { places, .. } => unassign(places),
+            MembershipInput::Tick => match &self.waiting {
                 Some(waiting) if waiting.deadline <= now => {
                     let places = waiting.places.clone();
                     self.give_up(places)
@@ -154,24 +158,24 @@ impl RebalanceState {
         }
     }
 
-    fn assigned(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
+    fn assigned(&mut self, places: Vec<TopicPartition>) -> Vec<MembershipAction> {
         self.rejoining_until = None;
         if places.is_empty() {
-            return vec![Action::AnswerAssign, Action::Send(Event::Joined)];
+            return vec![MembershipAction::AnswerAssign, MembershipAction::Send(Event::Joined)];
         }
         self.tenures += 1;
         let tenure = Tenure(self.tenures);
         self.owned.extend(places.iter().map(|place| (place.clone(), tenure)));
-        vec![Action::AnswerAssign, Action::Send(Event::Assigned { places, tenure })]
+        vec![MembershipAction::AnswerAssign, MembershipAction::Send(Event::Assigned { places, tenure })]
     }
 
-    fn revoked(&mut self, places: Vec<TopicPartition>, now: Instant) -> Vec<Action> {
+    fn revoked(&mut self, places: Vec<TopicPartition>, now: Instant) -> Vec<MembershipAction> {
         if places.is_empty() {
-            return vec![Action::AnswerRevoke(places)];
+            return vec![MembershipAction::AnswerRevoke(places)];
         }
         self.waiting =
             Some(PendingRevocation { places: places.clone(), deadline: now + self.revoke_deadline });
-        vec![Action::Send(Event::Revoked(places))]
+        vec![MembershipAction::Send(Event::Revoked(places))]
     }
 
     /// Returns whether an unassign answers the pending revocation. A late answer to an earlier revocation of
@@ -180,20 +184,23 @@ impl RebalanceState {
         self.waiting.as_ref().is_some_and(|waiting| waiting.places.iter().all(|place| places.contains(place)))
     }
 
-    fn answer(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
-        let mut actions = vec![Action::AnswerRevoke(places.clone())];
+    fn answer(&mut self, places: Vec<TopicPartition>) -> Vec<MembershipAction> {
+        let mut actions = vec![MembershipAction::AnswerRevoke(places.clone())];
         self.forget_waiting();
-        actions.push(Action::Send(Event::Unassigned { places }));
+        actions.push(MembershipAction::Send(Event::Unassigned { places }));
         self.release(actions)
     }
 
     /// Gives up partitions that were lost, or whose revocation was not answered in time.
-    fn give_up(&mut self, places: Vec<TopicPartition>) -> Vec<Action> {
+    fn give_up(&mut self, places: Vec<TopicPartition>) -> Vec<MembershipAction> {
         for place in &places {
             self.owned.remove(place);
         }
         self.forget_waiting();
-        self.release(vec![Action::AnswerRevoke(places.clone()), Action::Send(Event::Lost(places))])
+        self.release(vec![
+            MembershipAction::AnswerRevoke(places.clone()),
+            MembershipAction::Send(Event::Lost(places)),
+        ])
     }
 
     fn forget_waiting(&mut self) {
@@ -202,12 +209,12 @@ impl RebalanceState {
         }
     }
 
-    fn defer(&mut self, deferred: DeferredCommand) -> Vec<Action> {
+    fn defer(&mut self, deferred: DeferredCommand) -> Vec<MembershipAction> {
         self.deferred.push_back(deferred);
         Vec::new()
     }
 
-    fn release(&mut self, mut actions: Vec<Action>) -> Vec<Action> {
+    fn release(&mut self, mut actions: Vec<MembershipAction>) -> Vec<MembershipAction> {
         while let Some(deferred) = self.deferred.pop_front() {
             actions.extend(match deferred {
                 DeferredCommand::Assign(starts) => self.assign(starts),
@@ -217,23 +224,23 @@ impl RebalanceState {
         actions
     }
 
-    fn assign(&self, starts: Vec<Start>) -> Vec<Action> {
+    fn assign(&self, starts: Vec<Start>) -> Vec<MembershipAction> {
         let (ours, others): (Vec<Start>, Vec<Start>) =
             starts.into_iter().partition(|start| self.owned.get(&start.place) == Some(&start.tenure));
         let refusals = others.into_iter().map(|start| {
             let reason = "the consumer group has revoked the partition since it was claimed".to_owned();
-            Action::Send(Event::Refused { place: start.place, claim: start.claim, reason })
+            MembershipAction::Send(Event::Refused { place: start.place, claim: start.claim, reason })
         });
-        let mut actions: Vec<Action> = refusals.collect();
+        let mut actions: Vec<MembershipAction> = refusals.collect();
         if !ours.is_empty() {
-            actions.push(Action::Assign(ours));
+            actions.push(MembershipAction::Assign(ours));
         }
         actions
     }
 }
 
-fn unassign(places: Vec<TopicPartition>) -> Vec<Action> {
-    vec![Action::Unassign(places.clone()), Action::Send(Event::Unassigned { places })]
+fn unassign(places: Vec<TopicPartition>) -> Vec<MembershipAction> {
+    vec![MembershipAction::Unassign(places.clone()), MembershipAction::Send(Event::Unassigned { places })]
 }
 
 #[cfg(test)]

@@ -27,11 +27,11 @@ const AGAIN_AFTER: Duration = Duration::from_secs(30);
 /// The number of consecutive failed commits that causes a warning. Some commits fail in every rebalance.
 const FAILURES_MAX: u32 = 10;
 
-type Offsets = BTreeMap<TopicPartition, i64>;
+type OffsetMap = BTreeMap<TopicPartition, i64>;
 
 /// The offsets that the supervisor wants mirrored. It shares them with the consumer thread.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct MirroredOffsets(Arc<Mutex<Offsets>>);
+pub(crate) struct MirroredOffsets(Arc<Mutex<OffsetMap>>);
 
 impl MirroredOffsets {
     pub(crate) fn places(&self) -> Vec<TopicPartition> {
@@ -62,9 +62,9 @@ pub(super) struct MirrorCommitter {
     wanted: MirroredOffsets,
     group: String,
     /// The offsets that the group has confirmed.
-    confirmed: Offsets,
+    confirmed: OffsetMap,
     /// The offsets of the commit in flight. There is at most one.
-    in_flight: Option<Offsets>,
+    in_flight: Option<OffsetMap>,
     last: Option<Instant>,
     interval: Duration,
     failures: u32,
@@ -75,7 +75,7 @@ impl MirrorCommitter {
         Self {
             wanted,
             group,
-            confirmed: Offsets::new(),
+            confirmed: OffsetMap::new(),
             in_flight: None,
             last: None,
             interval: INTERVAL,
@@ -84,7 +84,7 @@ impl MirrorCommitter {
     }
 
     /// Returns the offsets to commit now, if any, given the partitions that this member owns.
-    pub(super) fn due(&mut self, ours: &BTreeSet<&TopicPartition>, now: Instant) -> Option<&Offsets> {
+    pub(super) fn due(&mut self, ours: &BTreeSet<&TopicPartition>, now: Instant) -> Option<&OffsetMap> {
         let mut wanted = locked(&self.wanted.0);
         wanted.retain(|place, _| ours.contains(place));
         self.confirmed.retain(|place, _| wanted.contains_key(place));
@@ -131,7 +131,7 @@ impl MirrorCommitter {
     }
 }
 
-pub(super) fn list(offsets: &Offsets) -> KafkaResult<TopicPartitionList> {
+pub(super) fn list(offsets: &OffsetMap) -> KafkaResult<TopicPartitionList> {
     let mut list = TopicPartitionList::new();
     for (place, offset) in offsets {
         let mut element = list.add_partition(&place.topic, place.partition);
@@ -154,7 +154,7 @@ mod tests {
         let mut committer = MirrorCommitter::new(mirror.clone(), "g".into());
         mirror.set(&kept, Some(5));
         mirror.set(&lost, Some(7));
-        let only = Offsets::from([(kept.clone(), 5)]);
+        let only = OffsetMap::from([(kept.clone(), 5)]);
         assert_eq!(committer.due(&[&kept].into(), now), Some(&only));
         committer.answered(Ok(()));
         assert_eq!(committer.due(&[&kept, &lost].into(), now + AGAIN_AFTER), Some(&only));

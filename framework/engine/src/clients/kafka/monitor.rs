@@ -40,7 +40,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use self::client::{Client, Inner, client_of, config, create};
+use self::client::{MonitorClient, MonitorState, client_of, config, create};
 use super::consumer::ClientError;
 use super::ffi::{self, AdminError};
 use super::last_timeout::LastTimeout;
@@ -68,9 +68,10 @@ impl MonitorError {
     /// Returns the message for a failed first request, with a hint on how to fix it.
     pub fn with_remedy(&self, brokers: &str) -> String {
         match self {
-            Self::Transient(words) => advertised::misled(words, brokers).unwrap_or_else(|| {
-                format!("{self}. Check brokers = {brokers:?} and security.protocol in [kafka]")
-            }),
+            Self::Transient(words) => advertised::unreachable_advertised_address(words, brokers)
+                .unwrap_or_else(|| {
+                    format!("{self}. Check brokers = {brokers:?} and security.protocol in [kafka]")
+                }),
             Self::Authentication(_) | Self::Authorization(_) => self.to_string(),
         }
     }
@@ -97,7 +98,7 @@ pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// A Kafka client for metadata and offset requests, which joins no consumer group. It is cheap to clone.
 #[doc(hidden)]
 #[derive(Clone)]
-pub struct Monitor(Arc<Inner>);
+pub struct Monitor(Arc<MonitorState>);
 
 impl std::fmt::Debug for Monitor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -112,7 +113,7 @@ impl Monitor {
     /// # Errors
     /// Fails if librdkafka rejects the properties.
     pub fn new(properties: &BTreeMap<String, String>) -> Result<Self, ClientError> {
-        Self::made_of(properties.clone(), None, None)
+        Self::with_properties(properties.clone(), None, None)
     }
 
     /// Creates a monitor that reads its properties again after a failed request, so that it picks up rotated
@@ -122,16 +123,16 @@ impl Monitor {
     /// Fails if a secret cannot be read, or if librdkafka rejects the properties.
     pub fn renewing(source: PropertySource) -> Result<Self, ClientError> {
         let properties = source().map_err(ClientError)?;
-        Self::made_of(properties, Some(source), None)
+        Self::with_properties(properties, Some(source), None)
     }
 
     /// Creates a renewing monitor for a Kafka store. It reconnects after any client of the store has timed
     /// out.
     pub(super) fn heeding(source: PropertySource, last_timeout: &LastTimeout) -> Result<Self, ClientError> {
-        Self::made_of(source().map_err(ClientError)?, Some(source), Some(last_timeout))
+        Self::with_properties(source().map_err(ClientError)?, Some(source), Some(last_timeout))
     }
 
-    fn made_of(
+    fn with_properties(
         properties: BTreeMap<String, String>,
         source: Option<PropertySource>,
         last_timeout: Option<&LastTimeout>,
@@ -142,7 +143,15 @@ impl Monitor {
         let last_timeout =
             last_timeout.map(|last_timeout| (last_timeout.clone(), Mutex::new(Instant::now())));
         let (unknown, forbidden) = (Mutex::default(), Mutex::default());
-        Ok(Self(Arc::new(Inner { source, properties, secrets, client, unknown, forbidden, last_timeout })))
+        Ok(Self(Arc::new(MonitorState {
+            source,
+            properties,
+            secrets,
+            client,
+            unknown,
+            forbidden,
+            last_timeout,
+        })))
     }
 
     /// Describes the error of a first request together with its fix. If the client has no token to log in
@@ -174,7 +183,7 @@ impl Monitor {
 
     async fn ask<T: Send + 'static>(
         &self,
-        question: impl FnOnce(&Client) -> Result<T, AdminError> + Send + 'static,
+        question: impl FnOnce(&MonitorClient) -> Result<T, AdminError> + Send + 'static,
     ) -> Result<T, MonitorError> {
         let inner = Arc::clone(&self.0);
         let asked = tokio::task::spawn_blocking(move || inner.ask(question));

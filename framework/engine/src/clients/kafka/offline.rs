@@ -5,15 +5,15 @@ use rdkafka::ClientConfig;
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 
-use super::context::Context;
+use super::context::CallbackContext;
 use super::{ConsumerSettings, ffi};
-use crate::clients::diagnose::brokers::{Hint, LastWords, place, plain, refusal};
-use crate::clients::diagnose::greeting;
+use crate::clients::diagnose::brokers::{ConnectionErrorCause, LastConnectionError, place, plain, refusal};
+use crate::clients::diagnose::listener_probe;
 
 /// Feeds log lines about connections to the diagnosis. Returns the line that is kept, and the explanation if
 /// it shows that a broker certainly rejects us.
 pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
-    let (context, last) = (Context::default(), LastWords::default());
+    let (context, last) = (CallbackContext::default(), LastConnectionError::default());
     for line in lines {
         context.log(RDKafkaLogLevel::Warning, "FAIL", line);
         last.note(line);
@@ -21,7 +21,10 @@ pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
     let kept = last.get()?;
     let words = plain(&kept);
     // The other hints would need a connection to the broker.
-    let certain = matches!(Hint::in_words(words), Some(Hint::Password | Hint::Mechanism | Hint::NoSasl));
+    let certain = matches!(
+        ConnectionErrorCause::from_error(words),
+        Some(ConnectionErrorCause::Password | ConnectionErrorCause::Mechanism | ConnectionErrorCause::NoSasl)
+    );
     let told =
         if certain && place(words).is_some() { refusal(Some(&kept), &ClientConfig::new()) } else { None };
     Some((kept, told))
@@ -29,7 +32,7 @@ pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
 
 /// Returns the SASL mechanisms that a broker's response lists.
 pub fn mechanisms(answer: &[u8]) -> Option<String> {
-    greeting::body(answer).and_then(greeting::listed)
+    listener_probe::body(answer).and_then(listener_probe::listed)
 }
 
 /// A header: its name, and its value if it has one.

@@ -40,7 +40,7 @@ use super::{Monitor, PropertySource, Seat};
 use crate::model::position::StartPolicy;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{
-    Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted,
 };
 use crate::{CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition, Topics};
 
@@ -80,7 +80,7 @@ struct StoreState {
 /// A writer's state between Kafka transactions. It has no producer, so that read-only commands fence nobody.
 #[derive(Clone, Copy, Debug)]
 pub struct Session {
-    letter_room: Option<LetterRoom>,
+    letter_room: Option<DeadLetterLimit>,
 }
 
 impl Kafka {
@@ -227,7 +227,7 @@ impl Store for Kafka {
         tx.keep(letters).await
     }
 
-    fn letter_room(&self, tx: &Tx) -> Option<LetterRoom> {
+    fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
         tx.session.letter_room
     }
 

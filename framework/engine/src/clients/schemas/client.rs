@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::de::IgnoredAny;
 
-use super::http::{FORBIDDEN, HttpClient, Reply, TIMEOUT, escaped};
+use super::http::{FORBIDDEN, HttpClient, RegistryReply, TIMEOUT, escaped};
 use super::references::{ReferenceResolver, SchemaResponse};
 use super::{FetchedSchema, Id, RegistrySettings, SchemaKey, contexts};
 
@@ -44,8 +44,8 @@ impl<'c> RegistryClient<'c> {
         match client.stored(url, &UNUSED)? {
             // Redpanda answers 403 for an id that does not exist. The list of subjects shows if the login
             // works.
-            Reply::Forbidden => client.subjects(url).map(drop),
-            Reply::Found(_) | Reply::NotFound => Ok(()),
+            RegistryReply::Forbidden => client.subjects(url).map(drop),
+            RegistryReply::Found(_) | RegistryReply::NotFound => Ok(()),
         }
     }
 
@@ -66,9 +66,9 @@ impl<'c> RegistryClient<'c> {
 
     fn schema_at(&mut self, url: &'c str, lookup: &SchemaKey) -> Result<Option<FetchedSchema>, String> {
         match self.stored(url, lookup)? {
-            Reply::Found(stored) => return self.complete(url, lookup, stored).map(Some),
-            Reply::Forbidden if !self.hides_unknown_ids(url)? => return Err(FORBIDDEN.to_owned()),
-            Reply::Forbidden | Reply::NotFound => {}
+            RegistryReply::Found(stored) => return self.complete(url, lookup, stored).map(Some),
+            RegistryReply::Forbidden if !self.hides_unknown_ids(url)? => return Err(FORBIDDEN.to_owned()),
+            RegistryReply::Forbidden | RegistryReply::NotFound => {}
         }
         if !self.trusted_urls.contains(url) {
             self.has_others(url)?;
@@ -83,26 +83,26 @@ impl<'c> RegistryClient<'c> {
         &self,
         url: &str,
         SchemaKey { id, subject }: &SchemaKey,
-    ) -> Result<Reply<SchemaResponse>, String> {
+    ) -> Result<RegistryReply<SchemaResponse>, String> {
         let path = match id {
             Id::Number(number) => format!("/schemas/ids/{number}"),
             Id::Guid(guid) => return self.http.get(url, &format!("/schemas/guids/{guid}")),
         };
         let Some(subject) = subject else { return self.http.get(url, &path) };
         match self.http.get(url, &format!("{path}?subject={}", escaped(subject)))? {
-            Reply::Found(stored) => Ok(Reply::Found(stored)),
-            Reply::NotFound => self.http.get(url, &path),
+            RegistryReply::Found(stored) => Ok(RegistryReply::Found(stored)),
+            RegistryReply::NotFound => self.http.get(url, &path),
             // The schema may be in a context that we must not read, and then the one of the same number in
             // the default context is another schema.
-            Reply::Forbidden if !self.hides_unknown_ids(url)? => Ok(Reply::Forbidden),
-            Reply::Forbidden => self.http.get(url, &path),
+            RegistryReply::Forbidden if !self.hides_unknown_ids(url)? => Ok(RegistryReply::Forbidden),
+            RegistryReply::Forbidden => self.http.get(url, &path),
         }
     }
 
     /// Whether this registry answers 403 for an id that does not exist. If not, 403 means a missing
     /// permission.
     fn hides_unknown_ids(&self, url: &str) -> Result<bool, String> {
-        Ok(matches!(self.stored(url, &UNUSED)?, Reply::Forbidden))
+        Ok(matches!(self.stored(url, &UNUSED)?, RegistryReply::Forbidden))
     }
 
     fn complete(
@@ -125,9 +125,9 @@ impl<'c> RegistryClient<'c> {
         let mut is_forbidden = false;
         for witness in &self.witnesses {
             match self.stored(url, witness)? {
-                Reply::Found(_) => return Ok(()),
-                Reply::NotFound => {}
-                Reply::Forbidden => is_forbidden = true,
+                RegistryReply::Found(_) => return Ok(()),
+                RegistryReply::NotFound => {}
+                RegistryReply::Forbidden => is_forbidden = true,
             }
         }
         if is_forbidden {
@@ -154,9 +154,9 @@ impl<'c> RegistryClient<'c> {
     /// Returns the number of subjects on the first page of their list.
     fn subjects(&self, url: &str) -> Result<usize, String> {
         match self.http.get::<Vec<IgnoredAny>>(url, "/subjects?limit=1")? {
-            Reply::Found(subjects) => Ok(subjects.len()),
-            Reply::NotFound => Ok(0),
-            Reply::Forbidden => Err(FORBIDDEN.to_owned()),
+            RegistryReply::Found(subjects) => Ok(subjects.len()),
+            RegistryReply::NotFound => Ok(0),
+            RegistryReply::Forbidden => Err(FORBIDDEN.to_owned()),
         }
     }
 }

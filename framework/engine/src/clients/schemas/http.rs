@@ -37,7 +37,7 @@ pub(super) struct HttpClient {
     headers: HeaderMap,
 }
 
-pub(super) enum Reply<T> {
+pub(super) enum RegistryReply<T> {
     Found(T),
     /// The registry says that it has no such subject, version or schema.
     NotFound,
@@ -65,18 +65,18 @@ impl HttpClient {
 
     /// Sends a GET request and parses the response. An error completes the sentence "the schema registry
     /// ...".
-    pub(super) fn get<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<Reply<T>, String> {
+    pub(super) fn get<T: DeserializeOwned>(&self, url: &str, path: &str) -> Result<RegistryReply<T>, String> {
         let (status, body) = self.answer(url, path)?;
         let code = || serde_json::from_slice(&body).map(|ErrorResponse { error_code }| error_code);
         match status {
             200 => serde_json::from_slice(&body)
-                .map(Reply::Found)
+                .map(RegistryReply::Found)
                 .map_err(|_| format!("answers, but not as a registry does. {CHECK_URL}")),
-            404 if matches!(code(), Ok(40401..=40403)) => Ok(Reply::NotFound),
+            404 if matches!(code(), Ok(40401..=40403)) => Ok(RegistryReply::NotFound),
             404 if path.starts_with("/schemas/guids/") => {
                 Err(format!("does not support schema GUIDs (HTTP 404). {CHECK_URL}"))
             }
-            403 => Ok(Reply::Forbidden),
+            403 => Ok(RegistryReply::Forbidden),
             _ => Err(format!("answers with HTTP {status}, not as a registry does. {CHECK_URL}")),
         }
     }

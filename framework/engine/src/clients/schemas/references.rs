@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::http::{BYTES_MAX, FORBIDDEN, HttpClient, Reply, escaped};
+use super::http::{BYTES_MAX, FORBIDDEN, HttpClient, RegistryReply, escaped};
 use super::rules::RuleSet;
 use super::{Language, Registered, contexts};
 
@@ -88,14 +88,14 @@ impl<'r> ReferenceResolver<'r> {
             return Ok(Arc::clone(schema));
         }
         let stored: SchemaResponse = match self.http.get(self.url, &path)? {
-            Reply::Found(stored) => stored,
-            Reply::NotFound => {
+            RegistryReply::Found(stored) => stored,
+            RegistryReply::NotFound => {
                 return Err(format!(
                     "does not have version {version} of the subject {subject:?}, which the schema refers to. \
                      Restore it, or allow the login to read it"
                 ));
             }
-            Reply::Forbidden => {
+            RegistryReply::Forbidden => {
                 return Err(format!("{FORBIDDEN} (the schema refers to the subject {subject:?})"));
             }
         };

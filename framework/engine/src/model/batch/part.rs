@@ -10,7 +10,7 @@ use std::fmt;
 use std::iter::Peekable;
 use std::sync::Arc;
 
-use super::{Entry, Slice, SliceEnd, Span};
+use super::{ArenaSpan, RecordEntry, Slice, SliceEnd};
 use crate::model::error::BadRecord;
 use crate::model::position::{Interval, after};
 use crate::model::record::{Record, TopicPartition};
@@ -78,7 +78,7 @@ impl Part {
         if self.read() == self.slice.len() {
             return self.slice.arena.len();
         }
-        let length = |span: Option<Span>| span.map_or(0, |span| (span.end - span.start) as usize);
+        let length = |span: Option<ArenaSpan>| span.map_or(0, |span| (span.end - span.start) as usize);
         let entries = self.entries();
         let headers = match (entries.first(), entries.last()) {
             (Some(first), Some(last)) => {
@@ -227,7 +227,7 @@ impl Part {
         &self.slice.lookups
     }
 
-    fn entries(&self) -> &[Entry] {
+    fn entries(&self) -> &[RecordEntry] {
         self.slice.entries.get(self.first..self.last).unwrap_or_default()
     }
 
@@ -270,7 +270,7 @@ impl fmt::Debug for Part {
 #[derive(Clone)]
 pub struct Records<'p> {
     slice: &'p Slice,
-    entries: std::slice::Iter<'p, Entry>,
+    entries: std::slice::Iter<'p, RecordEntry>,
     bad: Peekable<btree_map::Keys<'p, i64, BadRecord>>,
     duplicates: &'p [i64],
     left: usize,

@@ -167,18 +167,18 @@ fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Resu
 
 /// A JSON string, which is borrowed unless it contains escapes.
 #[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
-struct Text<'j>(#[serde(borrow)] Cow<'j, str>);
+struct JsonString<'j>(#[serde(borrow)] Cow<'j, str>);
 
-type Object<'j> = BTreeMap<Text<'j>, &'j RawValue>;
+type JsonObject<'j> = BTreeMap<JsonString<'j>, &'j RawValue>;
 
-fn member<'j>(object: &Object<'j>, name: &str) -> Option<&'j [u8]> {
+fn member<'j>(object: &JsonObject<'j>, name: &str) -> Option<&'j [u8]> {
     object.iter().find(|(key, _)| key.0 == name).map(|(_, value)| value.get().as_bytes())
 }
 
 /// Like [`field`], but a path may also start at the payload of a Kafka Connect envelope, as a mapping's does.
 fn field_of_document<'j>(json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'static str> {
     field(json, names).or_else(|flaw| {
-        let object: Object<'j> = serde_json::from_slice(json).map_err(|_| flaw)?;
+        let object: JsonObject<'j> = serde_json::from_slice(json).map_err(|_| flaw)?;
         let is_envelope = object.len() == 2 && member(&object, "schema").is_some();
         field(member(&object, "payload").filter(|_| is_envelope).ok_or(flaw)?, names).map_err(|_| flaw)
     })
@@ -197,15 +197,15 @@ fn field<'j>(mut json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'st
             }
             return field(inner.as_bytes(), &names[nth..]).map(|id| id.into_owned().into());
         }
-        let object: Object<'j> = serde_json::from_slice(json).map_err(|_| NO_OBJECT)?;
+        let object: JsonObject<'j> = serde_json::from_slice(json).map_err(|_| NO_OBJECT)?;
         json = member(&object, name).ok_or(MISSING)?;
     }
     if matches!(json.first(), Some(b'-' | b'0'..=b'9')) {
         return Ok(json.into());
     }
     match serde_json::from_slice(json) {
-        Ok(Text(Cow::Borrowed(text))) => Ok(text.as_bytes().into()),
-        Ok(Text(Cow::Owned(text))) => Ok(text.into_bytes().into()),
+        Ok(JsonString(Cow::Borrowed(text))) => Ok(text.as_bytes().into()),
+        Ok(JsonString(Cow::Owned(text))) => Ok(text.into_bytes().into()),
         Err(_) => Err("is neither a string nor a number"),
     }
 }

@@ -26,7 +26,7 @@ use crate::model::store::Store;
 /// An event id, together with the partition and offset of a record that has it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
-pub struct Sighting {
+pub struct EventIdEntry {
     /// The first 16 bytes of a hash of the consumer group and the event id.
     pub id: Uuid,
     /// The record's partition.
@@ -35,9 +35,13 @@ pub struct Sighting {
     pub offset: i64,
 }
 
+/// The released name of [`EventIdEntry`].
+#[doc(hidden)]
+pub use self::EventIdEntry as Sighting;
+
 /// The ids that a lookup found to be stored. An id maps to the record that it was stored for, if that record
 /// was part of the lookup. A record at the same offset of a recreated topic is a different record.
-pub type Known = HashMap<Uuid, Option<Sighting>>;
+pub type Known = HashMap<Uuid, Option<EventIdEntry>>;
 
 /// The event ids that a consumer group has seen. They are stored in the same database as its rows and
 /// offsets. See [`Store::seen_ids`].
@@ -60,10 +64,10 @@ pub trait SeenIds<Tx>: Send + Sync {
     /// Stores new ids. The list is sorted, is not empty and has no repeated ids. Returns `false` if an id is
     /// already stored, and the caller then rolls back. If another open transaction has inserted one of the
     /// ids, this waits for that transaction to end.
-    async fn note(&self, tx: &mut Tx, new: &[Sighting]) -> Result<bool, Failure>;
+    async fn note(&self, tx: &mut Tx, new: &[EventIdEntry]) -> Result<bool, Failure>;
 
     /// Returns those of the ids that are stored. The list is sorted and is not empty.
-    async fn look(&self, tx: &mut Tx, asked: &[Sighting]) -> Result<Known, Failure>;
+    async fn look(&self, tx: &mut Tx, asked: &[EventIdEntry]) -> Result<Known, Failure>;
 
     /// Deletes at most `most` expired ids in a separate transaction, and returns their number. An id has
     /// expired if it was stored more than `window` before the time up to which all these topics are

@@ -5,23 +5,23 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::{Dedupe, Known, Sighting};
+use super::{Dedupe, EventIdEntry, Known};
 use crate::model::batch::Batch;
 use crate::model::error::BadRecord;
 use crate::model::record::TopicPartition;
 
 /// The event ids of a batch's records, except known bad ones. They are sorted by id, then in batch order.
-pub(crate) struct BatchIds(pub(crate) Vec<Sighting>);
+pub(crate) struct BatchIds(pub(crate) Vec<EventIdEntry>);
 
 /// The ids that a transaction must store, and the records that it leaves out as duplicates.
 #[derive(Default)]
 pub(crate) struct DedupePlan {
     /// The ids to store. They are sorted, because two writers could otherwise deadlock.
-    pub(crate) new: Vec<Sighting>,
+    pub(crate) new: Vec<EventIdEntry>,
     /// The sorted offsets of the duplicates in each partition.
     pub(crate) duplicates: BTreeMap<TopicPartition, Vec<i64>>,
     /// The first and the second record of each new id that has several.
-    pairs: Vec<(Sighting, Sighting)>,
+    pairs: Vec<(EventIdEntry, EventIdEntry)>,
 }
 
 impl BatchIds {
@@ -31,7 +31,7 @@ impl BatchIds {
         for record in batch.records() {
             match dedupe.id(group, &record) {
                 Ok(id) => {
-                    ids.push(Sighting {
+                    ids.push(EventIdEntry {
                         id,
                         place: record.topic_partition().clone(),
                         offset: record.offset(),

@@ -81,10 +81,10 @@ fn headers(json: &[u8]) -> Result<Vec<(String, Option<String>)>, String> {
 
 /// The parsed `topic` option of a relay, a template that yields each event's topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicRule(Vec<Piece>);
+pub struct TopicRule(Vec<TemplatePiece>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Piece {
+enum TemplatePiece {
     Text(String),
     AggregateType,
     EventType,
@@ -97,8 +97,8 @@ impl TopicRule {
             text.split_once("${").and_then(|(before, rest)| Some((before, rest.split_once('}')?)))
         {
             let (piece, column) = match name {
-                "aggregate_type" => (Piece::AggregateType, &columns.aggregate_type),
-                "event_type" => (Piece::EventType, &columns.event_type),
+                "aggregate_type" => (TemplatePiece::AggregateType, &columns.aggregate_type),
+                "event_type" => (TemplatePiece::EventType, &columns.event_type),
                 _ => {
                     return Err(format!(
                         "unknown ${{{name}}}; expected one of: ${{aggregate_type}}, ${{event_type}}"
@@ -108,10 +108,10 @@ impl TopicRule {
             if column.is_empty() {
                 return Err(format!("${{{name}}} needs a column, but columns.{name} is empty"));
             }
-            pieces.extend([Piece::Text(before.to_owned()), piece]);
+            pieces.extend([TemplatePiece::Text(before.to_owned()), piece]);
             text = rest;
         }
-        pieces.push(Piece::Text(text.to_owned()));
+        pieces.push(TemplatePiece::Text(text.to_owned()));
         let (rule, word) = (Self(pieces), Some("x".to_owned()));
         rule.of(&Event { aggregate_type: word.clone(), event_type: word, ..Event::default() })?;
         Ok(rule)
@@ -128,9 +128,11 @@ impl TopicRule {
         let mut topic = String::with_capacity(64);
         for piece in &self.0 {
             topic.push_str(match piece {
-                Piece::Text(text) => text,
-                Piece::AggregateType => event.aggregate_type.as_ref().ok_or("its aggregate_type is NULL")?,
-                Piece::EventType => event.event_type.as_ref().ok_or("its event_type is NULL")?,
+                TemplatePiece::Text(text) => text,
+                TemplatePiece::AggregateType => {
+                    event.aggregate_type.as_ref().ok_or("its aggregate_type is NULL")?
+                }
+                TemplatePiece::EventType => event.event_type.as_ref().ok_or("its event_type is NULL")?,
             });
         }
         if check_name(&topic).is_err() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
-use super::operator_rules::{Moved, VerbError};
+use super::operator_rules::{CommandError, Moved};
 use super::pauses::{Pauses, Scope};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
@@ -108,5 +108,5 @@ pub trait Controls: DeadLetterRanges {
         place: &TopicPartition,
         until: i64,
         reason: Option<&str>,
-    ) -> Result<Moved, VerbError>;
+    ) -> Result<Moved, CommandError>;
 }

@@ -9,7 +9,7 @@ use std::sync::{PoisonError, RwLock};
 use sqlx::error::DatabaseError;
 
 use crate::model::error::{Class, DataError, Failure, Reason, SinkError};
-use crate::model::store::operator_rules::VerbError;
+use crate::model::store::operator_rules::CommandError;
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
@@ -70,7 +70,7 @@ impl From<sqlx::Error> for SinkError {
     }
 }
 
-impl From<sqlx::Error> for VerbError {
+impl From<sqlx::Error> for CommandError {
     fn from(error: sqlx::Error) -> Self {
         Self::Failed(error.into())
     }

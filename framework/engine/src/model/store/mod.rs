@@ -367,7 +367,7 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the maximum size of a dead letter in this transaction, or `None` if there is no limit. A
     /// larger one is never passed to [`dead_letters`](Store::dead_letters). Its partition stops before it
     /// instead, because retrying would not help.
-    fn letter_room(&self, _tx: &Self::Tx) -> Option<LetterRoom> {
+    fn letter_room(&self, _tx: &Self::Tx) -> Option<DeadLetterLimit> {
         None
     }
 
@@ -475,12 +475,16 @@ pub trait Store: Send + Sync + 'static {
 
 /// The maximum size of a dead letter that a store can save.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LetterRoom {
+pub struct DeadLetterLimit {
     /// The maximum total size of the key, the value and the headers.
     pub bytes: usize,
     /// A description of what sets the limit and whether it can be raised, for use in messages.
     pub limit: &'static str,
 }
+
+/// The released name of [`DeadLetterLimit`].
+#[doc(hidden)]
+pub use self::DeadLetterLimit as LetterRoom;
 
 /// An event to insert into `oncesink_events`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -11,6 +11,10 @@ use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
 use crate::util::plural::counted;
 
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{CommandError as VerbError, LockedRow as Standing, OffsetMeaning as Meaning};
+
 /// How an operator command changed the stored offset of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Moved {
@@ -94,7 +98,7 @@ pub struct Preflight {
 
 /// Why an operator command did nothing.
 #[derive(Debug)]
-pub enum VerbError {
+pub enum CommandError {
     /// The current state is not what the operator expected. The text describes the state.
     Refused(String),
     /// The store does not support the command. The text names both.
@@ -103,7 +107,7 @@ pub enum VerbError {
     Failed(Failure),
 }
 
-impl fmt::Display for VerbError {
+impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Refused(why) | Self::Unsupported(why) => f.write_str(why),
@@ -112,9 +116,9 @@ impl fmt::Display for VerbError {
     }
 }
 
-impl std::error::Error for VerbError {}
+impl std::error::Error for CommandError {}
 
-impl From<Failure> for VerbError {
+impl From<Failure> for CommandError {
     fn from(failure: Failure) -> Self {
         Self::Failed(failure)
     }
@@ -156,14 +160,14 @@ pub enum ResetTo<'a> {
 
 /// What the numbers mean in an existing three-column offsets table that oncesink adopts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Meaning {
+pub enum OffsetMeaning {
     /// The number is the next offset to read, as in oncesink's own table.
     Next,
     /// The number is the last offset that was processed.
     Processed,
 }
 
-impl Meaning {
+impl OffsetMeaning {
     /// Returns the amount to add to a stored number to get the next offset to read.
     pub fn shortfall(self) -> i64 {
         match self {
@@ -173,7 +177,7 @@ impl Meaning {
     }
 }
 
-impl fmt::Display for Meaning {
+impl fmt::Display for OffsetMeaning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Next => "their offset was the next to read",
@@ -184,14 +188,14 @@ impl fmt::Display for Meaning {
 
 /// An offset row, as an operator command reads it while it holds the row's lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct LockedRow {
     /// The next offset to read.
     pub offset: i64,
     /// The partition's state, as in [`StatusRow::state`].
     pub state: Option<String>,
 }
 
-impl Standing {
+impl LockedRow {
     fn state(&self) -> &str {
         self.state.as_deref().unwrap_or("never claimed")
     }
@@ -200,17 +204,21 @@ impl Standing {
 /// Returns the offset row that a command found, or refuses the command if there is none.
 ///
 /// # Errors
-/// Returns [`VerbError::Refused`] if the partition has no row.
-pub fn standing(found: Option<Standing>, group: &str, place: &TopicPartition) -> Result<Standing, VerbError> {
-    found.ok_or_else(|| VerbError::Refused(format!("{place} has no stored offset in group {group}")))
+/// Returns [`CommandError::Refused`] if the partition has no row.
+pub fn standing(
+    found: Option<LockedRow>,
+    group: &str,
+    place: &TopicPartition,
+) -> Result<LockedRow, CommandError> {
+    found.ok_or_else(|| CommandError::Refused(format!("{place} has no stored offset in group {group}")))
 }
 
 /// Refuses a command unless the stored offset is the one that the operator expects.
-pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), VerbError> {
+pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), CommandError> {
     if expect == stands {
         return Ok(());
     }
-    Err(VerbError::Refused(format!("{place} is at offset {stands}, not at {expect}; nothing was changed")))
+    Err(CommandError::Refused(format!("{place} is at offset {stands}, not at {expect}; nothing was changed")))
 }
 
 /// Decides the `skip` command, which moves past the one record at which the partition stopped. The store must
@@ -220,10 +228,10 @@ pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), 
 /// # Errors
 /// Refuses the command if the partition is at another offset or has not stopped at a bad record, because the
 /// next record may then be a good one.
-pub fn skipped(place: &TopicPartition, expect: i64, row: &Standing) -> Result<Moved, VerbError> {
+pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<Moved, CommandError> {
     expected(place, expect, row.offset)?;
     if row.state() != "stopped" {
-        return Err(VerbError::Refused(format!(
+        return Err(CommandError::Refused(format!(
             "{place} has not stopped at a bad record: it is {}, at offset {expect}; nothing was changed",
             row.state()
         )));
@@ -239,7 +247,7 @@ pub(crate) fn waiting_at(offset: i64) -> String {
 
 /// Whether a blocked partition is retrying the record at its stored offset. An operator may skip that record.
 #[doc(hidden)]
-pub fn waits_at_record(row: &Standing, state_reason: Option<&str>) -> bool {
+pub fn waits_at_record(row: &LockedRow, state_reason: Option<&str>) -> bool {
     row.state() == "blocked" && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)))
 }
 
@@ -248,9 +256,9 @@ pub fn waits_at_record(row: &Standing, state_reason: Option<&str>) -> bool {
 pub fn skipped_record(
     place: &TopicPartition,
     expect: i64,
-    row: &Standing,
+    row: &LockedRow,
     state_reason: Option<&str>,
-) -> Result<Moved, VerbError> {
+) -> Result<Moved, CommandError> {
     if !waits_at_record(row, state_reason) {
         return skipped(place, expect, row);
     }
@@ -263,10 +271,10 @@ pub fn skipped_record(
 ///
 /// # Errors
 /// Refuses the command if the partition is in any other state.
-pub fn resumed(place: &TopicPartition, row: &Standing) -> Result<Moved, VerbError> {
+pub fn resumed(place: &TopicPartition, row: &LockedRow) -> Result<Moved, CommandError> {
     let (state, offset) = (row.state(), row.offset);
     if !matches!(state, "stopped" | "stuck" | "paused") {
-        return Err(VerbError::Refused(format!(
+        return Err(CommandError::Refused(format!(
             "{place} is neither stopped nor paused: it is {state}, at offset {offset}"
         )));
     }
@@ -294,19 +302,19 @@ pub fn reset_one(
     expect: Option<i64>,
     to: i64,
     count: Option<i32>,
-    row: Option<&Standing>,
-) -> Result<Moved, VerbError> {
+    row: Option<&LockedRow>,
+) -> Result<Moved, CommandError> {
     let topic = &place.topic;
     match count {
         Some(count) if (0..count).contains(&place.partition) => {}
         Some(count) => {
-            return Err(VerbError::Refused(format!(
+            return Err(CommandError::Refused(format!(
                 "{topic} is recorded with {}, so {place} has no start offset yet",
                 counted(count, "partition")
             )));
         }
         None => {
-            return Err(VerbError::Refused(format!(
+            return Err(CommandError::Refused(format!(
                 "{topic} was never claimed in group {group}; to begin where another consumer stopped, set \
                  start = \"group:NAME\" to that consumer's group"
             )));
@@ -314,7 +322,7 @@ pub fn reset_one(
     }
     match (expect, row) {
         (Some(expect), Some(row)) => expected(place, expect, row.offset)?,
-        (Some(_), None) => return Err(VerbError::Refused(format!("{place} has no stored offset"))),
+        (Some(_), None) => return Err(CommandError::Refused(format!("{place} has no stored offset"))),
         (None, _) => {}
     }
     Ok(Moved { place: place.clone(), old: row.map(|row| row.offset), new: Some(to) })

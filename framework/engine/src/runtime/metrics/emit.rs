@@ -8,14 +8,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use metrics::{Counter, Histogram, counter, gauge, histogram};
 
 use super::names;
-use crate::model::accounting::TopicBooks;
+use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Class};
 use crate::model::settings::OnBadRecord;
 
 /// Why a record did not have the next expected offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Gap {
+pub(crate) enum OffsetGapCause {
     /// Some offsets were not delivered, because they belong to control records or to aborted or compacted
     /// records.
     Missing,
@@ -65,11 +65,11 @@ impl TopicMeter {
         }
     }
 
-    pub(crate) fn gap(&self, cause: Gap) {
+    pub(crate) fn gap(&self, cause: OffsetGapCause) {
         let index = match cause {
-            Gap::Missing => 0,
-            Gap::Below => 1,
-            Gap::Unwanted => 2,
+            OffsetGapCause::Missing => 0,
+            OffsetGapCause::Below => 1,
+            OffsetGapCause::Unwanted => 2,
         };
         if let Some(counter) = self.gaps.get(index) {
             counter.increment(1);
@@ -77,15 +77,15 @@ impl TopicMeter {
     }
 
     /// Counts the records of a topic in a committed transaction.
-    pub(crate) fn committed(&self, books: &TopicBooks) {
-        let TopicBooks { read, counts, dead_lettered, .. } = books;
+    pub(crate) fn committed(&self, topic_counts: &TopicCounts) {
+        let TopicCounts { read, counts, dead_lettered, .. } = topic_counts;
         self.read.increment(*read as u64);
         self.written.increment(counts.records as u64);
-        self.rows.increment(books.rows as u64);
+        self.rows.increment(topic_counts.rows as u64);
         self.collapsed.increment(counts.collapsed as u64);
         self.deleted.increment(counts.deleted as u64);
         self.skipped.increment(counts.skipped as u64);
-        self.duplicate.increment(books.duplicates as u64);
+        self.duplicate.increment(topic_counts.duplicates as u64);
         let (group, topic) = &self.labels;
         for (reason, records) in dead_lettered {
             self::dead_lettered(group, topic, reason).increment(*records as u64);

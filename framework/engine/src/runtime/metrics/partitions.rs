@@ -72,11 +72,11 @@ pub trait Live: Send + Sync + 'static {
     }
 }
 
-type Value = fn(&PartitionSeries) -> Option<f64>;
+type GaugeValue = fn(&PartitionSeries) -> Option<f64>;
 
 /// The name, help text and value of each per-partition gauge. They all have the labels group, topic and
 /// partition.
-const GAUGES: [(&str, &str, Value); 8] = [
+const GAUGES: [(&str, &str, GaugeValue); 8] = [
     ("oncesink_lag_records", "High watermark minus stored offset.", |p| p.lag_records.map(not_negative)),
     ("oncesink_lag_readable_records", "Last stable offset minus stored offset.", |p| {
         p.lag_readable_records.map(not_negative)

@@ -7,7 +7,7 @@ const BACKLOG_AFTER: Duration = Duration::from_secs(5);
 
 /// The records that were stored since the sink was last at the end of its partitions.
 #[derive(Debug)]
-pub(super) struct CatchUp {
+pub(super) struct CatchUpTracker {
     records: u64,
     busy_since: Option<Instant>,
     behind_since: Option<Instant>,
@@ -15,7 +15,7 @@ pub(super) struct CatchUp {
     has_backlog: bool,
 }
 
-impl CatchUp {
+impl CatchUpTracker {
     pub(super) fn new() -> Self {
         Self { records: 0, busy_since: None, behind_since: None, has_backlog: true }
     }
@@ -44,7 +44,7 @@ mod tests {
 
     #[test]
     fn only_a_backlog_is_reported() {
-        let (start, mut catch_up) = (Instant::now(), CatchUp::new());
+        let (start, mut catch_up) = (Instant::now(), CatchUpTracker::new());
         let at = |seconds| start + Duration::from_secs(seconds);
         catch_up.stored(100, at(0));
         assert_eq!(catch_up.reached_end(at(1)), Some((100, Duration::from_secs(1))));

@@ -11,7 +11,7 @@
 mod position;
 mod ranges;
 
-pub(crate) use ranges::Ranges;
+pub(crate) use ranges::DeadLetterRangeCache;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::Pin;
@@ -29,11 +29,11 @@ use crate::model::settings::OnExpired;
 use crate::model::store::{Claim, Claimed, Identity, Refusal, Store, TopicIdentity, Wanted};
 use crate::model::topics::Topics;
 use crate::runtime::metrics::emit;
-use crate::runtime::supervisor::handover::OwnGroup;
+use crate::runtime::supervisor::handover::MirroredGroup;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::standstill::{Cause, REFUSED, Scope};
+use crate::runtime::supervisor::stalls::{REFUSED, StallCause, StallScope};
 use crate::runtime::supervisor::starts;
-use crate::runtime::supervisor::state::{Found, Halt};
+use crate::runtime::supervisor::state::{ClaimFinding, PartitionHalt};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
@@ -52,26 +52,26 @@ pub(crate) enum ClaimResult {
     /// The offset row is ours, and its position has been checked.
     Claimed { place: TopicPartition, topic_id: Arc<str>, claim: ClaimNumber, claimed: Claimed },
     /// The partition cannot run. `found` is what the claim learned about its row.
-    Halted { place: TopicPartition, claim: ClaimNumber, halt: Halt, found: Found },
+    Halted { place: TopicPartition, claim: ClaimNumber, halt: PartitionHalt, found: ClaimFinding },
 }
 
 impl ClaimResult {
-    fn of(want: Wanted, claim: ClaimNumber, claimed: Claimed) -> Self {
+    fn claimed(want: Wanted, claim: ClaimNumber, claimed: Claimed) -> Self {
         Self::Claimed { place: want.place, topic_id: want.topic.id, claim, claimed }
     }
 
     /// Creates the result for a row that is ours but whose position cannot be read from.
     fn stopped(place: TopicPartition, claim: ClaimNumber, row: &Claimed, reason: impl Into<String>) -> Self {
-        let found = Found::Mine { fence: row.fence, offset: row.offset };
-        Self::Halted { place, claim, halt: Halt::stopped(reason), found }
+        let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
+        Self::Halted { place, claim, halt: PartitionHalt::stopped(reason), found }
     }
 }
 
 /// The number of the claim that each partition currently waits for. Only the supervisor writes it.
 #[derive(Clone, Default)]
-pub(crate) struct Current(Arc<Mutex<HashMap<TopicPartition, ClaimNumber>>>);
+pub(crate) struct CurrentClaims(Arc<Mutex<HashMap<TopicPartition, ClaimNumber>>>);
 
-impl Current {
+impl CurrentClaims {
     pub(crate) fn set(&self, place: &TopicPartition, claim: ClaimNumber) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(place.clone(), claim);
     }
@@ -101,9 +101,9 @@ impl TopicSet {
 }
 
 /// A semaphore that limits how many claims wait for a locked row, each on its own connection.
-pub(crate) struct Waiting(Semaphore);
+pub(crate) struct LockWaitPermits(Semaphore);
 
-impl Default for Waiting {
+impl Default for LockWaitPermits {
     fn default() -> Self {
         Self(Semaphore::new(WAITING_MAX))
     }
@@ -119,39 +119,39 @@ pub(crate) struct Claimer<S> {
     pub(crate) topics: Topics,
     pub(crate) subscription: Subscription,
     /// The sink's consumer group, if offsets are mirrored to it.
-    pub(crate) mirror: Option<Arc<OwnGroup>>,
+    pub(crate) mirror: Option<Arc<MirroredGroup>>,
     /// The topics that have been claimed before. If the store has no record of such a topic, somebody has
     /// emptied its tables.
-    pub(crate) begun: TopicSet,
+    pub(crate) claimed_topics: TopicSet,
     /// The topics for which the warning about a missing topic id has been logged.
-    pub(crate) unidentified: TopicSet,
-    pub(crate) waiting: Waiting,
+    pub(crate) topics_without_id: TopicSet,
+    pub(crate) waiting: LockWaitPermits,
     /// Held during a query that follows a claim, so that a burst of claims does not open a connection each.
     pub(crate) reading: tokio::sync::Mutex<()>,
-    pub(crate) ranges: Ranges,
-    pub(crate) current: Current,
+    pub(crate) ranges: DeadLetterRangeCache,
+    pub(crate) current: CurrentClaims,
     /// The sink's status, which shows what each claim is waiting for.
     pub(crate) live: Arc<LiveSink>,
-    pub(crate) brought: UnboundedSender<ClaimResult>,
+    pub(crate) claim_results: UnboundedSender<ClaimResult>,
     /// The client-side timeout for a database call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
 }
 
-type Numbered = (TopicPartition, ClaimNumber);
-type Row = (Wanted, ClaimNumber, Claimed);
+type NumberedClaim = (TopicPartition, ClaimNumber);
+type ClaimedRow = (Wanted, ClaimNumber, Claimed);
 
 /// The partitions that an attempt to claim several at once could not claim.
-struct Left {
+struct UnclaimedPartitions {
     /// The rows that other transactions have locked.
     busy: Vec<(Wanted, ClaimNumber)>,
     /// The partitions whose topics could not be registered or currently have no id. `why` has the reason.
-    waiting: Vec<Numbered>,
+    waiting: Vec<NumberedClaim>,
     why: Option<Failure>,
 }
 
 impl<S: Store> Claimer<S> {
     /// Claims these partitions. All unlocked rows are claimed in one transaction, and the others one by one.
-    pub(crate) async fn claim(self: Arc<Self>, mut wanted: Vec<Numbered>, attempts: u32) {
+    pub(crate) async fn claim(self: Arc<Self>, mut wanted: Vec<NumberedClaim>, attempts: u32) {
         let began = Instant::now();
         if attempts > 0 {
             tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
@@ -178,10 +178,10 @@ impl<S: Store> Claimer<S> {
             let kind = format!("{:?} {:?}", failure.class, failure.sql_state);
             let places = wanted.iter().map(|(place, _)| place);
             // A problem with the topic has already been logged as such.
-            let is_told = wanted.iter().all(|(place, _)| {
-                self.live.standstills().holds(&Scope::Topic(Arc::clone(&place.topic)), Cause::Topic)
+            let is_logged = wanted.iter().all(|(place, _)| {
+                self.live.stall_table().holds(&StallScope::Topic(Arc::clone(&place.topic)), StallCause::Topic)
             });
-            if self.waits(places, &kind, &format!("claim: {failure}")) && !is_told {
+            if self.report_stall(places, &kind, &format!("claim: {failure}")) && !is_logged {
                 tracing::warn!(class = failure.class.label(), "claim: {failure}; trying again");
             }
             tokio::time::sleep(back_off(AGAIN_AFTER, failures)).await;
@@ -190,17 +190,22 @@ impl<S: Store> Claimer<S> {
 
     /// Records why these claims are stalled. Returns whether the reason is new for any of them, and so should
     /// be logged.
-    fn waits<'p>(&self, places: impl Iterator<Item = &'p TopicPartition>, kind: &str, why: &str) -> bool {
-        let (mut standstills, now) = (self.live.standstills(), Instant::now());
-        let mut news = false;
+    fn report_stall<'p>(
+        &self,
+        places: impl Iterator<Item = &'p TopicPartition>,
+        kind: &str,
+        why: &str,
+    ) -> bool {
+        let (mut stall_table, now) = (self.live.stall_table(), Instant::now());
+        let mut is_new = false;
         for place in places {
-            news |= standstills.stands(place.into(), Cause::Claim, kind, why, now);
+            is_new |= stall_table.raise_stall(place.into(), StallCause::Claim, kind, why, now);
         }
-        news
+        is_new
     }
 
     /// Restarts a claim from the beginning, because the row or its topic may have changed.
-    fn again(self: &Arc<Self>, place: TopicPartition, claim: ClaimNumber) {
+    fn restart_claim(self: &Arc<Self>, place: TopicPartition, claim: ClaimNumber) {
         let again: Pin<Box<dyn Future<Output = ()> + Send>> =
             Box::pin(Arc::clone(self).claim(vec![(place, claim)], 1));
         tokio::spawn(again);
@@ -208,7 +213,7 @@ impl<S: Store> Claimer<S> {
 
     /// Makes one attempt to claim all these partitions. A problem with one topic does not hold back the
     /// others.
-    async fn attempt(self: &Arc<Self>, wanted: &[Numbered]) -> Result<Left, Failure> {
+    async fn attempt(self: &Arc<Self>, wanted: &[NumberedClaim]) -> Result<UnclaimedPartitions, Failure> {
         let (topics, mut why) = self.registered(wanted).await?;
         let mut known: Vec<(Wanted, ClaimNumber)> = Vec::new();
         let mut waiting = Vec::new();
@@ -222,10 +227,10 @@ impl<S: Store> Claimer<S> {
             }
         }
         if known.is_empty() {
-            return Ok(Left { busy: Vec::new(), waiting, why });
+            return Ok(UnclaimedPartitions { busy: Vec::new(), waiting, why });
         }
         let rows: Vec<Wanted> = known.iter().map(|(want, _)| want.clone()).collect();
-        let answers = self.answer("claim", self.store.claim(&self.identity, &rows)).await?;
+        let answers = self.with_timeout("claim", self.store.claim(&self.identity, &rows)).await?;
         let mut busy = Vec::new();
         let mut claimed = Vec::new();
         for ((want, claim), answer) in known.into_iter().zip(answers) {
@@ -233,14 +238,14 @@ impl<S: Store> Claimer<S> {
                 Claim::Claimed(row) => claimed.push((want, claim, row)),
                 Claim::Busy => busy.push((want, claim)),
                 Claim::Refused(refusal) if refusal.is_unknown() => {
-                    why.get_or_insert_with(|| untold(&want.place, &refusal));
+                    why.get_or_insert_with(|| unknown_id_failure(&want.place, &refusal));
                     waiting.push((want.place, claim));
                 }
                 other => self.halted(&want.place, claim, other),
             }
         }
         tokio::spawn(Arc::clone(self).check(claimed));
-        Ok(Left { busy, waiting, why })
+        Ok(UnclaimedPartitions { busy, waiting, why })
     }
 
     /// Claims a row that another transaction has locked, in a transaction of its own that waits for the lock.
@@ -260,12 +265,12 @@ impl<S: Store> Claimer<S> {
                     "its offset row has been locked by another transaction for {} s",
                     FROZEN_AFTER.as_secs()
                 );
-                if self.waits([&want.place].into_iter(), "held", &held) {
+                if self.report_stall([&want.place].into_iter(), "held", &held) {
                     log_partition!(warn, want.place, "{}: {held}", want.place);
                 }
             }
             let waiting = self.store.claim_waiting(&self.identity, &want, end_frozen);
-            let answer = self.answer("claim", waiting).await;
+            let answer = self.with_timeout("claim", waiting).await;
             drop(permit);
             match answer {
                 Ok(Claim::Claimed(row)) => {
@@ -273,11 +278,13 @@ impl<S: Store> Claimer<S> {
                     return self.check(vec![(want, claim, row)]).await;
                 }
                 Ok(Claim::Busy) => {}
-                Ok(Claim::Refused(refusal)) if refusal.is_unknown() => return self.again(want.place, claim),
+                Ok(Claim::Refused(refusal)) if refusal.is_unknown() => {
+                    return self.restart_claim(want.place, claim);
+                }
                 Ok(other) => return self.halted(&want.place, claim, other),
                 Err(failure) => {
                     let kind = format!("{:?} {:?}", failure.class, failure.sql_state);
-                    if self.waits([&want.place].into_iter(), &kind, &format!("claim: {failure}")) {
+                    if self.report_stall([&want.place].into_iter(), &kind, &format!("claim: {failure}")) {
                         log_partition!(warn, want.place, "{}: claim: {failure}; trying again", want.place);
                     }
                 }
@@ -289,7 +296,7 @@ impl<S: Store> Claimer<S> {
 
     /// Runs a database call with a timeout, as the writers do. Otherwise a connection that goes silent would
     /// leave the claim waiting forever.
-    async fn answer<T>(
+    async fn with_timeout<T>(
         &self,
         doing: &str,
         call: impl Future<Output = Result<T, Failure>>,
@@ -303,14 +310,14 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// Like [`answer`](Self::answer), for a query that may wait until the earlier ones have finished.
+    /// Like [`with_timeout`](Self::with_timeout), for a query that may wait until the earlier ones have finished.
     async fn read<T>(
         &self,
         doing: &str,
         query: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
         let _turn = self.reading.lock().await;
-        self.answer(doing, query).await
+        self.with_timeout(doing, query).await
     }
 
     fn halted(&self, place: &TopicPartition, claim: ClaimNumber, answer: Claim) {
@@ -318,30 +325,33 @@ impl<S: Store> Claimer<S> {
             Claim::Refused(refusal) => {
                 // The cluster and topic ids are compared before the sink's name, so they are known to match.
                 let renamed = refusal.what == Refusal::SINK;
-                (Halt { renamed, ..Halt::refused(refusal.to_string()) }, Found::Others(refusal.fence))
+                (
+                    PartitionHalt { renamed, ..PartitionHalt::refused(refusal.to_string()) },
+                    ClaimFinding::OtherIdentity(refusal.fence),
+                )
             }
             _ if self.store.seat().is_some() => (
-                Halt::stopped(
+                PartitionHalt::stopped(
                     "the consumer group has offsets for other partitions of this topic, but none for this \
                      one. A reset to an offset that was already copied copies those records again",
                 ),
-                Found::NoRow,
+                ClaimFinding::NoRow,
             ),
             _ => (
-                Halt::stopped(
+                PartitionHalt::stopped(
                     "its offset row is missing although the topic was claimed before, so the row must have \
                      been deleted. The records already written are still in the table, and a reset to an \
                      earlier offset writes them again",
                 ),
-                Found::NoRow,
+                ClaimFinding::NoRow,
             ),
         };
-        self.bring(ClaimResult::Halted { place: place.clone(), claim, halt, found });
+        self.send_result(ClaimResult::Halted { place: place.clone(), claim, halt, found });
     }
 
-    fn bring(&self, brought: ClaimResult) {
+    fn send_result(&self, result: ClaimResult) {
         // Sending fails only if the supervisor has ended, and then nobody needs the result.
-        let _ = self.brought.send(brought);
+        let _ = self.claim_results.send(result);
     }
 
     /// Registers the topics of these partitions, so that each partition has an offset row. Returns the
@@ -349,22 +359,22 @@ impl<S: Store> Claimer<S> {
     /// registered are left out, and the first failure is returned too.
     async fn registered(
         &self,
-        wanted: &[Numbered],
+        wanted: &[NumberedClaim],
     ) -> Result<(BTreeMap<Arc<str>, Option<TopicIdentity>>, Option<Failure>), Failure> {
         let mut names: Vec<Arc<str>> = wanted.iter().map(|(place, _)| Arc::clone(&place.topic)).collect();
         names.sort();
         names.dedup();
         let facts = self.monitor.topics(&names).await.map_err(starts::from_kafka)?;
-        let recorded = self.answer("topics", self.store.recorded(&names)).await?;
+        let recorded = self.with_timeout("topics", self.store.recorded(&names)).await?;
         let (mut topics, mut why) = (BTreeMap::new(), None);
         for (facts, recorded) in facts.into_iter().zip(recorded) {
-            if recorded.is_none() && self.begun.contains(&facts.name) {
+            if recorded.is_none() && self.claimed_topics.contains(&facts.name) {
                 topics.insert(facts.name, None);
                 continue;
             }
             match self.register(&facts, recorded).await {
                 Ok(topic) => {
-                    self.begun.insert(&facts.name);
+                    self.claimed_topics.insert(&facts.name);
                     topics.insert(facts.name, Some(topic));
                 }
                 Err(failure) => drop(why.get_or_insert(failure)),
@@ -383,21 +393,21 @@ impl<S: Store> Claimer<S> {
     /// Creates the missing offset rows of one topic, and returns its identity.
     async fn register(&self, facts: &TopicFacts, recorded: Option<i32>) -> Result<TopicIdentity, Failure> {
         let name = &facts.name;
-        let scope = || Scope::Topic(Arc::clone(name));
+        let scope = || StallScope::Topic(Arc::clone(name));
         let (id, partitions) = match &facts.state {
             TopicState::Exists { id, partitions } => (id, *partitions),
             // An unknown topic is no proof that it was deleted, so the claim is retried.
             TopicState::Unknown => {
-                self.live.misses(name);
+                self.live.report_missing_topic(name);
                 let message = format!("the brokers do not currently know topic {name:?}");
                 return Err(Failure::new(Class::Transient, message));
             }
             TopicState::Error(reason) => {
-                self.live.stands(scope(), Cause::Topic, REFUSED, reason, "");
+                self.live.raise_stall(scope(), StallCause::Topic, REFUSED, reason, "");
                 return Err(Failure::new(Class::Transient, format!("topic {name:?}: {reason}")));
             }
         };
-        if id.is_none() && self.unidentified.insert(name) {
+        if id.is_none() && self.topics_without_id.insert(name) {
             tracing::warn!(
                 "topic {name:?}: the brokers report no topic ids (Kafka before 2.8 has none), so the sink \
                  cannot detect when the topic is deleted and created again"
@@ -410,7 +420,8 @@ impl<S: Store> Claimer<S> {
             let policy = self.policy(name);
             let starts =
                 starts::of_topic(&self.monitor, &topic, partitions, policy, recorded.is_none()).await?;
-            self.answer("creating the offset rows", self.store.register(&self.identity, &starts)).await?;
+            self.with_timeout("creating the offset rows", self.store.register(&self.identity, &starts))
+                .await?;
         }
         Ok(topic)
     }
@@ -418,6 +429,6 @@ impl<S: Store> Claimer<S> {
 
 /// Returns a transient failure for a stored id that cannot be compared, because the brokers currently report
 /// none.
-fn untold(place: &TopicPartition, refusal: &Refusal) -> Failure {
+fn unknown_id_failure(place: &TopicPartition, refusal: &Refusal) -> Failure {
     Failure::new(Class::Transient, format!("{place}: {refusal}"))
 }

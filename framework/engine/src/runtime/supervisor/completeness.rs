@@ -15,7 +15,7 @@ use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::store::{Mark, Store};
 use crate::runtime::supervisor::starts::from_kafka;
-use crate::runtime::supervisor::watch::Looked;
+use crate::runtime::supervisor::watch::SharedWatchList;
 
 const EVERY: Duration = Duration::from_secs(3);
 /// The timeout of one round. A round that hangs is abandoned, and the next one tries again.
@@ -26,13 +26,13 @@ const TOLD_AFTER: Duration = Duration::from_secs(60);
 const MARKS_MAX: usize = 64;
 
 /// Tracks the marks of a sink's topics that the stored offsets have not reached yet.
-pub(crate) struct Completeness {
+pub(crate) struct CompletenessTracker {
     monitor: Monitor,
     cluster_id: Arc<str>,
-    waiting: Mutex<HashMap<Arc<str>, Marks>>,
+    waiting: Mutex<HashMap<Arc<str>, PendingMarks>>,
 }
 
-impl Completeness {
+impl CompletenessTracker {
     pub(crate) fn new(monitor: Monitor, cluster_id: Arc<str>) -> Self {
         Self { monitor, cluster_id, waiting: Mutex::default() }
     }
@@ -41,17 +41,18 @@ impl Completeness {
     /// reaches these marks however much is produced in the meantime.
     pub(crate) async fn begin(&self, topics: &[Arc<str>]) -> Result<(), Failure> {
         let marks = self.with_ends(self.without_ends(topics).await?).await?;
-        self.waiting().extend(marks.into_iter().map(|mark| (Arc::clone(&mark.topic), Marks(vec![mark]))));
+        self.waiting()
+            .extend(marks.into_iter().map(|mark| (Arc::clone(&mark.topic), PendingMarks(vec![mark]))));
         Ok(())
     }
 
     /// Runs rounds until the task is aborted. If there are several processes, the one that has partition 0 of
     /// a topic reports for the whole topic.
-    pub(crate) async fn watch<S: Store>(self: Arc<Self>, store: Arc<S>, looked: Looked) {
+    pub(crate) async fn watch<S: Store>(self: Arc<Self>, store: Arc<S>, watch_list: SharedWatchList) {
         let (mut last, mut told) = (Instant::now(), false);
         loop {
             tokio::time::sleep(EVERY).await;
-            let ours = looked.get().places;
+            let ours = watch_list.get().places;
             let first = ours.keys().filter(|place| place.partition == 0);
             let topics: Vec<Arc<str>> = first.map(|place| Arc::clone(&place.topic)).collect();
             match self.note(&*store, &topics, ours).await {
@@ -121,16 +122,16 @@ impl Completeness {
         Ok(whole.collect())
     }
 
-    fn waiting(&self) -> MutexGuard<'_, HashMap<Arc<str>, Marks>> {
+    fn waiting(&self) -> MutexGuard<'_, HashMap<Arc<str>, PendingMarks>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// The unreached marks of one topic, oldest first.
 #[derive(Default)]
-struct Marks(Vec<Mark>);
+struct PendingMarks(Vec<Mark>);
 
-impl Marks {
+impl PendingMarks {
     /// Adds a mark, and returns the newest mark that the `stored` offsets have reached. Those offsets must
     /// have been read before the new mark's ends.
     fn reached(&mut self, mark: Mark, stored: &[Option<i64>]) -> Option<Mark> {
@@ -163,14 +164,14 @@ impl Marks {
 mod tests {
     use super::*;
 
-    fn round(marks: &mut Marks, time: i64, ends: &[i64], stored: &[Option<i64>]) -> Option<i64> {
+    fn round(marks: &mut PendingMarks, time: i64, ends: &[i64], stored: &[Option<i64>]) -> Option<i64> {
         let mark = Mark::new("t".into(), None, "c".into(), time, ends.to_vec());
         marks.reached(mark, stored).map(|mark| mark.time)
     }
 
     #[test]
     fn a_topic_that_never_rests_is_complete_until_the_newest_ends_that_all_partitions_reached() {
-        let marks = &mut Marks::default();
+        let marks = &mut PendingMarks::default();
         assert_eq!(round(marks, 1, &[10, 0], &[Some(10), None]), None);
         assert_eq!(round(marks, 2, &[20, 5], &[Some(15), Some(0)]), Some(1));
         assert_eq!(round(marks, 3, &[30, 5], &[Some(30), Some(4)]), None);
@@ -179,12 +180,12 @@ mod tests {
 
     #[test]
     fn a_log_that_ends_below_its_stored_offset_is_not_complete() {
-        assert_eq!(round(&mut Marks::default(), 1, &[8], &[Some(10)]), None);
+        assert_eq!(round(&mut PendingMarks::default(), 1, &[8], &[Some(10)]), None);
     }
 
     #[test]
     fn far_behind_marks_are_few_and_the_time_still_moves() {
-        let marks = &mut Marks::default();
+        let marks = &mut PendingMarks::default();
         for time in 1..5000 {
             let stored = (time - 1000).max(0);
             round(marks, time, &[time], &[Some(stored)]);

@@ -14,47 +14,47 @@ use crate::model::record::TopicPartition;
 use crate::model::store::Store;
 use crate::runtime::supervisor::preflight::Checked;
 use crate::runtime::supervisor::starts::from_kafka;
-use crate::runtime::supervisor::watch::Looked;
+use crate::runtime::supervisor::watch::SharedWatchList;
 
 /// The number of ids that one transaction deletes.
-const PIECE: u64 = 10_000;
+const CHUNK_SIZE: u64 = 10_000;
 /// The timeout for deleting one chunk. After a timeout, the next round tries again.
-const PIECE_MAX: Duration = Duration::from_secs(60);
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) struct Expiry<S> {
+pub(super) struct EventIdExpiry<S> {
     store: Arc<S>,
     checked: Arc<Checked>,
     window: Duration,
 }
 
-impl<S: Store> Expiry<S> {
+impl<S: Store> EventIdExpiry<S> {
     pub(super) fn new(dedupe: &Dedupe, store: &Arc<S>, checked: &Arc<Checked>) -> Self {
         Self { store: Arc::clone(store), checked: Arc::clone(checked), window: dedupe.window }
     }
 
     /// Runs rounds until the task is aborted. If there are several processes, only the one that has the
     /// sink's first partition deletes.
-    pub(super) async fn watch(self, looked: Looked) {
+    pub(super) async fn watch(self, watch_list: SharedWatchList) {
         let every = (self.window / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));
-        let mut told = false;
+        let mut is_logged = false;
         loop {
             tokio::time::sleep(every).await;
-            let failure = self.round(|first| looked.get().places.contains_key(first)).await.err();
-            if let Some(failure) = failure.as_ref().filter(|_| !told) {
-                self.tell(failure);
+            let failure = self.round(|first| watch_list.get().places.contains_key(first)).await.err();
+            if let Some(failure) = failure.as_ref().filter(|_| !is_logged) {
+                self.log_failure(failure);
             }
-            told = failure.is_some();
+            is_logged = failure.is_some();
         }
     }
 
     /// Runs one round after a run with `until_end`, which may have been too short for a regular round.
     pub(super) async fn finish(self) {
         if let Err(failure) = self.round(|_| true).await {
-            self.tell(&failure);
+            self.log_failure(&failure);
         }
     }
 
-    fn tell(&self, failure: &Failure) {
+    fn log_failure(&self, failure: &Failure) {
         tracing::warn!(
             "{}: expired event ids could not be deleted and are kept until the next attempt: {failure}",
             self.checked.identity.sink
@@ -65,14 +65,16 @@ impl<S: Store> Expiry<S> {
         loop {
             let began = Instant::now();
             let late = |_| Failure::new(Class::Timeout, "no answer in time");
-            if tokio::time::timeout(PIECE_MAX, self.piece(&is_ours)).await.map_err(late)?? < PIECE {
+            if tokio::time::timeout(CHUNK_TIMEOUT, self.delete_chunk(&is_ours)).await.map_err(late)??
+                < CHUNK_SIZE
+            {
                 return Ok(());
             }
             tokio::time::sleep(began.elapsed() * 9).await;
         }
     }
 
-    async fn piece(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<u64, Failure> {
+    async fn delete_chunk(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<u64, Failure> {
         let Checked { monitor, subscription, .. } = &*self.checked;
         let facts = monitor.poll_topics(&subscription.topics()).await.map_err(from_kafka)?;
         // A topic that does not exist holds no duplicates, and would never become complete.
@@ -81,6 +83,6 @@ impl<S: Store> Expiry<S> {
         if !topics.iter().min().is_some_and(|first| is_ours(&TopicPartition::new(*first, 0))) {
             return Ok(0);
         }
-        inbox::of(&*self.store)?.forget(&topics, self.window, PIECE).await
+        inbox::of(&*self.store)?.forget(&topics, self.window, CHUNK_SIZE).await
     }
 }

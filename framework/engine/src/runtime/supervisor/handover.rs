@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use self::old_group::{Heritage, OldGroup};
-pub(crate) use self::own_group::OwnGroup;
+use self::old_group::{PredecessorGroup, TakeoverOffsets};
+pub(crate) use self::own_group::MirroredGroup;
 pub(super) use self::own_group::{note_mirrored, was_mirrored};
 use crate::clients::kafka::producer::{GroupOffset, Trouble};
 use crate::clients::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
@@ -35,12 +35,12 @@ const NAMED_MAX: usize = 8;
 
 /// The consumer groups that are watched for another program: the one that the sink took over, and its own if
 /// offsets are mirrored.
-pub(crate) struct Handover {
-    pub(super) old: Option<OldGroup>,
-    pub(super) own: Option<Arc<OwnGroup>>,
+pub(crate) struct HandoverGuard {
+    pub(super) old: Option<PredecessorGroup>,
+    pub(super) own: Option<Arc<MirroredGroup>>,
 }
 
-impl Handover {
+impl HandoverGuard {
     /// A group that `was_mirrored` stays guarded after `mirror_offsets` is removed.
     pub(super) fn new<S: Store>(
         settings: &SinkConfig,
@@ -53,11 +53,11 @@ impl Handover {
         if let Some((key, why)) = handover_conflict(old, mirrors, &settings.group, store.seat().is_some()) {
             return Err(Failure::fatal(format!("sinks.{}.{key}: {why}", settings.name)));
         }
-        let group = |name: &str, key| Group::new(settings, key, name.into(), monitor, partitions);
+        let group = |name: &str, key| WatchedGroup::new(settings, key, name.into(), monitor, partitions);
         let own_key = if mirrors { "mirror_offsets" } else { "group" };
         Ok(Self {
-            old: old.map(|name| OldGroup(group(name, "start"))),
-            own: (mirrors || was_mirrored).then(|| Arc::new(OwnGroup(group(&settings.group, own_key)))),
+            old: old.map(|name| PredecessorGroup(group(name, "start"))),
+            own: (mirrors || was_mirrored).then(|| Arc::new(MirroredGroup(group(&settings.group, own_key)))),
         })
     }
 
@@ -66,26 +66,26 @@ impl Handover {
         &self,
         settings: &SinkConfig,
         store: &S,
-    ) -> Result<(Heritage, Option<Result<String, String>>), Failure> {
-        let (mut heritage, mut mirror) = (Heritage::default(), None);
+    ) -> Result<(TakeoverOffsets, Option<Result<String, String>>), Failure> {
+        let (mut takeover, mut mirror) = (TakeoverOffsets::default(), None);
         if let Some(old) = &self.old {
-            heritage = old.look(settings, store).await?;
+            takeover = old.look(settings, store).await?;
         }
         if let Some(own) = &self.own {
             mirror = Some(own.look(store).await?);
         }
-        Ok((heritage, mirror))
+        Ok((takeover, mirror))
     }
 
     /// Returns `Fatal` if another program has appeared in one of the groups.
-    async fn still_alone<S: Store>(&self, store: &S) -> Result<(), Failure> {
+    async fn check_no_other_program<S: Store>(&self, store: &S) -> Result<(), Failure> {
         // A check that gets no answer must not keep the other one from running.
         let mut results = Vec::new();
         if let Some(own) = &self.own {
             results.push(own.refuse_connect().await);
         }
         if let Some(old) = &self.old {
-            results.push(old.at_rest(store).await.map(drop));
+            results.push(old.offsets_if_idle(store).await.map(drop));
         }
         let mut failures = results.into_iter().filter_map(Result::err);
         failures.find(|failure| failure.class == Class::Fatal).map_or(Ok(()), Err)
@@ -96,21 +96,22 @@ impl Handover {
 pub(super) async fn watch<S: Store>(
     checked: Arc<Checked>,
     store: Arc<S>,
-    seen: UnboundedSender<Observation>,
+    to_supervisor: UnboundedSender<Observation>,
 ) {
-    while !seen.is_closed() {
+    while !to_supervisor.is_closed() {
         tokio::time::sleep(LOOK_EVERY).await;
-        if let Ok(Err(failure)) = tokio::time::timeout(LOOK_MAX, checked.handover.still_alone(&*store)).await
+        if let Ok(Err(failure)) =
+            tokio::time::timeout(LOOK_MAX, checked.handover.check_no_other_program(&*store)).await
             && failure.class == Class::Fatal
         {
-            let _ = seen.send(Observation::Rival(failure));
+            let _ = to_supervisor.send(Observation::OtherProgram(failure));
             return;
         }
     }
 }
 
 /// A consumer group that an option names, with a client that inspects it without joining it.
-struct Group {
+struct WatchedGroup {
     name: Arc<str>,
     key: String,
     monitor: Monitor,
@@ -119,9 +120,9 @@ struct Group {
     places: Vec<TopicPartition>,
 }
 
-type Stored = BTreeMap<TopicPartition, i64>;
+type OffsetMap = BTreeMap<TopicPartition, i64>;
 
-impl Group {
+impl WatchedGroup {
     fn new(
         settings: &SinkConfig,
         key: &str,
@@ -147,7 +148,7 @@ impl Group {
 
     /// Reads the stored offsets and then the group's committed offsets. The order matters, because a stored
     /// offset moves only after the group's offset has been given its marker.
-    async fn offsets<S: Store>(&self, store: &S) -> Result<(Stored, Vec<GroupOffset>), Failure> {
+    async fn offsets<S: Store>(&self, store: &S) -> Result<(OffsetMap, Vec<GroupOffset>), Failure> {
         // The writers decide whether a database error ends the sink, so it is only transient here.
         let rows = store
             .rows(&self.places)
@@ -196,8 +197,8 @@ fn listed(all: impl Iterator<Item = String>) -> Option<String> {
 }
 
 /// Lists the committed offsets that conflict with the stored ones, according to `is_odd`.
-fn at_odds(
-    stored: &Stored,
+fn list_conflicts(
+    stored: &OffsetMap,
     committed: &[GroupOffset],
     is_odd: impl Fn(&GroupOffset, i64) -> bool,
 ) -> Option<String> {

@@ -12,18 +12,18 @@ use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 use crate::runtime::metrics::{Live, PartitionSeries, SinkSeries};
 use crate::runtime::supervisor::sinks::Ended;
-use crate::runtime::supervisor::standstill::{Cause, Scope, Standstills};
-use crate::runtime::writer::{Buffered, First};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope, StallTable};
+use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
 
 /// A loop that has not iterated for this long is considered hung.
 const HANGS_AFTER: Duration = Duration::from_secs(30);
 
 /// The state of a partition that the group assigned to a member that is not a sink.
-pub(crate) const ESTRANGED: &str = "elsewhere";
+pub(crate) const ASSIGNED_ELSEWHERE: &str = "elsewhere";
 
 /// The state of one partition, as the supervisor last published it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Shown {
+pub(crate) struct PartitionView {
     pub(crate) state: &'static str,
     pub(crate) stored: Option<i64>,
     /// The log's ends, with the offset that was known to be stored before they were read.
@@ -32,7 +32,7 @@ pub(crate) struct Shown {
 
 /// The fence and stored offset of a partition that is running in this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Held {
+pub(crate) struct RunningPartition {
     pub(crate) fence: Fence,
     pub(crate) stored: i64,
 }
@@ -41,13 +41,13 @@ pub(crate) struct Held {
 pub struct LiveSink {
     name: Arc<str>,
     group: Arc<str>,
-    partitions: Mutex<BTreeMap<TopicPartition, Shown>>,
-    standstills: Mutex<Standstills>,
+    partitions: Mutex<BTreeMap<TopicPartition, PartitionView>>,
+    stall_table: Mutex<StallTable>,
     /// The number of topics that the sink reads.
     topics: AtomicUsize,
-    buffered: Mutex<Vec<Buffered>>,
+    buffered: Mutex<Vec<SharedBufferedRecords>>,
     /// The supervisor's last heartbeat. It is `None` before the start, between two clients and after the end.
-    pulse: Mutex<Option<Pulse>>,
+    heartbeat: Mutex<Option<Heartbeat>>,
     /// When an offset of any partition was last stored.
     stored: Mutex<Option<Instant>>,
     /// The records whose offsets this process has stored. A relay counts its events instead.
@@ -59,13 +59,13 @@ pub struct LiveSink {
     joined: AtomicBool,
     ended: AtomicBool,
     /// The sink's first partition, which is the only one of a relay's ledger. Only a relay subscribes to it.
-    pub(crate) held: watch::Sender<Option<Held>>,
+    pub(crate) held: watch::Sender<Option<RunningPartition>>,
 }
 
 /// The time of the supervisor's last iteration, and the longest time for which the consumer or a writer had
 /// then been unresponsive.
 #[derive(Clone, Copy, Debug)]
-struct Pulse {
+struct Heartbeat {
     at: Instant,
     slowest: Duration,
 }
@@ -76,10 +76,10 @@ impl LiveSink {
             name,
             group,
             partitions: Mutex::default(),
-            standstills: Mutex::default(),
+            stall_table: Mutex::default(),
             topics: AtomicUsize::new(0),
             buffered: Mutex::default(),
-            pulse: Mutex::new(None),
+            heartbeat: Mutex::new(None),
             stored: Mutex::new(None),
             processed: AtomicU64::new(0),
             goal: Mutex::default(),
@@ -97,25 +97,30 @@ impl LiveSink {
     }
 
     /// Records that the brokers do not know a topic. It is logged only if it lasts.
-    pub(crate) fn misses(&self, topic: &Arc<str>) {
+    pub(crate) fn report_missing_topic(&self, topic: &Arc<str>) {
         let why = match self.is_of_relay() {
             true => crate::model::outbox::no_ledger(&self.name, topic),
             false => "does not exist; waiting for it".to_owned(),
         };
-        self.standstills().hints(Scope::Topic(Arc::clone(topic)), Cause::Topic, &why, Instant::now());
+        self.stall_table().raise_delayed_stall(
+            StallScope::Topic(Arc::clone(topic)),
+            StallCause::Topic,
+            &why,
+            Instant::now(),
+        );
     }
 
-    pub(crate) fn partitions(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, Shown>> {
+    pub(crate) fn partitions(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, PartitionView>> {
         self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn set_buffered(&self, buffered: Vec<Buffered>) {
+    pub(crate) fn set_buffered(&self, buffered: Vec<SharedBufferedRecords>) {
         *self.buffered.lock().unwrap_or_else(PoisonError::into_inner) = buffered;
     }
 
     pub(crate) fn beat(&self, slowest: Duration) {
-        *self.pulse.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some(Pulse { at: Instant::now(), slowest });
+        *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(Heartbeat { at: Instant::now(), slowest });
     }
 
     pub(crate) fn has_stored(&self, now: Instant) {
@@ -148,16 +153,16 @@ impl LiveSink {
             return *self.waiting_events.lock().unwrap_or_else(PoisonError::into_inner);
         }
         let goal = self.goal.lock().unwrap_or_else(PoisonError::into_inner);
-        let left = |(place, shown): (&TopicPartition, &Shown)| {
+        let left = |(place, shown): (&TopicPartition, &PartitionView)| {
             Some(u64::try_from(goal.get(place)? - shown.stored?).unwrap_or(0))
         };
         self.partitions().iter().filter_map(left).reduce(u64::saturating_add)
     }
 
     /// Clears the heartbeat after the loops have ended, so that they do not count as hung.
-    pub(crate) fn rest(&self) {
+    pub(crate) fn clear_heartbeat(&self) {
         self.held.send_replace(None);
-        *self.pulse.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 
     pub(crate) fn set_joined(&self, joined: bool) {
@@ -168,58 +173,65 @@ impl LiveSink {
         self.topics.store(topics, Ordering::Relaxed);
     }
 
-    pub(crate) fn standstills(&self) -> MutexGuard<'_, Standstills> {
-        self.standstills.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn stall_table(&self) -> MutexGuard<'_, StallTable> {
+        self.stall_table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Raises a stall. It is logged once, and again when its `kind` changes. `outlook` is appended to the
     /// reason in the log only.
-    pub(crate) fn stands(&self, scope: Scope, cause: Cause, kind: &str, reason: &str, outlook: &str) {
-        if self.standstills().stands(scope.clone(), cause, kind, reason, Instant::now()) {
+    pub(crate) fn raise_stall(
+        &self,
+        scope: StallScope,
+        cause: StallCause,
+        kind: &str,
+        reason: &str,
+        outlook: &str,
+    ) {
+        if self.stall_table().raise_stall(scope.clone(), cause, kind, reason, Instant::now()) {
             let (topic, partition) = scope.log_fields();
-            tracing::warn!(topic, partition, "{}{reason}{outlook}", self.subject(&scope));
+            tracing::warn!(topic, partition, "{}{reason}{outlook}", self.log_prefix(&scope));
         }
     }
 
     /// Logs a warning for each usually transient problem that has lasted three seconds.
-    pub(crate) fn speak(&self) {
-        let unsaid = self.standstills().unsaid(Instant::now());
-        for (scope, reason) in unsaid {
+    pub(crate) fn log_lasting_stalls(&self) {
+        let due = self.stall_table().take_due_warnings(Instant::now());
+        for (scope, reason) in due {
             let (topic, partition) = scope.log_fields();
-            tracing::warn!(topic, partition, "{}{reason}", self.subject(&scope));
+            tracing::warn!(topic, partition, "{}{reason}", self.log_prefix(&scope));
         }
     }
 
     /// Clears a stall. Logs the recovery only if the stall was logged.
-    pub(crate) fn moves(&self, scope: &Scope, cause: Cause) {
-        let lasted = self.standstills().moves(scope, cause, Instant::now());
+    pub(crate) fn clear_stall(&self, scope: &StallScope, cause: StallCause) {
+        let lasted = self.stall_table().clear_stall(scope, cause, Instant::now());
         if let Some(lasted) = lasted {
             let (topic, partition) = scope.log_fields();
             tracing::info!(
                 topic,
                 partition,
                 "{}recovered after {:.1} s",
-                self.subject(scope),
+                self.log_prefix(scope),
                 lasted.as_secs_f64()
             );
         }
     }
 
-    fn subject(&self, scope: &Scope) -> String {
+    fn log_prefix(&self, scope: &StallScope) -> String {
         match scope {
-            Scope::Sink => format!("{}: ", self.name),
-            Scope::Topic(topic) => format!("{}: topic {topic}: ", self.name),
-            Scope::Partition(place) => format!("{place}: "),
+            StallScope::Sink => format!("{}: ", self.name),
+            StallScope::Topic(topic) => format!("{}: topic {topic}: ", self.name),
+            StallScope::Partition(place) => format!("{place}: "),
         }
     }
 
     /// Records that the sink has ended. A sink that was asked to stop counts as healthy and ready. One that
     /// ended by itself is reported as stalled.
     pub(crate) fn end(&self, ended: &Ended) {
-        self.rest();
+        self.clear_heartbeat();
         self.partitions().clear();
-        let mut standstills = self.standstills();
-        *standstills = Standstills::default();
+        let mut stall_table = self.stall_table();
+        *stall_table = StallTable::default();
         let why = match ended {
             Ended::Stopped | Ended::Reached | Ended::DrainPassed => {
                 return self.ended.store(true, Ordering::Relaxed);
@@ -230,7 +242,7 @@ impl LiveSink {
             }
             Ended::Refused(failure) | Ended::Fatal(failure) => format!("ended: {failure}"),
         };
-        standstills.stands(Scope::Sink, Cause::Ended, "", &why, Instant::now());
+        stall_table.raise_stall(StallScope::Sink, StallCause::Ended, "", &why, Instant::now());
     }
 
     /// Returns whether a partition has records that were read but are not committed yet.
@@ -239,7 +251,7 @@ impl LiveSink {
     }
 
     /// Returns the number of a partition's buffered records, and its first record that is not stored yet.
-    fn held(&self, place: &TopicPartition, stored: Option<i64>) -> (u64, Option<First>) {
+    fn held(&self, place: &TopicPartition, stored: Option<i64>) -> (u64, Option<FirstRecordTime>) {
         let lanes = self.buffered.lock().unwrap_or_else(PoisonError::into_inner);
         let mut held = (0, None);
         for lane in lanes.iter() {
@@ -252,7 +264,7 @@ impl LiveSink {
         held
     }
 
-    fn series(&self, place: &TopicPartition, shown: &Shown) -> PartitionSeries {
+    fn series(&self, place: &TopicPartition, shown: &PartitionView) -> PartitionSeries {
         let (buffered_records, first) = self.held(place, shown.stored);
         let ends = shown.ends.map(|(_, ends)| ends);
         let before =
@@ -274,9 +286,9 @@ impl LiveSink {
     }
 
     fn healthy_at(&self, now: Instant) -> Result<(), String> {
-        let pulse = *self.pulse.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(pulse) = pulse else { return Ok(()) };
-        let slowest = pulse.slowest.max(now.saturating_duration_since(pulse.at));
+        let heartbeat = *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(heartbeat) = heartbeat else { return Ok(()) };
+        let slowest = heartbeat.slowest.max(now.saturating_duration_since(heartbeat.at));
         if slowest > HANGS_AFTER {
             return Err(format!(
                 "group {}: an internal loop has been unresponsive for {} s",
@@ -290,7 +302,7 @@ impl LiveSink {
 
 /// Returns the age of the first record that is not stored, or 0 if everything readable is stored. Otherwise
 /// the lag is unknown, and it is never estimated. `now` is in milliseconds since the Unix epoch.
-fn lag_seconds(shown: &Shown, first: Option<First>, now: i64) -> Option<f64> {
+fn lag_seconds(shown: &PartitionView, first: Option<FirstRecordTime>, now: i64) -> Option<f64> {
     match (first, shown.stored, shown.ends) {
         (Some(first), ..) => first.timestamp.map(|then| now.saturating_sub(then).max(0) as f64 / 1000.0),
         (None, Some(stored), Some((_, ends))) if stored >= ends.last_stable => Some(0.0),
@@ -312,7 +324,7 @@ impl Live for LiveSink {
     }
 
     fn standing(&self) -> Vec<String> {
-        self.standing_at(Instant::now())
+        self.stall_lines_at(Instant::now())
     }
 
     fn sink_series(&self) -> Vec<SinkSeries> {
@@ -321,9 +333,9 @@ impl Live for LiveSink {
         }
         let now = Instant::now();
         let up = self.ready_at(now).is_ok();
-        let standstills = self.standstills();
-        let count = |cause| standstills.lasting(now).filter(|(_, found, _)| *found == cause).count();
-        let standstills = Cause::ALL.map(|cause| (cause.label(), count(cause))).to_vec();
+        let stall_table = self.stall_table();
+        let count = |cause| stall_table.lasting(now).filter(|(_, found, _)| *found == cause).count();
+        let standstills = StallCause::ALL.map(|cause| (cause.label(), count(cause))).to_vec();
         vec![SinkSeries { sink: self.name.to_string(), group: self.group.to_string(), up, standstills }]
     }
 }
@@ -332,21 +344,21 @@ impl LiveSink {
     /// Returns the reason of each ongoing stall, with its partition if it concerns only one.
     #[doc(hidden)]
     pub fn stalls(&self) -> Vec<(Option<TopicPartition>, String)> {
-        let standstills = self.standstills();
-        let stalls = standstills.lasting(Instant::now()).map(|(scope, _, reason)| match scope {
-            Scope::Sink => (None, reason.to_owned()),
-            Scope::Topic(_) => (None, format!("{scope}: {reason}")),
-            Scope::Partition(place) => (Some(place.clone()), reason.to_owned()),
+        let stall_table = self.stall_table();
+        let stalls = stall_table.lasting(Instant::now()).map(|(scope, _, reason)| match scope {
+            StallScope::Sink => (None, reason.to_owned()),
+            StallScope::Topic(_) => (None, format!("{scope}: {reason}")),
+            StallScope::Partition(place) => (Some(place.clone()), reason.to_owned()),
         });
         stalls.collect()
     }
 
     /// Returns a line for each lasting stall, starting with those of the whole sink.
-    fn standing_at(&self, now: Instant) -> Vec<String> {
-        let standstills = self.standstills();
-        standstills
+    fn stall_lines_at(&self, now: Instant) -> Vec<String> {
+        let stall_table = self.stall_table();
+        stall_table
             .lasting(now)
-            .map(|(scope, _, reason)| format!("{}{reason}", self.subject(scope)))
+            .map(|(scope, _, reason)| format!("{}{reason}", self.log_prefix(scope)))
             .collect()
     }
 
@@ -355,28 +367,29 @@ impl LiveSink {
         if self.ended.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let standing = self.standing_at(now);
+        let standing = self.stall_lines_at(now);
         let because = |what: String| Err([vec![what], standing.clone()].concat().join("\n"));
         let mut partitions = self.partitions().clone();
-        partitions.retain(|_, shown| shown.state != ESTRANGED);
-        let standstills = self.standstills();
-        if standstills.lasting(now).any(|(scope, ..)| *scope == Scope::Sink) {
+        partitions.retain(|_, shown| shown.state != ASSIGNED_ELSEWHERE);
+        let stall_table = self.stall_table();
+        if stall_table.lasting(now).any(|(scope, ..)| *scope == StallScope::Sink) {
             return Err(standing.join("\n"));
         }
         if !self.joined.load(Ordering::Relaxed) {
             return because(format!("group {}: not joined yet", self.group));
         }
         let mut stands =
-            partitions.iter().map(|(place, shown)| (place, shown, standstills.lasts(place, now)));
+            partitions.iter().map(|(place, shown)| (place, shown, stall_table.lasts(place, now)));
         if let Some((place, ..)) =
             stands.clone().find(|(_, shown, stands)| !stands && shown.state == "claiming")
         {
             return because(format!("group {}: {place} is not claimed yet", self.group));
         }
         // A topic that waits for its table is not subscribed to, so it says nothing about those that are.
-        let is_subscribed = |scope: &Scope, cause| matches!(scope, Scope::Topic(_)) && cause != Cause::Table;
+        let is_subscribed =
+            |scope: &StallScope, cause| matches!(scope, StallScope::Topic(_)) && cause != StallCause::Table;
         let topics =
-            standstills.lasting(now).filter(|(scope, cause, _)| is_subscribed(scope, *cause)).count();
+            stall_table.lasting(now).filter(|(scope, cause, _)| is_subscribed(scope, *cause)).count();
         let nothing_moves = match partitions.is_empty() {
             true => topics > 0 && topics >= self.topics.load(Ordering::Relaxed),
             false => stands.all(|(.., stands)| stands),
@@ -384,7 +397,7 @@ impl LiveSink {
         // All partitions use the same database. An idle partition does not show that it works, only a commit
         // does.
         let stored = *self.stored.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_out = standstills.since(Cause::Database, now).is_some_and(|since| stored < Some(since));
+        let is_out = stall_table.since(StallCause::Database, now).is_some_and(|since| stored < Some(since));
         if nothing_moves || is_out { Err(standing.join("\n")) } else { Ok(()) }
     }
 }

@@ -17,8 +17,8 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::preflight::{Checked, look_at_targets};
-use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::preflight::{Checked, check_new_targets};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::watch::Observation;
 use crate::runtime::writer::ConfigSource;
 
@@ -39,17 +39,17 @@ pub(super) fn warn_not_read(sink: &str, topic: &str, reason: &str) {
 }
 
 /// The background task that looks for new topics that match the sink's patterns.
-pub(crate) struct NewTopics<S: Store, K: Sink<S>> {
+pub(crate) struct NewTopicWatcher<S: Store, K: Sink<S>> {
     pub(crate) settings: SinkConfig,
     pub(crate) topics: Topics,
     pub(crate) store: Arc<S>,
     pub(crate) config: ConfigSource<K::Config>,
     pub(crate) checked: Arc<Checked>,
     pub(crate) live: Arc<LiveSink>,
-    pub(crate) seen: UnboundedSender<Observation>,
+    pub(crate) to_supervisor: UnboundedSender<Observation>,
 }
 
-impl<S: Store, K: Sink<S>> NewTopics<S, K> {
+impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
     /// Checks for new topics periodically, until the supervisor has ended.
     pub(crate) async fn watch(self) {
         let every = self.settings.metadata_every();
@@ -57,7 +57,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
         // once.
         let mut said = self.checked.left_out.clone();
         let mut rest = every;
-        while !self.seen.is_closed() {
+        while !self.to_supervisor.is_closed() {
             tokio::time::sleep(rest).await;
             rest = every;
             let Ok(matching) = self.checked.monitor.matching(&self.topics).await else { continue };
@@ -69,9 +69,9 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
             said.retain(|topic, _| {
                 let is_waiting = new.iter().any(|(other, _)| other == topic);
                 if !is_waiting {
-                    self.live.standstills().moves(
-                        &Scope::Topic(Arc::clone(topic)),
-                        Cause::Table,
+                    self.live.stall_table().clear_stall(
+                        &StallScope::Topic(Arc::clone(topic)),
+                        StallCause::Table,
                         Instant::now(),
                     );
                 }
@@ -91,7 +91,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
             }
             for arrival in &arrived {
                 said.remove(&arrival.topic);
-                self.live.moves(&Scope::Topic(Arc::clone(&arrival.topic)), Cause::Table);
+                self.live.clear_stall(&StallScope::Topic(Arc::clone(&arrival.topic)), StallCause::Table);
                 let pattern =
                     self.topics.pattern_of(&arrival.topic).map(|pattern| Arc::clone(pattern.text()));
                 tracing::info!(
@@ -103,7 +103,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
                 );
             }
             if !arrived.is_empty() {
-                let _ = self.seen.send(Observation::Arrived(arrived));
+                let _ = self.to_supervisor.send(Observation::NewTopics(arrived));
             }
         }
     }
@@ -130,7 +130,7 @@ impl<S: Store, K: Sink<S>> NewTopics<S, K> {
 
     async fn look(&self, new: &[(Arc<str>, i32)]) -> Result<Vec<NewTopic>, Failure> {
         let partitions: BTreeMap<Arc<str>, i32> = new.iter().cloned().collect();
-        let looking = look_at_targets::<S, K>(
+        let looking = check_new_targets::<S, K>(
             &self.settings,
             &self.store,
             &self.config,

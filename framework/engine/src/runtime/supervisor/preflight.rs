@@ -15,11 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(crate) use self::brokers::cluster_id;
-use self::brokers::{Existing, ends, existing, refuse_unsupported};
-use self::filled_targets::{claimed_from_the_past, first_claims};
-use self::matches::{Matches, Writable};
-use self::registration::{First, absent, tell_of_absent};
-use self::takeover::Inherited;
+use self::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
+use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
+use self::matches::{PatternMatches, WritableTopics};
+use self::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
+use self::takeover::InheritedTables;
 use crate::clients::kafka::{Monitor, Transactions};
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::{Class, Failure};
@@ -29,11 +29,11 @@ use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Identity, Store};
 use crate::runtime::supervisor::claimer::TopicSet;
-use crate::runtime::supervisor::completeness::Completeness;
-use crate::runtime::supervisor::handover::{Handover, note_mirrored, was_mirrored};
+use crate::runtime::supervisor::completeness::CompletenessTracker;
+use crate::runtime::supervisor::handover::{HandoverGuard, note_mirrored, was_mirrored};
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::patience::{Patience, Peer};
 use crate::runtime::supervisor::startup_line::Promise;
+use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::refuse_conflicts;
 use crate::runtime::supervisor::{samples, starts};
@@ -62,11 +62,11 @@ pub struct Checked {
     /// not in `targets` or `partitions`, and a running sink reads them once they can be written.
     #[doc(hidden)]
     pub left_out: BTreeMap<Arc<str>, String>,
-    pub(crate) handover: Handover,
-    pub(crate) begun: TopicSet,
-    pub(crate) unidentified: TopicSet,
+    pub(crate) handover: HandoverGuard,
+    pub(crate) claimed_topics: TopicSet,
+    pub(crate) topics_without_id: TopicSet,
     pub(crate) subscription: Subscription,
-    pub(crate) completeness: Arc<Completeness>,
+    pub(crate) completeness: Arc<CompletenessTracker>,
 }
 
 /// Runs a sink's startup checks, in the order in which an operator can fix the problems. If `wait` is set,
@@ -109,24 +109,24 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
 ) -> Result<Checked, Failure> {
     let seen_ids = settings.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
     let wait = live.is_some();
-    let patience = Patience { live, until_end: settings.until_end };
+    let retry = StartupRetry { live, until_end: settings.until_end };
     let topics = settings.selection()?;
     let source = settings.clone();
     let monitor = Monitor::renewing(Arc::new(move || source.properties()))
         .map_err(|error| Failure::fatal(error.to_string()))?;
-    let cluster_id = patience.wait(Peer::Kafka, || cluster_id(&monitor, settings)).await?;
+    let cluster_id = retry.wait(AwaitedService::Kafka, || cluster_id(&monitor, settings)).await?;
     let transactions = match (store.seat(), live) {
         (Some(_), _) => Some(Transactions::RecordsAndOffsets),
         (None, Some(live)) if live.is_of_relay() => Some(Transactions::Records),
         (None, _) => None,
     };
-    patience.wait(Peer::Kafka, || refuse_unsupported(&monitor, settings, transactions)).await?;
-    let Existing { mut partitions, unknown, ids } =
-        patience.wait(Peer::Kafka, || existing(&monitor, topics.names())).await?;
-    let matching = patience
-        .wait(Peer::Kafka, || async { monitor.matching(&topics).await.map_err(starts::from_kafka) })
+    retry.wait(AwaitedService::Kafka, || refuse_unsupported(&monitor, settings, transactions)).await?;
+    let ExistingTopics { mut partitions, unknown, ids } =
+        retry.wait(AwaitedService::Kafka, || existing_topics(&monitor, topics.names())).await?;
+    let matching = retry
+        .wait(AwaitedService::Kafka, || async { monitor.matching(&topics).await.map_err(starts::from_kafka) })
         .await?;
-    let matches = Matches::<S, K> { settings, store, config, topics: &topics };
+    let matches = PatternMatches::<S, K> { settings, store, config, topics: &topics };
     let mut is_retry = false;
     let open = || {
         let (is_retry, monitor, matches, listed) =
@@ -138,31 +138,37 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             matches.open(relisted.as_ref().unwrap_or(listed)).await
         }
     };
-    let mut writable = patience.wait(Peer::Database, open).await?;
-    let offsets =
-        patience.wait(Peer::Database, || async { store.verify().await.map_err(of_our_tables) }).await?;
+    let mut writable = retry.wait(AwaitedService::Database, open).await?;
+    let offsets = retry
+        .wait(AwaitedService::Database, || async { store.verify().await.map_err(retry_own_table_error) })
+        .await?;
     if let Some(ids) = &seen_ids {
         let sick = |problem| Err(Failure::new(Class::SickObject, problem));
-        patience.wait(Peer::Database, || async { ids.problem().await?.map_or(Ok(()), sick) }).await?;
+        retry.wait(AwaitedService::Database, || async { ids.problem().await?.map_or(Ok(()), sick) }).await?;
     }
-    let filled = patience.wait(Peer::Database, || matches.with_filled_tables(&writable, &partitions)).await?;
+    let filled =
+        retry.wait(AwaitedService::Database, || matches.with_filled_tables(&writable, &partitions)).await?;
     writable.leave_out(filled);
     if let Some(live) = live {
-        patience.wait(Peer::Database, || matches.report(&writable.left_out, live)).await?;
+        retry.wait(AwaitedService::Database, || matches.report(&writable.left_out, live)).await?;
     }
-    let Writable { opened, mut matching, left_out } = writable;
+    let WritableTopics { opened, mut matching, left_out } = writable;
     // Another consumer group can move on in a topic that is left out, so the handover watches those topics
     // too.
     let watched = partitions.clone().into_iter().chain(matching.iter().cloned()).collect();
     matching.retain(|(topic, _)| !left_out.contains_key(topic));
     partitions.extend(matching.iter().cloned());
-    patience.wait(Peer::Database, || tell_of_absent(settings, store, &monitor, &unknown, live)).await?;
+    retry
+        .wait(AwaitedService::Database, || report_missing_topics(settings, store, &monitor, &unknown, live))
+        .await?;
     if wait {
-        patience.wait(Peer::Database, || store.take_possession()).await?;
+        retry.wait(AwaitedService::Database, || store.take_possession()).await?;
     }
     if let Some(dedupe) = &settings.dedupe {
-        patience
-            .wait(Peer::Database, || inbox::require_same_paths(&**store, &settings.name, dedupe, wait))
+        retry
+            .wait(AwaitedService::Database, || {
+                inbox::require_same_paths(&**store, &settings.name, dedupe, wait)
+            })
             .await?;
     }
     let identity = Identity {
@@ -186,29 +192,30 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             tracing::info!("{}: {dedupe}", settings.name);
         }
     }
-    let mirrored = patience.wait(Peer::Database, || was_mirrored(&**store)).await?;
-    let handover = Handover::new(settings, mirrored, &**store, &monitor, &watched)?;
+    let mirrored = retry.wait(AwaitedService::Database, || was_mirrored(&**store)).await?;
+    let handover = HandoverGuard::new(settings, mirrored, &**store, &monitor, &watched)?;
     // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
     if wait && settings.mirror_offsets && !mirrored {
-        patience.wait(Peer::Database, || note_mirrored(&**store, &identity)).await?;
+        retry.wait(AwaitedService::Database, || note_mirrored(&**store, &identity)).await?;
     }
-    let (heritage, mirror) = patience.wait(Peer::Kafka, || handover.look(settings, &**store)).await?;
-    let inherited = patience
-        .wait(Peer::Database, || {
-            Inherited::find(&**store, opened.sink.as_ref(), &partitions, &heritage.resumed)
+    let (takeover, mirror) = retry.wait(AwaitedService::Kafka, || handover.look(settings, &**store)).await?;
+    let inherited = retry
+        .wait(AwaitedService::Database, || {
+            InheritedTables::find(&**store, opened.sink.as_ref(), &partitions, &takeover.resumed)
         })
         .await?;
     inherited.require(&settings.name)?;
-    patience
-        .wait(Peer::Database, || async {
+    retry
+        .wait(AwaitedService::Database, || async {
             let mut past = claimed_from_the_past(settings, store, &topics, &opened.tables).await?;
-            past.retain(|topic| !heritage.fills_table_of(topic, &opened.tables));
-            first_claims(settings, store, opened.sink.as_ref(), &partitions, &opened.tables, &past).await
+            past.retain(|topic| !takeover.fills_table_of(topic, &opened.tables));
+            refuse_filled_targets(settings, store, opened.sink.as_ref(), &partitions, &opened.tables, &past)
+                .await
         })
         .await?;
     if let Some(sink) = &opened.sink {
         let refuse = || refuse_conflicts(settings, &**store, &monitor, sink, &opened.tables, wait);
-        patience.wait(Peer::Database, refuse).await?;
+        retry.wait(AwaitedService::Database, refuse).await?;
     }
     if let (true, Some(sink)) = (wait, &opened.sink) {
         samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?;
@@ -216,28 +223,37 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
     if wait {
-        patience
-            .wait(Peer::Database, || async { inherited.note(&**store).await.map_err(of_our_tables) })
+        retry
+            .wait(AwaitedService::Database, || async {
+                inherited.note(&**store).await.map_err(retry_own_table_error)
+            })
             .await?;
     }
-    let begun = TopicSet::default();
+    let claimed_topics = TopicSet::default();
     if let Some(old) = handover.old.as_ref().filter(|_| wait) {
         // Remember these topics, so that they do not restart from the beginning if their rows are lost before
         // the first claim.
-        for topic in patience.wait(Peer::Kafka, || old.take(settings, &**store, &identity, &targets)).await? {
-            begun.insert(&topic);
+        for topic in
+            retry.wait(AwaitedService::Kafka, || old.take(settings, &**store, &identity, &targets)).await?
+        {
+            claimed_topics.insert(&topic);
         }
     }
     if wait {
-        patience.wait(Peer::Database, || absent(settings, store, &identity, &unknown, &targets)).await?;
-        let first = First { settings, store, monitor: &monitor, identity: &identity, targets: &targets };
-        patience.wait(Peer::Database, || first.matches(&topics, &matching)).await?;
+        retry
+            .wait(AwaitedService::Database, || {
+                register_missing_topics(settings, store, &identity, &unknown, &targets)
+            })
+            .await?;
+        let first =
+            PatternRegistrar { settings, store, monitor: &monitor, identity: &identity, targets: &targets };
+        retry.wait(AwaitedService::Database, || first.matches(&topics, &matching)).await?;
     }
-    let completeness = Arc::new(Completeness::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
+    let completeness = Arc::new(CompletenessTracker::new(monitor.clone(), Arc::clone(&identity.cluster_id)));
     let ends = if settings.until_end {
         let there: Vec<Arc<str>> = partitions.keys().cloned().collect();
-        patience.wait(Peer::Kafka, || completeness.begin(&there)).await?;
-        patience.wait(Peer::Kafka, || ends(&monitor, &partitions)).await?
+        retry.wait(AwaitedService::Kafka, || completeness.begin(&there)).await?;
+        retry.wait(AwaitedService::Kafka, || ends(&monitor, &partitions)).await?
     } else {
         BTreeMap::new()
     };
@@ -249,12 +265,12 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         targets,
         partitions,
         ends,
-        start: handover.old.as_ref().map(|old| old.words(&heritage)),
+        start: handover.old.as_ref().map(|old| old.describe(&takeover)),
         mirror: mirror.filter(|_| settings.mirror_offsets),
         left_out,
         handover,
-        begun,
-        unidentified: TopicSet::default(),
+        claimed_topics,
+        topics_without_id: TopicSet::default(),
         subscription,
         completeness,
     })
@@ -262,7 +278,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
 
 /// Opens the sink for new topics and checks that their targets may be filled. Returns the target of each. New
 /// topics are read from their beginning, whatever the start policy is.
-pub(crate) async fn look_at_targets<S: Store, K: Sink<S>>(
+pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
@@ -270,7 +286,7 @@ pub(crate) async fn look_at_targets<S: Store, K: Sink<S>>(
     subscription: &Subscription,
 ) -> Result<Vec<(Arc<str>, String)>, Failure> {
     let names: BTreeSet<String> = partitions.keys().map(|name| name.to_string()).collect();
-    let opened = opened::<S, K>(settings, store, config, &names).await?;
+    let opened = open_targets::<S, K>(settings, store, config, &names).await?;
     // A table that another topic of this sink already fills is allowed to have rows.
     let known = subscription.topics().into_iter().filter_map(|topic| {
         let target = subscription.target(&topic)?;
@@ -278,7 +294,7 @@ pub(crate) async fn look_at_targets<S: Store, K: Sink<S>>(
     });
     let tables: Vec<(Arc<str>, String)> = known.chain(opened.tables.iter().cloned()).collect();
     let past = partitions.keys().cloned().collect();
-    first_claims(settings, store, opened.sink.as_ref(), partitions, &tables, &past).await?;
+    refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &past).await?;
     note_origins(subscription, opened.sink.as_ref(), partitions.keys());
     Ok(opened.tables)
 }
@@ -293,19 +309,19 @@ fn note_origins<'t, S: Store, K: Sink<S>>(
 }
 
 /// An opened sink and the target of each topic. The sink is `None` if there is no topic yet.
-struct Opened<K> {
+struct OpenedTargets<K> {
     sink: Option<K>,
     tables: Vec<(Arc<str>, String)>,
 }
 
-async fn opened<S: Store, K: Sink<S>>(
+async fn open_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     names: &BTreeSet<String>,
-) -> Result<Opened<K>, Failure> {
+) -> Result<OpenedTargets<K>, Failure> {
     if names.is_empty() {
-        return Ok(Opened { sink: None, tables: Vec::new() });
+        return Ok(OpenedTargets { sink: None, tables: Vec::new() });
     }
     let session = store.connect().await?;
     let sink = open_on::<S, K>(store, session, config()?, names).await;
@@ -313,7 +329,7 @@ async fn opened<S: Store, K: Sink<S>>(
         sink.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
     let tables = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
-    Ok(Opened { sink: Some(sink), tables })
+    Ok(OpenedTargets { sink: Some(sink), tables })
 }
 
 /// A configuration error ends the start. Anything else that keeps a sink from opening, such as a missing
@@ -326,7 +342,7 @@ fn retry_unless_config_error(failure: Failure) -> Failure {
 }
 
 /// Makes a fatal problem with oncesink's own tables retryable, because it is fixed in the database.
-pub(crate) fn of_our_tables(failure: Failure) -> Failure {
+pub(crate) fn retry_own_table_error(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal => Failure { class: Class::SickObject, ..failure },
         _ => failure,

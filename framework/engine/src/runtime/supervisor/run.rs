@@ -3,15 +3,15 @@
 //!
 //! The loop must not make decisions about partitions itself, or wait for a broker or a database.
 
-mod beginning;
-mod ending;
 mod epochs;
+mod failures;
 mod login;
 mod mirroring;
-mod notes;
 mod observations;
 mod oversized;
-mod trouble;
+mod shutdown;
+mod stall_notes;
+mod startup;
 mod unknown_schemas;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -28,25 +28,31 @@ use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::{Claimed, EventRow, Fence, Row, Store};
 use crate::runtime::metrics::emit;
-use crate::runtime::supervisor::claimer::{AGAIN_AFTER, ClaimResult, Claimer, Current, Ranges, Waiting};
-use crate::runtime::supervisor::expiry::Expiry;
-use crate::runtime::supervisor::live::{ESTRANGED, Held, LiveSink, Shown};
-use crate::runtime::supervisor::log_lines::LogLines;
-use crate::runtime::supervisor::new_topics::{NewTopic, NewTopics};
+use crate::runtime::supervisor::claimer::{
+    AGAIN_AFTER, ClaimResult, Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits,
+};
+use crate::runtime::supervisor::expiry::EventIdExpiry;
+use crate::runtime::supervisor::live::{ASSIGNED_ELSEWHERE, LiveSink, PartitionView, RunningPartition};
+use crate::runtime::supervisor::new_topics::{NewTopic, NewTopicWatcher};
 use crate::runtime::supervisor::preflight::{Checked, check_for};
 use crate::runtime::supervisor::sinks::Ended;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
-use crate::runtime::supervisor::state::{Effect, Event, Halt, Life, Partition, Partitions, Start};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
+use crate::runtime::supervisor::state::{
+    AssignedPartition, PartitionEffect, PartitionEvent, PartitionHalt, PartitionMachine, PartitionState,
+    StartPosition,
+};
+use crate::runtime::supervisor::status_logger::StatusLogger;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::SwapWatcher;
-use crate::runtime::supervisor::watch::{Known, Look, Looked, Observation, watch};
-use crate::runtime::supervisor::watchers::credentials::{Credentials, Verdict};
-use crate::runtime::supervisor::watchers::fetch_stalls::FetchStalls;
-use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaits;
-use crate::runtime::supervisor::watchers::outside_changes::OutsideChanges;
-use crate::runtime::supervisor::watchers::rebalance_stalls::RebalanceStalls;
+use crate::runtime::supervisor::watch::{KnownRow, Observation, SharedWatchList, WatchList, watch};
+use crate::runtime::supervisor::watchers::credentials::{ClientCredentials, LoginFailureAction};
+use crate::runtime::supervisor::watchers::fetch_stalls::FetchStallDetector;
+use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
+use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
+use crate::runtime::supervisor::watchers::rebalance_stalls::RebalanceStallTimer;
 use crate::runtime::writer::{
-    self, ConfigSource, Gone, Instruction, Report, WriterHandle, WriterMessage, WriterSettings,
+    self, ConfigSource, GiveUpReason, WriterHandle, WriterInstruction, WriterMessage, WriterReport,
+    WriterSettings,
 };
 use crate::util::back_off::back_off;
 use crate::util::plural::counted;
@@ -72,7 +78,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     emit::begin(&settings.group, &settings.owner);
     let checked = tokio::select! {
         checked = check_for::<S, K>(&settings, &store, &config, Some(&live)) => checked,
-        () = told(&mut shutdown) => return before_it_began(&live),
+        () = shutdown_requested(&mut shutdown) => return stopped_during_startup(&live),
     };
     let checked = match checked {
         Ok(checked) => Arc::new(checked),
@@ -83,41 +89,47 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         let began = Instant::now();
         let session =
             Supervisor::<S>::start::<K>(&settings, &store, &config, &live, &checked, shutdown.clone());
-        let over = match session {
+        let session_end = match session {
             Ok(session) => session.run().await,
             // These settings have created a client before, so the failure is temporary, such as a secret that
             // cannot be read right now.
             Err(failure) if attempts > 0 => {
-                live.stands(Scope::Sink, Cause::Login, "client", &failure.to_string(), "; trying again");
-                Over::ClientLost
+                live.raise_stall(
+                    StallScope::Sink,
+                    StallCause::Login,
+                    "client",
+                    &failure.to_string(),
+                    "; trying again",
+                );
+                SessionEnd::ClientLost
             }
             Err(failure) => return Ended::Fatal(failure),
         };
-        match over {
-            Over::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
-                ending::note_complete(&*store, &checked).await;
+        match session_end {
+            SessionEnd::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
+                shutdown::note_complete(&*store, &checked).await;
                 SwapWatcher::new(&settings, &store).finish().await;
                 if let Some(dedupe) = &settings.dedupe {
                     tokio::select! {
-                        () = Expiry::new(dedupe, &store, &checked).finish() => {}
-                        () = told(&mut shutdown) => {}
+                        () = EventIdExpiry::new(dedupe, &store, &checked).finish() => {}
+                        () = shutdown_requested(&mut shutdown) => {}
                     }
                 }
                 return ended;
             }
-            Over::Ended(ended) => return ended,
-            Over::ClientLost => {
+            SessionEnd::Ended(ended) => return ended,
+            SessionEnd::ClientLost => {
                 attempts = if began.elapsed() > Duration::from_secs(60) { 1 } else { attempts + 1 };
                 tokio::select! {
                     () = tokio::time::sleep(back_off(AGAIN_AFTER, attempts)) => {}
-                    () = told(&mut shutdown) => return Ended::Stopped,
+                    () = shutdown_requested(&mut shutdown) => return Ended::Stopped,
                 }
             }
         }
     }
 }
 
-pub(crate) async fn told(shutdown: &mut Receiver<bool>) {
+pub(crate) async fn shutdown_requested(shutdown: &mut Receiver<bool>) {
     // A dropped sender is not a request to stop, so the sink runs until it ends by itself.
     if shutdown.wait_for(|stop| *stop).await.is_err() {
         std::future::pending::<()>().await;
@@ -126,9 +138,11 @@ pub(crate) async fn told(shutdown: &mut Receiver<bool>) {
 
 /// Returns the result of a sink that is stopped while its startup checks are waiting. An unreachable server
 /// makes a clean stop. An unresolved table or topic problem makes an error.
-pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
-    let standstills = live.standstills();
-    let refused = [Cause::Table, Cause::Topic].iter().any(|cause| standstills.holds(&Scope::Sink, *cause));
+pub(crate) fn stopped_during_startup(live: &LiveSink) -> Ended {
+    let stall_table = live.stall_table();
+    let refused = [StallCause::Table, StallCause::Topic]
+        .iter()
+        .any(|cause| stall_table.holds(&StallScope::Sink, *cause));
     if refused {
         return Ended::Refused(Failure::fatal(
             "stopped while waiting for a table or topic problem to be fixed",
@@ -138,20 +152,20 @@ pub(crate) fn before_it_began(live: &LiveSink) -> Ended {
 }
 
 /// How the supervisor's session with one Kafka client ended.
-enum Over {
+enum SessionEnd {
     Ended(Ended),
     ClientLost,
 }
 
 /// The phase of a stop that is in progress.
-enum Stopping {
+enum StopPhase {
     /// The transactions in progress may finish until the deadline.
     Draining { until: Instant },
     /// The transactions that have not sent COMMIT are being cancelled.
     Withdrawing { until: Instant },
 }
 
-struct Inboxes {
+struct SupervisorChannels {
     kafka: UnboundedReceiver<kafka::Event>,
     writers: UnboundedReceiver<(usize, WriterMessage)>,
     claims: UnboundedReceiver<ClaimResult>,
@@ -164,13 +178,13 @@ struct Supervisor<S: Store> {
     store: Arc<S>,
     live: Arc<LiveSink>,
     shutdown: Receiver<bool>,
-    inboxes: Option<Inboxes>,
+    channels: Option<SupervisorChannels>,
     observations: UnboundedSender<Observation>,
     consumer: ConsumerHandle,
     mirror: Option<kafka::MirroredOffsets>,
     writers: Vec<WriterHandle>,
     claimer: Arc<Claimer<S>>,
-    looked: Looked,
+    watch_list: SharedWatchList,
     watchers: Vec<tokio::task::AbortHandle>,
     /// The task that fills in missing leader epochs. See [`epochs`].
     completing: Option<tokio::task::AbortHandle>,
@@ -178,30 +192,30 @@ struct Supervisor<S: Store> {
     subscription: Subscription,
     /// Whether the sink has no topic yet, and so has no reason to join the group.
     no_topic_yet: bool,
-    partitions: Partitions,
+    partitions: PartitionMachine,
     /// The partitions that have committed a transaction since the last tick.
     active: HashSet<TopicPartition>,
     /// The ids of the claimed topics, or `None` if the brokers reported none.
     topic_ids: HashMap<Arc<str>, Option<String>>,
     /// The records that are waiting for the rows that their foreign keys refer to.
-    foreign_key_waits: ForeignKeyWaits,
-    outside_changes: OutsideChanges,
+    foreign_key_waits: ForeignKeyWaitTracker,
+    outside_changes: ExternalChangeDetector,
     /// The schemas that stopped partitions wait for.
     awaited: HashMap<TopicPartition, crate::clients::schemas::AwaitedSchemas>,
     /// The deadline for answering the pending revoke.
     revoke: Option<Instant>,
     /// The search for a record batch that exceeds the client's size limit.
-    search: Option<oversized::Search>,
-    rebalance_stalls: RebalanceStalls,
-    fetch_stalls: FetchStalls,
+    search: Option<oversized::OversizedBatchSearch>,
+    rebalance_stalls: RebalanceStallTimer,
+    fetch_stalls: FetchStallDetector,
     joined: bool,
     /// Whether the group has evicted this member and it has not rejoined yet.
-    given_up: bool,
-    stopping: Option<Stopping>,
-    over: Option<Over>,
+    was_evicted: bool,
+    stopping: Option<StopPhase>,
+    session_end: Option<SessionEnd>,
     /// The fences of the rows that were ours when the sink began to end. The map is empty before that.
     held: HashMap<TopicPartition, Fence>,
-    log_lines: LogLines,
+    status_logger: StatusLogger,
     began: Instant,
     /// The end offsets that a run with `until_end` has to reach.
     ends: BTreeMap<TopicPartition, i64>,
@@ -214,7 +228,7 @@ struct Supervisor<S: Store> {
     /// The task that is writing stall reasons to the database.
     noting: Option<tokio::task::AbortHandle>,
     dirty: bool,
-    credentials: Credentials,
+    credentials: ClientCredentials,
     /// The claims to start, by their number of attempts. The claims from one burst of events share a
     /// transaction.
     claims: BTreeMap<u32, Vec<(TopicPartition, ClaimNumber)>>,
@@ -226,54 +240,58 @@ struct Supervisor<S: Store> {
 }
 
 impl<S: Store> Supervisor<S> {
-    async fn run(mut self) -> Over {
-        let Some(mut inboxes) = self.inboxes.take() else { return Over::ClientLost };
+    async fn run(mut self) -> SessionEnd {
+        let Some(mut channels) = self.channels.take() else { return SessionEnd::ClientLost };
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut shutdown = self.shutdown.clone();
-        while self.over.is_none() {
+        while self.session_end.is_none() {
             let revoke_at = self.revoke;
             let stopping = self.stopping.is_some();
             tokio::select! {
-                Some(event) = inboxes.kafka.recv() => self.kafka(event),
-                Some((writer, said)) = inboxes.writers.recv() => {
-                    self.writer_says(writer, said);
+                Some(event) = channels.kafka.recv() => self.on_kafka_event(event),
+                Some((writer, message)) = channels.writers.recv() => {
+                    self.on_writer_message(writer, message);
                     // Handle the whole burst, so that its consequences are sent and published only once.
-                    while let Ok((writer, said)) = inboxes.writers.try_recv() {
-                        self.writer_says(writer, said);
+                    while let Ok((writer, message)) = channels.writers.try_recv() {
+                        self.on_writer_message(writer, message);
                     }
                 }
-                Some(brought) = inboxes.claims.recv() => self.claim_ended(brought),
-                Some(seen) = inboxes.observations.recv() => {
+                Some(result) = channels.claims.recv() => self.claim_ended(result),
+                Some(seen) = channels.observations.recv() => {
                     // Handle the writers' earlier messages first, because they may explain the observation.
-                    while let Ok((writer, said)) = inboxes.writers.try_recv() {
-                        self.writer_says(writer, said);
+                    while let Ok((writer, message)) = channels.writers.try_recv() {
+                        self.on_writer_message(writer, message);
                     }
-                    self.observed(seen);
+                    self.on_observation(seen);
                 }
                 () = sleep_until(revoke_at) => {
                     self.revoke = None;
-                    self.step(Event::RevokeOverdue);
+                    self.step(PartitionEvent::RevokeOverdue);
                 }
-                () = told(&mut shutdown), if !stopping => self.stop(),
+                () = shutdown_requested(&mut shutdown), if !stopping => self.stop(),
                 _ = tick.tick() => self.tick(),
             }
             self.begin_claims();
-            self.tell_consumer();
+            self.flush_consumer_commands();
             // Publishing visits every partition, so it waits until a burst of claims and assignments is over.
-            if self.over.is_some() || (inboxes.claims.is_empty() && inboxes.kafka.is_empty()) {
-                self.show();
+            if self.session_end.is_some() || (channels.claims.is_empty() && channels.kafka.is_empty()) {
+                self.publish_state();
             }
         }
-        self.close(inboxes.kafka).await
+        self.close(channels.kafka).await
     }
 
-    fn step(&mut self, event: Event) {
-        let stored = matches!(event, Event::Stored { .. });
+    fn step(&mut self, event: PartitionEvent) {
+        let stored = matches!(event, PartitionEvent::Stored { .. });
         // These events end no claim in progress and occur for each of thousands of partitions, so they skip
         // the cleanup below.
-        let goes_on =
-            matches!(event, Event::Claimed { .. } | Event::HandedOver { .. } | Event::Positioned { .. });
+        let goes_on = matches!(
+            event,
+            PartitionEvent::Claimed { .. }
+                | PartitionEvent::HandedOver { .. }
+                | PartitionEvent::Positioned { .. }
+        );
         if !stored {
             self.mirror();
         }
@@ -285,7 +303,7 @@ impl<S: Store> Supervisor<S> {
         }
         for effect in effects {
             match effect {
-                Effect::Claim { place, claim, attempts } => {
+                PartitionEffect::Claim { place, claim, attempts } => {
                     self.claimer.current.set(&place, claim);
                     self.claims.entry(attempts).or_default().push((place, claim));
                 }
@@ -303,51 +321,59 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    fn carry_out(&mut self, effect: Effect) {
+    fn carry_out(&mut self, effect: PartitionEffect) {
         match effect {
-            Effect::Claim { .. } => {}
-            Effect::HandOver { writer, place, claim, fence, start, alone } => {
+            PartitionEffect::Claim { .. } => {}
+            PartitionEffect::HandOver { writer, place, claim, fence, start, alone } => {
                 let waited = self.foreign_key_waits.waited(&place, Instant::now());
                 let (start, dead_letter_until) = (start.offset, self.claimer.ranges.end(&place));
                 self.instruct(
                     writer,
-                    Instruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until },
+                    WriterInstruction::HandOver {
+                        place,
+                        claim,
+                        fence,
+                        start,
+                        alone,
+                        waited,
+                        dead_letter_until,
+                    },
                 );
             }
-            Effect::Release { writer, place, claim, finish } => {
-                self.instruct(writer, Instruction::Release { place, claim, finish });
+            PartitionEffect::Release { writer, place, claim, finish } => {
+                self.instruct(writer, WriterInstruction::Release { place, claim, finish });
             }
-            Effect::Assign { writer, place, tenure, claim, start } => {
-                let Start { offset, leader_epoch } = start;
+            PartitionEffect::Assign { writer, place, tenure, claim, start } => {
+                let StartPosition { offset, leader_epoch } = start;
                 self.starts.push(kafka::Start { place, tenure, claim, offset, leader_epoch, writer });
             }
-            Effect::Unassign { place } => {
+            PartitionEffect::Unassign { place } => {
                 // If a partition is assigned and unassigned within one burst, the assignment must be sent
                 // first. Otherwise the partition would stay assigned without the supervisor knowing.
                 if self.starts.iter().any(|start| start.place == place) {
-                    self.tell_consumer();
+                    self.flush_consumer_commands();
                 }
                 self.unassigns.push(place);
             }
-            Effect::AwaitRevoke => {
+            PartitionEffect::AwaitRevoke => {
                 self.revoke = Some(Instant::now() + REVOKE_MAX);
             }
-            Effect::AnswerRevoke { places } => {
+            PartitionEffect::AnswerRevoke { places } => {
                 self.revoke = None;
                 if let Some(lasted) = self.rebalance_stalls.answered(Instant::now()) {
                     emit::stall(&self.settings.group, "revoke", lasted);
                 }
                 self.consumer.send(Command::Unassign { places, revoke: true });
             }
-            Effect::Halted { place, halt } => self.halted(&place, &halt),
-            Effect::Drained => self.over = Some(Over::Ended(Ended::Stopped)),
+            PartitionEffect::Halted { place, halt } => self.halted(&place, &halt),
+            PartitionEffect::Drained => self.session_end = Some(SessionEnd::Ended(Ended::Stopped)),
         }
     }
 
     /// Sends the pending unassignments and assignments to the consumer, as one command each. A partition is
     /// never in both lists, because a claim lies between its unassignment and its next assignment, and a
     /// pending assignment is sent before it is unassigned.
-    fn tell_consumer(&mut self) {
+    fn flush_consumer_commands(&mut self) {
         if !self.unassigns.is_empty() {
             let places = std::mem::take(&mut self.unassigns);
             self.consumer.send(Command::Unassign { places, revoke: false });
@@ -357,31 +383,31 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    fn instruct(&self, writer: usize, instruction: Instruction) {
+    fn instruct(&self, writer: usize, instruction: WriterInstruction) {
         if let Some(writer) = self.writers.get(writer) {
             // Sending fails only if the writer has ended, and it has then reported why.
             let _ = writer.instructions.send(instruction);
         }
     }
 
-    fn kafka(&mut self, event: kafka::Event) {
+    fn on_kafka_event(&mut self, event: kafka::Event) {
         let group = Arc::clone(&self.settings.group);
         match event {
             kafka::Event::Joined => {
                 self.dirty = true;
-                self.is_member();
+                self.on_joined();
             }
             kafka::Event::Assigned { places, tenure } => {
                 emit::rebalance(&group, "assign");
                 self.rebalance_stalls.assigned(&places, Instant::now());
-                self.is_member();
-                self.log_lines.assigned(places.len());
-                self.step(Event::Assigned { places, tenure });
+                self.on_joined();
+                self.status_logger.assigned(places.len());
+                self.step(PartitionEvent::Assigned { places, tenure });
             }
             kafka::Event::Revoked(places) => {
                 emit::rebalance(&group, "revoke");
                 self.rebalance_stalls.revoked(Instant::now());
-                self.step(Event::Revoked(places));
+                self.step(PartitionEvent::Revoked(places));
             }
             kafka::Event::Lost(places) => {
                 emit::rebalance(&group, "lost");
@@ -390,24 +416,29 @@ impl<S: Store> Supervisor<S> {
                     "lost {} in a consumer group rebalance",
                     counted(places.len(), "partition")
                 );
-                (self.revoke, self.given_up) = (None, true);
+                (self.revoke, self.was_evicted) = (None, true);
                 self.rebalance_stalls.lost(Instant::now());
                 self.awaits_group();
-                self.step(Event::Lost(places));
+                self.step(PartitionEvent::Lost(places));
             }
             kafka::Event::Positioned { place, claim } => {
-                self.live.moves(&Scope::from(&place), Cause::Kafka);
-                self.step(Event::Positioned { place, claim });
+                self.live.clear_stall(&StallScope::from(&place), StallCause::Kafka);
+                self.step(PartitionEvent::Positioned { place, claim });
             }
             kafka::Event::Refused { place, claim, reason } => {
                 let why = format!("it cannot be read: {reason}");
-                self.live.standstills().hints((&place).into(), Cause::Kafka, &why, Instant::now());
-                self.step(Event::NotPositioned { place, claim });
+                self.live.stall_table().raise_delayed_stall(
+                    (&place).into(),
+                    StallCause::Kafka,
+                    &why,
+                    Instant::now(),
+                );
+                self.step(PartitionEvent::NotPositioned { place, claim });
             }
-            kafka::Event::Unassigned { places } => self.step(Event::Unassigned(places)),
-            kafka::Event::Stray { place, offset } => self.step(Event::Stray { place, offset }),
+            kafka::Event::Unassigned { places } => self.step(PartitionEvent::Unassigned(places)),
+            kafka::Event::Stray { place, offset } => self.step(PartitionEvent::Stray { place, offset }),
             kafka::Event::Oversized(refused) => self.refused_for_size(refused),
-            kafka::Event::Error { code, reason } => self.client_says(code, &reason),
+            kafka::Event::Error { code, reason } => self.on_client_error(code, &reason),
             kafka::Event::Fatal { kind, reason } => self.client_died(&kind, &reason),
             kafka::Event::Stopped { .. } => self.replace_client("died"),
         }
@@ -416,81 +447,92 @@ impl<S: Store> Supervisor<S> {
     /// Ends this session, so that a new Kafka client and new writers are created.
     fn replace_client(&mut self, cause: &'static str) {
         emit::client_replaced(&self.settings.group, cause);
-        self.step(Event::ClientLost);
+        self.step(PartitionEvent::ClientLost);
         self.joined = false;
-        self.over.get_or_insert(Over::ClientLost);
+        self.session_end.get_or_insert(SessionEnd::ClientLost);
     }
 
-    fn writer_says(&mut self, writer: usize, said: WriterMessage) {
-        match said {
-            WriterMessage::HandedOver { place, claim } => self.step(Event::HandedOver { place, claim }),
-            WriterMessage::Released { place, claim } => self.step(Event::Released { place, claim }),
+    fn on_writer_message(&mut self, writer: usize, message: WriterMessage) {
+        match message {
+            WriterMessage::HandedOver { place, claim } => {
+                self.step(PartitionEvent::HandedOver { place, claim })
+            }
+            WriterMessage::Released { place, claim } => self.step(PartitionEvent::Released { place, claim }),
             WriterMessage::AtEnd { place, claim } => {
                 self.confirmed.insert(place, claim);
             }
             WriterMessage::Report(report) => self.report(report),
-            WriterMessage::Sick { place, reason, sql_state } => {
+            WriterMessage::PartitionFailed { place, reason, sql_state } => {
                 let reason = Failure::fatal(reason).of_sink(&self.settings.name).message;
-                self.log_lines.sick(&place, &reason, sql_state, "; trying again, other partitions continue");
+                self.status_logger.report_failure(
+                    &place,
+                    &reason,
+                    sql_state,
+                    "; trying again, other partitions continue",
+                );
             }
-            WriterMessage::Ill(reason) => self.ill(writer, Cause::Database, Some(&reason)),
-            WriterMessage::Well => self.ill(writer, Cause::Database, None),
-            WriterMessage::Registry(reason) => self.ill(writer, Cause::Registry, reason.as_deref()),
-            WriterMessage::Awaits { place, schemas } => self.await_schemas(place, schemas),
-            WriterMessage::Settles(token) => self.outside_changes.settles(writer, token),
+            WriterMessage::DatabaseDown(reason) => {
+                self.set_writer_stall(writer, StallCause::Database, Some(&reason))
+            }
+            WriterMessage::DatabaseUp => self.set_writer_stall(writer, StallCause::Database, None),
+            WriterMessage::Registry(reason) => {
+                self.set_writer_stall(writer, StallCause::Registry, reason.as_deref())
+            }
+            WriterMessage::AwaitsSchemas { place, schemas } => self.await_schemas(place, schemas),
+            WriterMessage::SettleToken(token) => self.outside_changes.settles(writer, token),
             WriterMessage::Fatal(failure) => {
                 let failure = failure.of_sink(&self.settings.name);
                 tracing::error!(writer, "{failure}");
-                self.keep_hold();
-                self.step(Event::ClientLost);
-                self.over = Some(Over::Ended(Ended::Fatal(failure)));
+                self.remember_fences();
+                self.step(PartitionEvent::ClientLost);
+                self.session_end = Some(SessionEnd::Ended(Ended::Fatal(failure)));
             }
         }
     }
 
-    fn report(&mut self, report: Report) {
+    fn report(&mut self, report: WriterReport) {
         match report {
-            Report::Stored { place, claim, offset, fence, records } => {
+            WriterReport::Stored { place, claim, offset, fence, records } => {
                 self.active.insert(place.clone());
-                self.log_lines.stored(&place, records);
+                self.status_logger.stored(&place, records);
                 self.foreign_key_waits.stored(&place, offset);
-                self.hold_by(&place, fence);
+                self.update_remembered_fence(&place, fence);
                 if self.settings.until_end {
                     self.confirmed.insert(place.clone(), claim);
                 }
-                self.step(Event::Stored { place, claim, offset, fence });
+                self.step(PartitionEvent::Stored { place, claim, offset, fence });
             }
-            Report::Refenced { place, claim, fence } => {
-                self.hold_by(&place, fence);
-                self.step(Event::Refenced { place, claim, fence });
+            WriterReport::Refenced { place, claim, fence } => {
+                self.update_remembered_fence(&place, fence);
+                self.step(PartitionEvent::Refenced { place, claim, fence });
             }
-            Report::Gone { place, claim, why } => {
-                self.gone(&place, &why);
-                self.step(Event::Gone { place, claim, why });
+            WriterReport::Gone { place, claim, why } => {
+                self.on_partition_given_up(&place, &why);
+                self.step(PartitionEvent::Gone { place, claim, why });
             }
             // The error was already sent as `WriterMessage::Fatal`.
-            Report::Fatal => {}
+            WriterReport::Fatal => {}
         }
     }
 
-    fn claim_ended(&mut self, brought: ClaimResult) {
-        let (ClaimResult::Claimed { place, .. } | ClaimResult::Halted { place, .. }) = &brought;
-        self.live.standstills().moves(&place.into(), Cause::Claim, Instant::now());
-        match brought {
+    fn claim_ended(&mut self, result: ClaimResult) {
+        let (ClaimResult::Claimed { place, .. } | ClaimResult::Halted { place, .. }) = &result;
+        self.live.stall_table().clear_stall(&place.into(), StallCause::Claim, Instant::now());
+        match result {
             ClaimResult::Claimed { place, topic_id, claim, claimed } => {
                 if !self.partitions.is_current(&place, claim) {
                     return;
                 }
                 self.compare_with_memory(&place, &claimed);
                 if claimed.owner.as_deref() != Some(&*self.settings.owner) {
-                    self.partitions.name_other(&place, claimed.owner.as_deref());
+                    self.partitions.record_other_owner(&place, claimed.owner.as_deref());
                 }
-                self.log_lines.claimed(&place, claimed.offset);
+                self.status_logger.claimed(&place, claimed.offset);
                 let topic_id = (!topic_id.is_empty()).then(|| topic_id.to_string());
                 self.topic_ids.insert(Arc::clone(&place.topic), topic_id);
-                let start = Start { offset: claimed.offset, leader_epoch: claimed.leader_epoch };
-                let is_sick = self.live.standstills().holds(&(&place).into(), Cause::Table);
-                self.step(Event::Claimed { place, claim, fence: claimed.fence, start });
+                let start = StartPosition { offset: claimed.offset, leader_epoch: claimed.leader_epoch };
+                let is_sick = self.live.stall_table().holds(&(&place).into(), StallCause::Table);
+                self.step(PartitionEvent::Claimed { place, claim, fence: claimed.fence, start });
                 // Store the stall reason now, because the partition may leave its writer again before the
                 // next tick.
                 if is_sick {
@@ -499,29 +541,29 @@ impl<S: Store> Supervisor<S> {
             }
             ClaimResult::Halted { place, claim, halt, found } => {
                 self.partitions.learn(&place, claim, found);
-                self.step(Event::ClaimHalted { place, claim, halt });
+                self.step(PartitionEvent::ClaimHalted { place, claim, halt });
             }
         }
     }
 
     fn tick(&mut self) {
-        self.step(Event::Tick(self.began.elapsed()));
+        self.step(PartitionEvent::Tick(self.began.elapsed()));
         self.look_for_oversized();
         self.resume_with_new_schemas();
         self.watch_login();
-        self.look();
-        self.live.speak();
+        self.update_watch_list();
+        self.live.log_lasting_stalls();
         self.note();
         self.watchdog();
-        self.log_lines.tick();
+        self.status_logger.tick();
         if self.settings.until_end && !self.reading_ends && self.stopping.is_none() {
             self.read_ends();
         }
         let now = Instant::now();
         match self.stopping {
-            Some(Stopping::Draining { until }) if until <= now => self.withdraw(),
-            Some(Stopping::Withdrawing { until }) if until <= now => {
-                self.over = Some(Over::Ended(Ended::DrainPassed));
+            Some(StopPhase::Draining { until }) if until <= now => self.withdraw(),
+            Some(StopPhase::Withdrawing { until }) if until <= now => {
+                self.session_end = Some(SessionEnd::Ended(Ended::DrainPassed));
             }
             _ => {}
         }
@@ -531,42 +573,51 @@ impl<S: Store> Supervisor<S> {
         let slowest =
             self.writers.iter().map(WriterHandle::idle_for).fold(self.consumer.last_tick(), Duration::max);
         self.live.beat(slowest);
-        if self.writers.iter().any(WriterHandle::is_finished) && self.over.is_none() {
-            self.keep_hold();
+        if self.writers.iter().any(WriterHandle::is_finished) && self.session_end.is_none() {
+            self.remember_fences();
             let failure = Failure::fatal("a writer thread ended unexpectedly; this is a bug");
-            self.over = Some(Over::Ended(Ended::Fatal(failure)));
+            self.session_end = Some(SessionEnd::Ended(Ended::Fatal(failure)));
         }
     }
 
     /// Publishes the current partition states to the metrics and health checks.
-    fn show(&mut self) {
+    fn publish_state(&mut self) {
         if !std::mem::take(&mut self.dirty) {
             return;
         }
-        let here = |partition: &Partition| !partition.is_leaving();
-        let halted = |place: &TopicPartition| self.partitions.get(place).is_some_and(Partition::is_halted);
+        let here = |partition: &AssignedPartition| !partition.is_leaving();
+        let halted =
+            |place: &TopicPartition| self.partitions.get(place).is_some_and(AssignedPartition::is_halted);
         let is_here = |place: &TopicPartition| self.partitions.get(place).is_some_and(here);
-        self.live.standstills().tidy(Instant::now(), is_here, halted);
+        self.live.stall_table().tidy(Instant::now(), is_here, halted);
         let mut shown = self.live.partitions();
-        shown.retain(|place, shown| is_here(place) || shown.state == ESTRANGED);
+        shown.retain(|place, shown| is_here(place) || shown.state == ASSIGNED_ELSEWHERE);
         for (place, partition) in self.partitions.iter().filter(|(_, partition)| here(partition)) {
             let ends = shown.get(place).and_then(|shown| shown.ends);
-            shown.insert(place.clone(), Shown { state: partition.state(), stored: partition.stored, ends });
+            shown.insert(
+                place.clone(),
+                PartitionView { state: partition.state(), stored: partition.stored, ends },
+            );
         }
         drop(shown);
         self.live.set_joined(self.joined);
-        let first =
-            self.partitions.iter().next().filter(|(_, first)| matches!(first.life, Life::Running { .. }));
-        self.live.held.send_replace(
-            first.and_then(|(_, first)| Some(Held { fence: first.fence?, stored: first.stored? })),
-        );
+        let first = self
+            .partitions
+            .iter()
+            .next()
+            .filter(|(_, first)| matches!(first.lifecycle, PartitionState::Running { .. }));
+        self.live
+            .held
+            .send_replace(first.and_then(|(_, first)| {
+                Some(RunningPartition { fence: first.fence?, stored: first.stored? })
+            }));
         let has_settled =
-            |place: &TopicPartition| self.partitions.get(place).is_none_or(Partition::is_settled);
+            |place: &TopicPartition| self.partitions.get(place).is_none_or(AssignedPartition::is_settled);
         for (kind, lasted) in self.rebalance_stalls.settled(has_settled, Instant::now()) {
             emit::stall(&self.settings.group, kind, lasted);
         }
         let settled = self.partitions.iter().all(|(_, partition)| partition.is_settled());
-        self.log_lines.settled(settled, &self.partitions);
+        self.status_logger.settled(settled, &self.partitions);
     }
 }
 

@@ -39,7 +39,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     sink: &K,
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<(), Failure> {
-    let mut patience = if settings.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
+    let mut schema_budget = if settings.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
     // One lost reply must not skip the check. More retries would delay the start during an outage.
     let mut may_retry = true;
     for (topic, count) in partitions {
@@ -55,13 +55,13 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
         let places: Vec<_> =
             (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect();
         loop {
-            let most = READ_MAX + patience;
+            let most = READ_MAX + schema_budget;
             let looked = async {
                 let next = next(settings, store, monitor, places.clone()).await?;
                 let first = records(settings, monitor, &next.logs).await?;
-                fetch::<S, K>(sink, settings, topic, &first, &mut patience).await?;
+                fetch::<S, K>(sink, settings, topic, &first, &mut schema_budget).await?;
                 let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
-                let bad = judge::<S, K>(
+                let bad = warn_about_sample::<S, K>(
                     foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink),
                     settings,
                     topic,
@@ -73,7 +73,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
                 }
                 // An old topic may begin with records of another kind.
                 let last = records(settings, monitor, &next.tails()).await?;
-                fetch::<S, K>(sink, settings, topic, &last, &mut patience).await?;
+                fetch::<S, K>(sink, settings, topic, &last, &mut schema_budget).await?;
                 if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
                     return Ok(Some(Failure::fatal(format!(
                         "sinks.{}: topic {topic}: {why}",
@@ -105,13 +105,13 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
 }
 
 /// The unread part of each partition of a topic.
-struct Next {
+struct UnreadRanges {
     logs: Vec<(TopicPartition, Ends)>,
     /// Whether this consumer group has never read the topic.
     is_new: bool,
 }
 
-impl Next {
+impl UnreadRanges {
     /// Returns the ranges of only the last few records of each partition.
     fn tails(&self) -> Vec<(TopicPartition, Ends)> {
         let tail = |(place, ends): &(TopicPartition, Ends)| {
@@ -127,7 +127,7 @@ async fn next<S: Store>(
     store: &Arc<S>,
     monitor: &Monitor,
     places: Vec<TopicPartition>,
-) -> Result<Next, Failure> {
+) -> Result<UnreadRanges, Failure> {
     let stored: BTreeMap<TopicPartition, i64> =
         store.rows(&places).await?.into_iter().map(|row| (row.place, row.offset)).collect();
     let ends = monitor.ends(&places).await.map_err(starts::from_kafka)?;
@@ -144,7 +144,7 @@ async fn next<S: Store>(
         };
         Some((place, Ends { log_start: begin, ..ends }))
     });
-    Ok(Next { logs: logs.collect(), is_new: stored.is_empty() })
+    Ok(UnreadRanges { logs: logs.collect(), is_new: stored.is_empty() })
 }
 
 async fn records(
@@ -155,13 +155,13 @@ async fn records(
     monitor.first_records(&settings.group, logs, SAMPLED).await.map_err(starts::from_kafka)
 }
 
-/// Fetches the schemas that the sink looks up for these records, and deducts the time taken from `patience`.
+/// Fetches the schemas that the sink looks up for these records, and deducts the time taken from `schema_budget`.
 async fn fetch<S: Store, K: Sink<S>>(
     sink: &K,
     settings: &SinkConfig,
     topic: &str,
     parts: &[Part],
-    patience: &mut Duration,
+    schema_budget: &mut Duration,
 ) -> Result<(), Failure> {
     settings.schemas.serve(parts);
     if !settings.schemas.has_registry() {
@@ -170,13 +170,13 @@ async fn fetch<S: Store, K: Sink<S>>(
     let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
     let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, settings, parts)));
     let began = Instant::now();
-    let fetched = tokio::time::timeout(*patience, settings.schemas.answer(&records, ask)).await;
-    *patience = patience.saturating_sub(began.elapsed());
+    let fetched = tokio::time::timeout(*schema_budget, settings.schemas.answer(&records, ask)).await;
+    *schema_budget = schema_budget.saturating_sub(began.elapsed());
     fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "fetching their schemas timed out")))
 }
 
 /// Logs warnings about the sampled records. If all of them are bad, returns their number and the first error.
-fn judge<S: Store, K: Sink<S>>(
+fn warn_about_sample<S: Store, K: Sink<S>>(
     sink: &K,
     settings: &SinkConfig,
     topic: &str,

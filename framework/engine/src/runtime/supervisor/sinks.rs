@@ -18,7 +18,7 @@ use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
 
-type Running = Pin<Box<dyn Future<Output = Ended> + Send>>;
+type SinkFuture = Pin<Box<dyn Future<Output = Ended> + Send>>;
 
 /// How a sink ended.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ pub struct SinkTask {
     name: Arc<str>,
     live: Arc<LiveSink>,
     settings: SinkConfig,
-    start: Box<dyn FnOnce(SinkConfig, watch::Receiver<bool>) -> Running + Send>,
+    start: Box<dyn FnOnce(SinkConfig, watch::Receiver<bool>) -> SinkFuture + Send>,
 }
 
 impl SinkTask {
@@ -64,7 +64,7 @@ impl SinkTask {
         let live = Arc::new(LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
-        let start = Box::new(move |settings, shutdown| -> Running {
+        let start = Box::new(move |settings, shutdown| -> SinkFuture {
             Box::pin(supervise::<S, K>(settings, store, config, shared, shutdown))
         });
         Self { name, live, settings, start }
@@ -147,10 +147,10 @@ impl SinkTask {
     /// the shutdown signal.
     pub(crate) fn within<F: Future<Output = Ended> + Send + 'static>(
         self,
-        outer: impl FnOnce(Running, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
+        outer: impl FnOnce(SinkFuture, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
     ) -> Self {
         let inner = self.start;
-        let start = Box::new(move |settings, shutdown| -> Running {
+        let start = Box::new(move |settings, shutdown| -> SinkFuture {
             let (stop, stopped) = watch::channel(false);
             Box::pin(outer(inner(settings, stopped), stop, shutdown))
         });
@@ -169,7 +169,7 @@ impl SinkTask {
 }
 
 /// Logs at once why a sink ended without being asked to, because the other sinks may keep running for weeks.
-fn tell(name: &str, ended: &Ended, others: usize) {
+fn log_end(name: &str, ended: &Ended, others: usize) {
     let flow = match others {
         0 => "",
         1 => "; the other sink continues",
@@ -202,23 +202,23 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
     }
     let mut results: Vec<(Arc<str>, Ended)> = Vec::new();
     tokio::pin!(shutdown);
-    let mut told = false;
+    let mut is_stopping = false;
     loop {
         tokio::select! {
             next = running.join_next() => match next {
                 Some(Ok((name, ended))) => {
-                    tell(&name, &ended, running.len());
+                    log_end(&name, &ended, running.len());
                     results.push((name, ended));
                 }
                 Some(Err(error)) => {
                     let ended = Ended::Fatal(Failure::fatal(format!("a sink's task ended: {error}")));
-                    tell("a sink", &ended, running.len());
+                    log_end("a sink", &ended, running.len());
                     results.push(("".into(), ended));
                 }
                 None => return results,
             },
-            () = &mut shutdown, if !told => {
-                told = true;
+            () = &mut shutdown, if !is_stopping => {
+                is_stopping = true;
                 let _ = stop.send(true);
             }
         }

@@ -23,7 +23,7 @@ const CHECK_MAX: Duration = Duration::from_secs(20);
 
 /// A table of this sink that another group fills, or has filled, from the same topic.
 #[derive(Debug, PartialEq, Eq)]
-struct Conflict {
+struct TableConflict {
     topic: String,
     table: String,
     other_group: String,
@@ -33,7 +33,7 @@ struct Conflict {
     is_ahead: bool,
 }
 
-impl Conflict {
+impl TableConflict {
     fn swapped_message(&self, group: &str) -> String {
         let Self { topic, table, other_group, .. } = self;
         format!(
@@ -160,14 +160,14 @@ async fn conflicts<S: Store>(
     group: &str,
     targets: &[(Arc<str>, String)],
     may_record: bool,
-) -> Result<Vec<Conflict>, Failure> {
+) -> Result<Vec<TableConflict>, Failure> {
     let Some(tables) = store.tables() else { return Ok(Vec::new()) };
     let configured: Vec<(String, String)> = targets
         .iter()
         .flat_map(|(topic, target)| target_tables(target).map(|table| (topic.to_string(), table.to_owned())))
         .collect();
     let owners = tables.owners(&configured).await?;
-    let (conflicts, mut new) = judge(group, &owners);
+    let (conflicts, mut new) = find_conflicts(group, &owners);
     // A start that may be refused must not leave a claim on another group's table behind.
     if !targets.is_empty() {
         let is_disputed = |filled: &FilledTable| conflicts.iter().any(|found| found.table == filled.table);
@@ -180,7 +180,7 @@ async fn conflicts<S: Store>(
 }
 
 /// Returns the conflicts of `group`, and the tables of all groups that have to be recorded.
-fn judge(group: &str, owners: &TableOwners) -> (Vec<Conflict>, Vec<FilledTable>) {
+fn find_conflicts(group: &str, owners: &TableOwners) -> (Vec<TableConflict>, Vec<FilledTable>) {
     // Later records replace earlier ones.
     let mut known: BTreeMap<(&str, &str, &str), &str> =
         owners.recorded.iter().map(|filled| (filled.key(), &*filled.table_id)).collect();
@@ -204,7 +204,7 @@ fn judge(group: &str, owners: &TableOwners) -> (Vec<Conflict>, Vec<FilledTable>)
         if !is_swapped && known.get(&filled.key()) != Some(&&*filled.table_id) {
             new.push(filled.clone());
         }
-        conflicts.extend(others.into_iter().filter(|_| filled.group == group).map(|other| Conflict {
+        conflicts.extend(others.into_iter().filter(|_| filled.group == group).map(|other| TableConflict {
             topic: filled.topic.clone(),
             table: filled.table.clone(),
             other_group: other.to_owned(),
@@ -232,7 +232,11 @@ mod tests {
     }
 
     fn rivals(group: &str, owners: &TableOwners) -> Vec<(String, bool)> {
-        judge(group, owners).0.into_iter().map(|found| (found.other_group, found.is_swapped)).collect()
+        find_conflicts(group, owners)
+            .0
+            .into_iter()
+            .map(|found| (found.other_group, found.is_swapped))
+            .collect()
     }
 
     const BEFORE: [Entry; 2] = [("live", "visits", "1"), ("next", "visits_v2", "2")];
@@ -240,8 +244,8 @@ mod tests {
     #[test]
     fn the_tables_of_both_groups_are_recorded_once() {
         let first = owners(&[], &BEFORE);
-        assert_eq!(judge("next", &first), (Vec::new(), first.current.clone()));
-        assert_eq!(judge("next", &owners(&BEFORE, &BEFORE)), (Vec::new(), Vec::new()));
+        assert_eq!(find_conflicts("next", &first), (Vec::new(), first.current.clone()));
+        assert_eq!(find_conflicts("next", &owners(&BEFORE, &BEFORE)), (Vec::new(), Vec::new()));
     }
 
     #[test]
@@ -249,7 +253,7 @@ mod tests {
         let swapped = owners(&BEFORE, &[("live", "visits", "2"), ("next", "visits", "2")]);
         assert_eq!(rivals("live", &swapped), [("next".to_owned(), true)]);
         assert_eq!(rivals("next", &swapped), []);
-        assert_eq!(judge("live", &swapped).1, [FilledTable::new("next", "t", "visits", "2")]);
+        assert_eq!(find_conflicts("live", &swapped).1, [FilledTable::new("next", "t", "visits", "2")]);
 
         let recorded = [BEFORE[0], BEFORE[1], ("next", "visits", "2")];
         let renamed_back = owners(&recorded, &[("live", "visits", "1"), ("next", "visits", "1")]);
@@ -260,7 +264,7 @@ mod tests {
     #[test]
     fn a_restore_that_changes_all_identities_is_not_a_swap() {
         let restored = owners(&BEFORE, &[("live", "visits", "8"), ("next", "visits_v2", "9")]);
-        assert_eq!(judge("live", &restored), (Vec::new(), restored.current.clone()));
+        assert_eq!(find_conflicts("live", &restored), (Vec::new(), restored.current.clone()));
     }
 
     #[test]

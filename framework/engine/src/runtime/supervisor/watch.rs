@@ -11,10 +11,10 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::clients::kafka::{ClaimNumber, Ends, Monitor, Oversized, TopicFacts, TopicState};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Row, Store};
+use crate::runtime::supervisor::foreign_members::ForeignPartition;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::new_topics::NewTopic;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
-use crate::runtime::supervisor::strangers::Estranged;
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 
 const EVERY: Duration = Duration::from_secs(1);
 /// A warning is logged after this long without topic metadata or topic ids.
@@ -32,50 +32,50 @@ pub(crate) enum Observation {
     /// between the two is therefore never negative.
     Ends(Vec<(TopicPartition, Option<i64>, Ends)>),
     /// The offset rows of idle partitions, each with what the supervisor knew about it before it was read.
-    Rows(Vec<(Row, Known)>),
+    Rows(Vec<(Row, KnownRow)>),
     /// The idle partitions that have no offset row, each with what the supervisor knew about it before.
-    Absent(Vec<(TopicPartition, Known)>),
+    Absent(Vec<(TopicPartition, KnownRow)>),
     /// New topics that match a pattern and may be read.
-    Arrived(Vec<NewTopic>),
+    NewTopics(Vec<NewTopic>),
     /// The positions of record batches that exceed the client's size limit.
     Oversized(Vec<(TopicPartition, i64, Oversized)>),
     /// The offset rows that show whether `until_end` is reached, or `None` if they could not be read.
     Reached(Option<Vec<Row>>),
     /// All partitions that foreign group members hold and that have unread records.
-    Estranged(Vec<Estranged>),
+    ForeignPartitions(Vec<ForeignPartition>),
     /// Another program is writing the same records to the same tables.
-    Rival(crate::Failure),
+    OtherProgram(crate::Failure),
     /// A stall reason has been stored for a partition, under this claim.
     Noted(TopicPartition, Option<ClaimNumber>, Option<String>),
 }
 
 /// A shared handle through which the supervisor tells the background tasks what to poll.
 #[derive(Clone, Default)]
-pub(crate) struct Looked(Arc<Mutex<Look>>);
+pub(crate) struct SharedWatchList(Arc<Mutex<WatchList>>);
 
 #[derive(Clone, Default)]
-pub(crate) struct Look {
+pub(crate) struct WatchList {
     pub(crate) topics: Vec<Arc<str>>,
     /// Every assigned partition, with its stored offset.
     pub(crate) places: HashMap<TopicPartition, Option<i64>>,
     /// The partitions that have committed no transaction since the previous tick.
-    pub(crate) quiet: HashMap<TopicPartition, Known>,
+    pub(crate) quiet: HashMap<TopicPartition, KnownRow>,
 }
 
 /// What the supervisor last knew about an offset row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Known {
+pub(crate) struct KnownRow {
     /// The row's fence, or `None` if there was no row.
     pub(crate) fence: Option<Fence>,
     pub(crate) stored: Option<i64>,
 }
 
-impl Looked {
-    pub(crate) fn set(&self, look: Look) {
+impl SharedWatchList {
+    pub(crate) fn set(&self, look: WatchList) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = look;
     }
 
-    pub(crate) fn get(&self) -> Look {
+    pub(crate) fn get(&self) -> WatchList {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
@@ -86,41 +86,45 @@ impl Looked {
 pub(crate) async fn watch<S: Store>(
     store: Arc<S>,
     monitor: Monitor,
-    looked: Looked,
-    seen: UnboundedSender<Observation>,
+    watch_list: SharedWatchList,
+    to_supervisor: UnboundedSender<Observation>,
     live: Arc<LiveSink>,
 ) {
-    let topics = look_at_topics(&monitor, &looked, &seen, &live);
-    let ends = look_at_ends(&monitor, &looked, &seen);
-    let rows = look_at_rows(&*store, &looked, &seen);
+    let topics = poll_topics(&monitor, &watch_list, &to_supervisor, &live);
+    let ends = poll_ends(&monitor, &watch_list, &to_supervisor);
+    let rows = poll_rows(&*store, &watch_list, &to_supervisor);
     tokio::join!(topics, ends, rows);
 }
 
-async fn look_at_topics(
+async fn poll_topics(
     monitor: &Monitor,
-    looked: &Looked,
-    seen: &UnboundedSender<Observation>,
+    watch_list: &SharedWatchList,
+    to_supervisor: &UnboundedSender<Observation>,
     live: &LiveSink,
 ) {
     let (mut answered, mut last, mut said) = (Instant::now(), Instant::now(), false);
     let mut identified = HashSet::new();
-    while !seen.is_closed() {
+    while !to_supervisor.is_closed() {
         tokio::time::sleep(EVERY).await;
-        let look = looked.get();
+        let look = watch_list.get();
         let answer = tokio::time::timeout(LOOK_MAX, monitor.poll_topics(&look.topics)).await;
         match &answer {
             Ok(Ok(_)) => {
                 answered = Instant::now();
-                live.moves(&Scope::Sink, Cause::Kafka);
+                live.clear_stall(&StallScope::Sink, StallCause::Kafka);
             }
             _ if answered.elapsed() <= BLIND_AFTER => {}
-            Ok(Err(error)) => live.stands(Scope::Sink, Cause::Kafka, "", &error.to_string(), WAITING),
-            Err(_) => live.stands(Scope::Sink, Cause::Kafka, "", "Kafka does not answer", WAITING),
+            Ok(Err(error)) => {
+                live.raise_stall(StallScope::Sink, StallCause::Kafka, "", &error.to_string(), WAITING)
+            }
+            Err(_) => {
+                live.raise_stall(StallScope::Sink, StallCause::Kafka, "", "Kafka does not answer", WAITING)
+            }
         }
         let topics = answer.ok().and_then(Result::ok);
-        let told = topics.as_deref().is_some_and(|topics| all_told(topics, &mut identified));
+        let told = topics.as_deref().is_some_and(|topics| all_ids_reported(topics, &mut identified));
         if let Some(topics) = topics {
-            let _ = seen.send(Observation::Topics(topics));
+            let _ = to_supervisor.send(Observation::Topics(topics));
         }
         if told {
             if std::mem::take(&mut said) {
@@ -140,7 +144,7 @@ async fn look_at_topics(
 
 /// Returns whether every topic that once had an id still has one. Topics that never had an id are ignored,
 /// because that was logged when they were claimed.
-fn all_told(topics: &[TopicFacts], identified: &mut HashSet<Arc<str>>) -> bool {
+fn all_ids_reported(topics: &[TopicFacts], identified: &mut HashSet<Arc<str>>) -> bool {
     topics.iter().fold(true, |all, topic| match &topic.state {
         TopicState::Exists { id: Some(_), .. } => {
             identified.insert(Arc::clone(&topic.name));
@@ -151,10 +155,14 @@ fn all_told(topics: &[TopicFacts], identified: &mut HashSet<Arc<str>>) -> bool {
     })
 }
 
-async fn look_at_ends(monitor: &Monitor, looked: &Looked, seen: &UnboundedSender<Observation>) {
-    while !seen.is_closed() {
+async fn poll_ends(
+    monitor: &Monitor,
+    watch_list: &SharedWatchList,
+    to_supervisor: &UnboundedSender<Observation>,
+) {
+    while !to_supervisor.is_closed() {
         tokio::time::sleep(EVERY).await;
-        let look = looked.get();
+        let look = watch_list.get();
         let places: Vec<TopicPartition> = look.places.keys().cloned().collect();
         if places.is_empty() {
             continue;
@@ -164,15 +172,19 @@ async fn look_at_ends(monitor: &Monitor, looked: &Looked, seen: &UnboundedSender
                 let stored = look.places.get(&place).copied().flatten();
                 Some((place, stored, ends.ok()?))
             });
-            let _ = seen.send(Observation::Ends(known.collect()));
+            let _ = to_supervisor.send(Observation::Ends(known.collect()));
         }
     }
 }
 
-async fn look_at_rows<S: Store>(store: &S, looked: &Looked, seen: &UnboundedSender<Observation>) {
-    while !seen.is_closed() {
+async fn poll_rows<S: Store>(
+    store: &S,
+    watch_list: &SharedWatchList,
+    to_supervisor: &UnboundedSender<Observation>,
+) {
+    while !to_supervisor.is_closed() {
         tokio::time::sleep(EVERY).await;
-        let quiet = looked.get().quiet;
+        let quiet = watch_list.get().quiet;
         if quiet.is_empty() {
             continue;
         }
@@ -185,9 +197,9 @@ async fn look_at_rows<S: Store>(store: &S, looked: &Looked, seen: &UnboundedSend
                 .map(|(place, known)| (place.clone(), *known))
                 .collect();
             let known = rows.into_iter().filter_map(|row| Some((quiet.get(&row.place).copied()?, row)));
-            let _ = seen.send(Observation::Rows(known.map(|(known, row)| (row, known)).collect()));
+            let _ = to_supervisor.send(Observation::Rows(known.map(|(known, row)| (row, known)).collect()));
             if !absent.is_empty() {
-                let _ = seen.send(Observation::Absent(absent));
+                let _ = to_supervisor.send(Observation::Absent(absent));
             }
         }
     }
@@ -204,9 +216,9 @@ mod tests {
             [TopicFacts { name: "t".into(), state }]
         };
         let mut identified = HashSet::new();
-        assert!(all_told(&facts(None), &mut identified), "brokers that never told any");
-        assert!(all_told(&facts(Some("id")), &mut identified));
-        assert!(!all_told(&facts(None), &mut identified), "told once, and not now");
-        assert!(all_told(&facts(Some("id")), &mut identified));
+        assert!(all_ids_reported(&facts(None), &mut identified), "brokers that never told any");
+        assert!(all_ids_reported(&facts(Some("id")), &mut identified));
+        assert!(!all_ids_reported(&facts(None), &mut identified), "told once, and not now");
+        assert!(all_ids_reported(&facts(Some("id")), &mut identified));
     }
 }

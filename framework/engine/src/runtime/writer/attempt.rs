@@ -13,9 +13,9 @@ use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::Sink;
 use crate::model::store::{Step, Store};
-use crate::runtime::writer::gate::Gate;
-use crate::runtime::writer::inbox::Inbox;
-use crate::runtime::writer::transaction::{Outcome, Took, transaction};
+use crate::runtime::writer::gate::CommitGate;
+use crate::runtime::writer::inbox::DedupeState;
+use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome, transaction};
 
 /// After encoding for at least this long, the session is checked. No server closes an idle session sooner.
 pub(super) const LONG_ENCODE: Duration = Duration::from_secs(1);
@@ -26,27 +26,27 @@ pub type ConfigSource<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
 
 /// A database session, and the sink that was opened on it.
 #[doc(hidden)]
-pub struct Connection<S: Store, K> {
+pub struct SinkConnection<S: Store, K> {
     pub session: S::Session,
-    pub sink: Opened<K>,
+    pub sink: OpenedSink<K>,
 }
 
 /// An open sink, with the topics that it was opened for and a number that distinguishes it from earlier
 /// instances.
 #[doc(hidden)]
-pub struct Opened<K> {
+pub struct OpenedSink<K> {
     pub sink: Arc<K>,
     pub topics: Arc<BTreeSet<String>>,
     pub number: u64,
 }
 
-impl<K> Clone for Opened<K> {
+impl<K> Clone for OpenedSink<K> {
     fn clone(&self) -> Self {
         Self { sink: Arc::clone(&self.sink), topics: Arc::clone(&self.topics), number: self.number }
     }
 }
 
-impl<K> Opened<K> {
+impl<K> OpenedSink<K> {
     /// Encodes a batch. If this instance has already encoded it, returns the earlier result.
     pub fn encode<S: Store>(&self, batch: &mut Batch) -> Result<(), SinkError>
     where
@@ -80,15 +80,15 @@ impl<K> Opened<K> {
 
 /// Everything that one transaction needs, except for the connection.
 #[doc(hidden)]
-pub struct Attempt<S: Store, K: Sink<S>> {
+pub struct WriteAttempt<S: Store, K: Sink<S>> {
     pub store: Arc<S>,
     pub config: ConfigSource<K::Config>,
     pub batch: Batch,
     pub steps: Vec<Step>,
-    pub gate: Arc<Gate>,
+    pub gate: Arc<CommitGate>,
     pub policy: OnBadRecord,
     /// The deduplication state, if the sink has `dedupe`.
-    pub inbox: Option<Arc<Inbox>>,
+    pub inbox: Option<Arc<DedupeState>>,
     /// Whether the sink must be opened again, even if the connection is reused.
     pub reread: bool,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
@@ -96,25 +96,25 @@ pub struct Attempt<S: Store, K: Sink<S>> {
     /// The number to give to a sink that this attempt opens.
     pub next_number: u64,
     /// The sink that the attempt used. The writer encodes the next batch with it.
-    pub sink: Option<Opened<K>>,
+    pub sink: Option<OpenedSink<K>>,
     /// The duration of each phase of the transaction.
-    pub took: Took,
+    pub took: PhaseDurations,
 }
 
 /// A finished attempt, its connection if that can be reused, and its outcome.
 #[doc(hidden)]
-pub type Ended<S, K> = (Attempt<S, K>, Option<Connection<S, K>>, Outcome);
+pub type EndedAttempt<S, K> = (WriteAttempt<S, K>, Option<SinkConnection<S, K>>, TransactionOutcome);
 
-impl<S: Store, K: Sink<S>> Attempt<S, K> {
-    pub async fn run(mut self, connection: Option<Connection<S, K>>) -> Ended<S, K> {
+impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+    pub async fn run(mut self, connection: Option<SinkConnection<S, K>>) -> EndedAttempt<S, K> {
         let gate = Arc::clone(&self.gate);
         let connected = tokio::select! {
             biased;
-            connected = self.connected(connection) => connected.map_err(Outcome::RolledBack),
-            () = gate.withdrawn() => Err(Outcome::Withdrawn),
+            connected = self.connected(connection) => connected.map_err(TransactionOutcome::RolledBack),
+            () = gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
         };
         let ready = async { self.with_tables(connected?).await };
-        let Connection { session, sink } = match ready.await {
+        let SinkConnection { session, sink } = match ready.await {
             Ok(connection) => connection,
             Err(outcome) => return (self, None, outcome),
         };
@@ -123,38 +123,48 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             None => self.encode_and_write(&sink, session, &DedupePlan::default()).await,
             Some(inbox) => self.without_duplicates(&inbox, &sink, session).await,
         };
-        (self, session.map(|session| Connection { session, sink }), outcome)
+        (self, session.map(|session| SinkConnection { session, sink }), outcome)
     }
 
     pub(super) async fn encode_and_write(
         &mut self,
-        sink: &Opened<K>,
+        sink: &OpenedSink<K>,
         session: S::Session,
-        sifted: &DedupePlan,
-    ) -> (Outcome, Option<S::Session>) {
+        dedupe_plan: &DedupePlan,
+    ) -> (TransactionOutcome, Option<S::Session>) {
         let began = Instant::now();
         match sink.encode::<S>(&mut self.batch) {
             Ok(()) => {}
-            Err(_) if are_unfetched(self.batch.parts()) => return (Outcome::Unfetched, Some(session)),
-            Err(SinkError::Bad(records)) => return (Outcome::Bad(records), Some(session)),
-            Err(SinkError::Failed(failure)) => return (Outcome::RolledBack(failure.context("encode")), None),
+            Err(_) if are_unfetched(self.batch.parts()) => {
+                return (TransactionOutcome::SchemasMissing, Some(session));
+            }
+            Err(SinkError::Bad(records)) => return (TransactionOutcome::Bad(records), Some(session)),
+            Err(SinkError::Failed(failure)) => {
+                return (TransactionOutcome::RolledBack(failure.context("encode")), None);
+            }
         }
-        let session = match self.outlasted(session, began.elapsed()).await {
+        let session = match self.session_after_encoding(session, began.elapsed()).await {
             Ok(session) => session,
-            Err(failure) => return (Outcome::RolledBack(failure), None),
+            Err(failure) => return (TransactionOutcome::RolledBack(failure), None),
         };
-        let mut took = Took::default();
-        let ended = transaction(self, &*sink.sink, session, &sifted.new, &mut took).await;
+        let mut took = PhaseDurations::default();
+        let ended = transaction(self, &*sink.sink, session, &dedupe_plan.new, &mut took).await;
         self.took = took;
         match ended {
-            (Outcome::Bad(refused), session) => (Outcome::Bad(sifted.certain(refused)), session),
+            (TransactionOutcome::Bad(refused), session) => {
+                (TransactionOutcome::Bad(dedupe_plan.certain(refused)), session)
+            }
             ended => ended,
         }
     }
 
     /// Returns the session if it is still open after encoding. Otherwise returns a timeout, so that the batch
     /// is halved. A plain retry would open a new sink, which would take just as long to encode the batch.
-    async fn outlasted(&self, session: S::Session, encoding: Duration) -> Result<S::Session, Failure> {
+    async fn session_after_encoding(
+        &self,
+        session: S::Session,
+        encoding: Duration,
+    ) -> Result<S::Session, Failure> {
         if encoding < LONG_ENCODE {
             return Ok(session);
         }
@@ -174,14 +184,14 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
     /// Returns the given connection or a new one, with the sink opened for all topics of the batch.
     pub(super) async fn connected(
         &self,
-        connection: Option<Connection<S, K>>,
-    ) -> Result<Connection<S, K>, Failure> {
+        connection: Option<SinkConnection<S, K>>,
+    ) -> Result<SinkConnection<S, K>, Failure> {
         let mut wanted = self.topics();
-        if let Some(Connection { session, sink }) = connection
+        if let Some(SinkConnection { session, sink }) = connection
             && let Some(session) = self.rested(session).await
         {
             if !self.reread && wanted.is_subset(&sink.topics) {
-                return Ok(Connection { session, sink });
+                return Ok(SinkConnection { session, sink });
             }
             wanted.extend(sink.topics.iter().cloned());
             let before = (!self.reread).then_some(&*sink.sink);
@@ -210,16 +220,16 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         session: Option<S::Session>,
         before: Option<&K>,
         topics: &BTreeSet<String>,
-    ) -> Result<Connection<S, K>, Failure> {
+    ) -> Result<SinkConnection<S, K>, Failure> {
         let opening = async {
             let session = match session {
                 Some(session) => session,
                 None => self.store.connect().await.map_err(refused_while_running)?,
             };
             let config = (self.config)().map_err(refused_while_running)?;
-            open_behind::<S, K>(&self.store, session, before, config, topics)
+            open_reusing::<S, K>(&self.store, session, before, config, topics)
                 .await
-                .map_err(sick_while_running)
+                .map_err(object_error_while_running)
         };
         let (session, sink) = match tokio::time::timeout(self.call_max, opening).await {
             Ok(answer) => answer?,
@@ -228,8 +238,8 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             }
         };
         let sink =
-            Opened { sink: Arc::new(sink), topics: Arc::new(topics.clone()), number: self.next_number };
-        Ok(Connection { session, sink })
+            OpenedSink { sink: Arc::new(sink), topics: Arc::new(topics.clone()), number: self.next_number };
+        Ok(SinkConnection { session, sink })
     }
 }
 
@@ -240,10 +250,10 @@ pub async fn open_on<S: Store, K: Sink<S>>(
     config: K::Config,
     topics: &BTreeSet<String>,
 ) -> Result<(S::Session, K), Failure> {
-    open_behind(store, session, None, config, topics).await
+    open_reusing(store, session, None, config, topics).await
 }
 
-async fn open_behind<S: Store, K: Sink<S>>(
+async fn open_reusing<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     session: S::Session,
     before: Option<&K>,
@@ -278,7 +288,7 @@ fn refused_while_running(failure: Failure) -> Failure {
 
 /// Turns a failure that would prevent a start into `SickObject`. A running sink waits for the affected table,
 /// and other tables continue.
-fn sick_while_running(failure: Failure) -> Failure {
+fn object_error_while_running(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal | Class::StaleCatalog | Class::BadRecord => {
             Failure { class: Class::SickObject, ..failure }

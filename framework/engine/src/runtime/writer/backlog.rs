@@ -12,7 +12,7 @@ use crate::model::batch::{Batch, Part};
 use crate::model::record::TopicPartition;
 
 /// The closed batches that wait to be written, in order.
-pub(crate) struct Backlog {
+pub(crate) struct BatchBacklog {
     waiting: VecDeque<Batch>,
     bytes: usize,
     /// Draining stops when the waiting batches hold this many payload bytes.
@@ -21,7 +21,7 @@ pub(crate) struct Backlog {
     draining: bool,
 }
 
-impl Backlog {
+impl BatchBacklog {
     pub(crate) fn new(limit: usize) -> Self {
         Self { waiting: VecDeque::new(), bytes: 0, limit, draining: true }
     }
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn the_queue_is_drained_to_its_end_and_then_left_until_nothing_waits() {
-        let mut backlog = Backlog::new(1_000_000);
+        let mut backlog = BatchBacklog::new(1_000_000);
         backlog.push(batch(&[0]));
         backlog.push(batch(&[0]));
         assert!(backlog.may_drain(), "the queue has not been found empty");
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn a_full_backlog_is_run_down_before_more_is_taken() {
-        let mut backlog = Backlog::new(15);
+        let mut backlog = BatchBacklog::new(15);
         backlog.push(batch(&[0]));
         assert!(backlog.may_drain());
         backlog.push(batch(&[1]));
@@ -129,7 +129,7 @@ mod tests {
 
     #[test]
     fn a_partition_that_leaves_takes_its_records_out_of_every_batch() {
-        let mut backlog = Backlog::new(1_000_000);
+        let mut backlog = BatchBacklog::new(1_000_000);
         backlog.push(batch(&[0, 1]));
         backlog.push(batch(&[1]));
         backlog.drained();

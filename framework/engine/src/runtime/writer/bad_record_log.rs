@@ -23,11 +23,11 @@ const FIELDS_MAX: usize = 100;
 
 /// The rate limit for logging bad records and the warnings already logged. The writers of a sink share it.
 #[derive(Debug, Default)]
-pub(crate) struct BadRecordLog(Mutex<Window>, Mutex<Remarks>);
+pub(crate) struct BadRecordLog(Mutex<RateLimitWindow>, Mutex<FieldWarnings>);
 
 /// The field warnings that were logged, and when records were last sampled.
 #[derive(Debug, Default)]
-struct Remarks {
+struct FieldWarnings {
     /// When a small and a large batch were last sampled. They are timed separately, so that sampling a single
     /// record does not delay sampling a large batch, which reveals more.
     looked: [Option<Instant>; 2],
@@ -37,7 +37,7 @@ struct Remarks {
 
 impl BadRecordLog {
     /// Logs skipped or dead-lettered records, within the rate limit.
-    pub(crate) fn aside<'b>(
+    pub(crate) fn log_bad_records<'b>(
         &self,
         policy: OnBadRecord,
         records: impl Iterator<Item = &'b BadRecord>,
@@ -45,15 +45,15 @@ impl BadRecordLog {
     ) {
         let mut window = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for bad in records {
-            window.rest(now);
-            if window.takes(now) {
+            window.flush_if_ended(now);
+            if window.try_count(now) {
                 line(policy, bad);
             }
         }
     }
 
     /// Returns whether it is time to sample records again, and restarts the timer if so.
-    pub(crate) fn looks(&self, at_many: bool, now: Instant) -> bool {
+    pub(crate) fn is_sample_due(&self, at_many: bool, now: Instant) -> bool {
         let mut remarks = self.1.lock().unwrap_or_else(PoisonError::into_inner);
         let looked = &mut remarks.looked[usize::from(at_many)];
         let due = looked.is_none_or(|last| now.saturating_duration_since(last) >= REMARKS_EVERY);
@@ -79,8 +79,8 @@ impl BadRecordLog {
     }
 
     /// Logs how many bad records were left out of the log, if the current window has ended. Call this often.
-    pub(crate) fn rest(&self, now: Instant) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).rest(now);
+    pub(crate) fn flush_if_ended(&self, now: Instant) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).flush_if_ended(now);
     }
 }
 
@@ -110,15 +110,15 @@ fn line(policy: OnBadRecord, bad: &BadRecord) {
 }
 
 #[derive(Debug, Default)]
-struct Window {
+struct RateLimitWindow {
     began: Option<Instant>,
     lines: usize,
     left_out: usize,
 }
 
-impl Window {
+impl RateLimitWindow {
     /// Counts a bad record, and returns whether it may still be logged in this window.
-    fn takes(&mut self, now: Instant) -> bool {
+    fn try_count(&mut self, now: Instant) -> bool {
         self.began.get_or_insert(now);
         let room = self.lines < LINES_MAX;
         if room {
@@ -130,7 +130,7 @@ impl Window {
     }
 
     /// Closes the window if it has ended, and returns how many records it left out of the log.
-    fn rest(&mut self, now: Instant) -> usize {
+    fn flush_if_ended(&mut self, now: Instant) -> usize {
         if self.began.is_some_and(|began| now.saturating_duration_since(began) >= WINDOW) {
             self.close()
         } else {
@@ -156,7 +156,7 @@ mod tests {
     fn records_are_looked_at_now_and_then() {
         let (told, began) = (BadRecordLog::default(), Instant::now());
         for at_many in [false, true] {
-            let looks = |after| told.looks(at_many, began + after);
+            let looks = |after| told.is_sample_due(at_many, began + after);
             assert!(looks(Duration::ZERO) && !looks(Duration::ZERO) && !looks(REMARKS_EVERY / 2));
             assert!(looks(REMARKS_EVERY));
         }
@@ -169,13 +169,13 @@ mod tests {
 
     #[test]
     fn a_few_lines_a_second_and_then_how_many_more_there_were() {
-        let (mut window, began) = (Window::default(), Instant::now());
-        let lines = (0..100).filter(|_| window.takes(began)).count();
+        let (mut window, began) = (RateLimitWindow::default(), Instant::now());
+        let lines = (0..100).filter(|_| window.try_count(began)).count();
         assert_eq!(lines, LINES_MAX);
-        assert_eq!(window.rest(began + WINDOW / 2), 0, "not yet");
-        assert_eq!(window.rest(began + WINDOW), 100 - LINES_MAX);
-        assert_eq!(window.rest(began + WINDOW), 0, "told once");
-        assert!(window.takes(began + WINDOW));
-        assert_eq!(window.rest(began + 3 * WINDOW), 0, "nothing was left out");
+        assert_eq!(window.flush_if_ended(began + WINDOW / 2), 0, "not yet");
+        assert_eq!(window.flush_if_ended(began + WINDOW), 100 - LINES_MAX);
+        assert_eq!(window.flush_if_ended(began + WINDOW), 0, "told once");
+        assert!(window.try_count(began + WINDOW));
+        assert_eq!(window.flush_if_ended(began + 3 * WINDOW), 0, "nothing was left out");
     }
 }

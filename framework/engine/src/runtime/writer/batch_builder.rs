@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::record::TopicPartition;
 use crate::model::settings::BatchLimits;
-use crate::runtime::writer::buffered::First;
+use crate::runtime::writer::buffered::FirstRecordTime;
 
 /// The minimum time between transactions that only advance offsets and write no rows.
 const PROGRESS_EVERY: Duration = Duration::from_secs(1);
@@ -156,9 +156,9 @@ impl BatchBuilder {
     }
 
     /// Iterates over the partitions, each with its number of collected records and the first of them.
-    pub(crate) fn held(&self) -> impl Iterator<Item = (&TopicPartition, usize, Option<First>)> {
+    pub(crate) fn held(&self) -> impl Iterator<Item = (&TopicPartition, usize, Option<FirstRecordTime>)> {
         self.builders.iter().map(|builder| {
-            let first = builder.first().map(|(from, timestamp)| First { from, timestamp });
+            let first = builder.first().map(|(from, timestamp)| FirstRecordTime { from, timestamp });
             (builder.place(), builder.len(), first)
         })
     }
@@ -169,34 +169,34 @@ mod tests {
     use super::*;
 
     /// Adds the records `from..to` of a partition.
-    fn gather(gathering: &mut BatchBuilder, partition: i32, from: i64, to: i64) {
-        let place = gathering.place("t", partition);
+    fn gather(batch_builder: &mut BatchBuilder, partition: i32, from: i64, to: i64) {
+        let place = batch_builder.place("t", partition);
         for offset in from..to {
-            gathering.builder(&place, from).push(offset, None, None, None, Some(b"v"), []);
-            gathering.pushed(1, Instant::now());
+            batch_builder.builder(&place, from).push(offset, None, None, None, Some(b"v"), []);
+            batch_builder.pushed(1, Instant::now());
         }
     }
 
     #[test]
     fn c111_a_record_that_was_taken_and_did_not_arrive_is_missed_by_the_next() {
         let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
-        let mut gathering = BatchBuilder::new(limits);
-        gather(&mut gathering, 0, 0, 10);
-        let place = gathering.place("t", 0);
-        assert!(gathering.follow(&place, 10).is_ok());
-        assert_eq!(gathering.follow(&place, 20).err(), Some(10), "10 to 19 were taken");
-        assert_eq!(closed(&mut gathering), [(0, 0, 10, 10)], "what stands before them is whole");
+        let mut batch_builder = BatchBuilder::new(limits);
+        gather(&mut batch_builder, 0, 0, 10);
+        let place = batch_builder.place("t", 0);
+        assert!(batch_builder.follow(&place, 10).is_ok());
+        assert_eq!(batch_builder.follow(&place, 20).err(), Some(10), "10 to 19 were taken");
+        assert_eq!(closed(&mut batch_builder), [(0, 0, 10, 10)], "what stands before them is whole");
     }
 
     #[test]
     fn gathering_costs_no_allocation_for_a_record() {
-        let mut gathering =
+        let mut batch_builder =
             BatchBuilder::new(BatchLimits { rows: 10_000, bytes: 1 << 20, linger: Duration::ZERO });
         let mut batch = |from: i64| {
             for offset in from..from + 1000 {
-                (0..2).for_each(|partition| gather(&mut gathering, partition, offset, offset + 1));
+                (0..2).for_each(|partition| gather(&mut batch_builder, partition, offset, offset + 1));
             }
-            gathering.take_parts(Instant::now());
+            batch_builder.take_parts(Instant::now());
         };
         batch(0);
         let count = allocation_counter::measure(|| batch(1000)).count_total;
@@ -206,34 +206,34 @@ mod tests {
     #[test]
     fn a_timer_that_is_late_does_not_lengthen_the_linger() {
         let linger = Duration::from_millis(5);
-        let mut gathering = BatchBuilder::new(BatchLimits { rows: 10, bytes: 100, linger });
+        let mut batch_builder = BatchBuilder::new(BatchLimits { rows: 10, bytes: 100, linger });
         let first = Instant::now();
-        gathering.pushed(1, first);
-        assert_eq!(gathering.due().map(|due| due + TIMER_STEP), Some(first + linger));
+        batch_builder.pushed(1, first);
+        assert_eq!(batch_builder.due().map(|due| due + TIMER_STEP), Some(first + linger));
     }
 
-    fn closed(gathering: &mut BatchBuilder) -> Vec<(i32, i64, i64, usize)> {
+    fn closed(batch_builder: &mut BatchBuilder) -> Vec<(i32, i64, i64, usize)> {
         let told = |part: &Part| {
             let interval = part.interval();
             (part.topic_partition().partition, interval.from, interval.to, part.len())
         };
-        gathering.take_parts(Instant::now()).iter().map(told).collect()
+        batch_builder.take_parts(Instant::now()).iter().map(told).collect()
     }
 
     #[test]
     fn what_was_discarded_does_not_come_back() {
         let limits = BatchLimits { rows: 10, bytes: 100, linger: Duration::ZERO };
-        let mut gathering = BatchBuilder::new(limits);
-        gather(&mut gathering, 0, 5, 10);
-        gather(&mut gathering, 1, 0, 4);
-        let place = gathering.place("t", 0);
-        assert_eq!(gathering.discard(&place), 5);
-        assert!(!gathering.is_full());
+        let mut batch_builder = BatchBuilder::new(limits);
+        gather(&mut batch_builder, 0, 5, 10);
+        gather(&mut batch_builder, 1, 0, 4);
+        let place = batch_builder.place("t", 0);
+        assert_eq!(batch_builder.discard(&place), 5);
+        assert!(!batch_builder.is_full());
         // The partition comes back at the offset where it was.
-        gather(&mut gathering, 0, 5, 8);
+        gather(&mut batch_builder, 0, 5, 8);
         // The other partition continues where it was, although its builder has moved.
-        gather(&mut gathering, 1, 4, 6);
-        assert_eq!(closed(&mut gathering), [(0, 5, 8, 3), (1, 0, 6, 6)]);
-        assert_eq!(closed(&mut gathering), []);
+        gather(&mut batch_builder, 1, 4, 6);
+        assert_eq!(closed(&mut batch_builder), [(0, 5, 8, 3), (1, 0, 6, 6)]);
+        assert_eq!(closed(&mut batch_builder), []);
     }
 }

@@ -19,15 +19,15 @@ const EVERY: Duration = Duration::from_millis(100);
 
 /// The timestamp of the first record at or after an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct First {
+pub(crate) struct FirstRecordTime {
     /// An offset such that no other record lies between it and the record.
     pub(crate) from: i64,
     /// The record's timestamp, in milliseconds since the Unix epoch.
     pub(crate) timestamp: Option<i64>,
 }
 
-impl First {
-    fn of(part: &Part) -> Option<Self> {
+impl FirstRecordTime {
+    fn from_part(part: &Part) -> Option<Self> {
         Some(Self { from: part.interval().from, timestamp: part.first_timestamp()? })
     }
 }
@@ -37,23 +37,23 @@ impl First {
 pub(crate) struct BufferedRecords {
     /// The number of records that have been read but not committed.
     pub(crate) records: usize,
-    firsts: Vec<First>,
+    firsts: Vec<FirstRecordTime>,
 }
 
 impl BufferedRecords {
     /// Returns the first uncommitted record, given the stored offset.
-    pub(crate) fn first_at(&self, stored: i64) -> Option<First> {
+    pub(crate) fn first_at(&self, stored: i64) -> Option<FirstRecordTime> {
         self.firsts.iter().find(|first| first.from == stored).copied()
     }
 
-    fn add(&mut self, records: usize, first: Option<First>) {
+    fn add(&mut self, records: usize, first: Option<FirstRecordTime>) {
         self.records += records;
         self.firsts.extend(first);
     }
 }
 
 /// The published view of a writer's uncommitted records, which other threads read.
-pub(crate) type Buffered = Arc<Mutex<HashMap<TopicPartition, BufferedRecords>>>;
+pub(crate) type SharedBufferedRecords = Arc<Mutex<HashMap<TopicPartition, BufferedRecords>>>;
 
 /// The writer thread's own bookkeeping of its uncommitted records.
 #[derive(Debug, Default)]
@@ -62,15 +62,15 @@ pub(crate) struct BufferedCounts {
     running: HashMap<TopicPartition, BufferedRecords>,
     /// The timestamps that are still known for partitions that the writer gave up. A stopped partition waits
     /// at a record whose timestamp we have seen.
-    known: HashMap<TopicPartition, Vec<First>>,
-    shared: Buffered,
+    known: HashMap<TopicPartition, Vec<FirstRecordTime>>,
+    shared: SharedBufferedRecords,
     changed: bool,
     published: Option<Instant>,
 }
 
 impl BufferedCounts {
     /// Returns the handle through which other threads read the published counts.
-    pub(crate) fn shared(&self) -> Buffered {
+    pub(crate) fn shared(&self) -> SharedBufferedRecords {
         Arc::clone(&self.shared)
     }
 
@@ -83,8 +83,10 @@ impl BufferedCounts {
     pub(crate) fn begin(&mut self, parts: &[Part]) {
         self.changed = true;
         for part in parts {
-            let held =
-                BufferedRecords { records: part.read(), firsts: First::of(part).into_iter().collect() };
+            let held = BufferedRecords {
+                records: part.read(),
+                firsts: FirstRecordTime::from_part(part).into_iter().collect(),
+            };
             self.running.insert(part.topic_partition().clone(), held);
         }
     }
@@ -92,7 +94,8 @@ impl BufferedCounts {
     /// Notes the first records of a transaction, which may start later than its batch did.
     pub(crate) fn run(&mut self, parts: &[Part]) {
         for part in parts {
-            let (Some(held), Some(first)) = (self.running.get_mut(part.topic_partition()), First::of(part))
+            let (Some(held), Some(first)) =
+                (self.running.get_mut(part.topic_partition()), FirstRecordTime::from_part(part))
             else {
                 continue;
             };
@@ -110,7 +113,7 @@ impl BufferedCounts {
             let first = records.iter().filter(|bad| bad.place == *place).map(|bad| bad.offset).min();
             let Some((_, from_bad)) = first.and_then(|offset| part.before(offset)) else { continue };
             let known = self.known.entry(place.clone()).or_default();
-            known.extend(First::of(&from_bad).filter(|first| !known.contains(first)));
+            known.extend(FirstRecordTime::from_part(&from_bad).filter(|first| !known.contains(first)));
             // Publish this before the stop is reported. Otherwise a partition that waits at an old record
             // would look as if it had caught up.
             (self.changed, self.published) = (true, None);
@@ -137,7 +140,8 @@ impl BufferedCounts {
         self.changed = true;
         if let Some(held) = self.running.remove(place) {
             let known = self.known.entry(place.clone()).or_default();
-            let new: Vec<First> = held.firsts.into_iter().filter(|first| !known.contains(first)).collect();
+            let new: Vec<FirstRecordTime> =
+                held.firsts.into_iter().filter(|first| !known.contains(first)).collect();
             known.extend(new);
         }
     }
@@ -150,13 +154,17 @@ impl BufferedCounts {
     }
 
     /// Publishes the counts if they have changed, at most once per [`EVERY`].
-    pub(crate) fn publish<'a>(&mut self, gathering: &BatchBuilder, ready: impl Iterator<Item = &'a Part>) {
+    pub(crate) fn publish<'a>(
+        &mut self,
+        batch_builder: &BatchBuilder,
+        ready: impl Iterator<Item = &'a Part>,
+    ) {
         if !self.changed || self.published.is_some_and(|at| at.elapsed() < EVERY) {
             return;
         }
         self.changed = false;
         self.published = Some(Instant::now());
-        let all = self.all(gathering, ready);
+        let all = self.all(batch_builder, ready);
         *self.shared.lock().unwrap_or_else(PoisonError::into_inner) = all;
     }
 
@@ -168,14 +176,16 @@ impl BufferedCounts {
 
     fn all<'a>(
         &self,
-        gathering: &BatchBuilder,
+        batch_builder: &BatchBuilder,
         ready: impl Iterator<Item = &'a Part>,
     ) -> HashMap<TopicPartition, BufferedRecords> {
         let mut all = self.running.clone();
         for part in ready {
-            all.entry(part.topic_partition().clone()).or_default().add(part.read(), First::of(part));
+            all.entry(part.topic_partition().clone())
+                .or_default()
+                .add(part.read(), FirstRecordTime::from_part(part));
         }
-        for (place, records, first) in gathering.held() {
+        for (place, records, first) in batch_builder.held() {
             all.entry(place.clone()).or_default().add(records, first);
         }
         for (place, firsts) in &self.known {
@@ -203,12 +213,16 @@ mod tests {
         Part::whole(Arc::new(slice.build()))
     }
 
-    fn gathering() -> BatchBuilder {
+    fn batch_builder() -> BatchBuilder {
         BatchBuilder::new(BatchLimits { rows: 100, bytes: 1000, linger: Duration::ZERO })
     }
 
-    fn held(holdings: &BufferedCounts, gathering: &BatchBuilder, ready: &[Part]) -> BufferedRecords {
-        holdings.all(gathering, ready.iter()).remove(&place()).unwrap_or_default()
+    fn held(
+        buffered_counts: &BufferedCounts,
+        batch_builder: &BatchBuilder,
+        ready: &[Part],
+    ) -> BufferedRecords {
+        buffered_counts.all(batch_builder, ready.iter()).remove(&place()).unwrap_or_default()
     }
 
     fn time_at(held: &BufferedRecords, stored: i64) -> Option<i64> {
@@ -217,26 +231,26 @@ mod tests {
 
     #[test]
     fn records_run_ready_and_gathered_are_counted_and_each_first_is_known() {
-        let (mut holdings, mut gathering) = (BufferedCounts::default(), gathering());
-        holdings.begin(&[part(5, &[7, 8])]);
+        let (mut buffered_counts, mut batch_builder) = (BufferedCounts::default(), batch_builder());
+        buffered_counts.begin(&[part(5, &[7, 8])]);
         let ready = [part(9, &[9])];
-        gathering.follow(&place(), 10).unwrap().push(12, Some(120), None, None, None, []);
-        let all = held(&holdings, &gathering, &ready);
+        batch_builder.follow(&place(), 10).unwrap().push(12, Some(120), None, None, None, []);
+        let all = held(&buffered_counts, &batch_builder, &ready);
         assert_eq!(all.records, 4);
         // Offsets 5 and 6 carry no record: the first at or after 5 is 7.
         assert_eq!([5, 9, 10].map(|stored| time_at(&all, stored)), [Some(70), Some(90), Some(120)]);
         assert_eq!(all.first_at(7), None);
 
-        holdings.stored(&place(), 9, 2);
-        let all = held(&holdings, &gathering, &ready);
+        buffered_counts.stored(&place(), 9, 2);
+        let all = held(&buffered_counts, &batch_builder, &ready);
         assert_eq!((all.records, time_at(&all, 9)), (2, Some(90)));
     }
 
     #[test]
     fn a_stopped_partition_is_known_by_the_record_at_which_it_stands() {
-        let (mut holdings, gathering) = (BufferedCounts::default(), gathering());
+        let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let whole = part(0, &[0, 1, 2, 3]);
-        holdings.begin(std::slice::from_ref(&whole));
+        buffered_counts.begin(std::slice::from_ref(&whole));
         let bad = |offset| BadRecord {
             place: place(),
             offset,
@@ -246,37 +260,37 @@ mod tests {
             table: None,
             column: None,
         };
-        holdings.bad(std::slice::from_ref(&whole), &[bad(3), bad(2)]);
+        buffered_counts.bad(std::slice::from_ref(&whole), &[bad(3), bad(2)]);
         let (before, _) = whole.before(2).unwrap();
-        holdings.discard(&place());
-        holdings.run(&[before]);
-        holdings.stored(&place(), 2, 2);
-        let all = held(&holdings, &gathering, &[]);
+        buffered_counts.discard(&place());
+        buffered_counts.run(&[before]);
+        buffered_counts.stored(&place(), 2, 2);
+        let all = held(&buffered_counts, &batch_builder, &[]);
         assert_eq!((all.records, time_at(&all, 2), all.first_at(0)), (0, Some(20), None));
-        holdings.hand_over(&place());
-        assert_eq!(held(&holdings, &gathering, &[]), BufferedRecords::default());
+        buffered_counts.hand_over(&place());
+        assert_eq!(held(&buffered_counts, &batch_builder, &[]), BufferedRecords::default());
     }
 
     #[test]
     fn a_batch_that_is_run_in_halves_keeps_its_rest() {
-        let (mut holdings, gathering) = (BufferedCounts::default(), gathering());
+        let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let whole = part(0, &[0, 1, 2, 3]);
-        holdings.begin(std::slice::from_ref(&whole));
+        buffered_counts.begin(std::slice::from_ref(&whole));
         let (left, right) = whole.halves().unwrap();
-        holdings.run(&[left]);
-        holdings.stored(&place(), 2, 2);
-        holdings.run(&[right]);
-        let all = held(&holdings, &gathering, &[]);
+        buffered_counts.run(&[left]);
+        buffered_counts.stored(&place(), 2, 2);
+        buffered_counts.run(&[right]);
+        let all = held(&buffered_counts, &batch_builder, &[]);
         assert_eq!((all.records, time_at(&all, 2)), (2, Some(20)));
     }
 
     #[test]
     fn a_record_without_a_time_is_known_to_have_none() {
-        let (mut holdings, gathering) = (BufferedCounts::default(), gathering());
+        let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let mut slice = SliceBuilder::new(place(), 0);
         slice.push(0, None, None, None, None, []);
-        holdings.begin(&[Part::whole(Arc::new(slice.build()))]);
-        let first = held(&holdings, &gathering, &[]).first_at(0);
-        assert_eq!(first, Some(First { from: 0, timestamp: None }));
+        buffered_counts.begin(&[Part::whole(Arc::new(slice.build()))]);
+        let first = held(&buffered_counts, &batch_builder, &[]).first_at(0);
+        assert_eq!(first, Some(FirstRecordTime { from: 0, timestamp: None }));
     }
 }

@@ -14,9 +14,9 @@ use crate::model::error::Class;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::suspicion::Suspicion;
-use crate::runtime::writer::attempt::{Attempt, Connection};
-use crate::runtime::writer::state::{Evidence, Finding};
-use crate::runtime::writer::transaction::{Outcome, trial};
+use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
+use crate::runtime::writer::state::{ControlEvidence, ExaminationFinding};
+use crate::runtime::writer::transaction::{TransactionOutcome, trial};
 
 /// The number of transactions in one comparison. An error that strikes at random passes all of them with a
 /// probability of at most 1 in 65,536.
@@ -25,11 +25,11 @@ const TRIALS: u32 = 16;
 const CANDIDATES_MAX: usize = 10_000;
 
 /// The connection if it can be used again, and the records that were found to fail alone.
-pub(super) type Examined<S, K> = (Option<Connection<S, K>>, Vec<Finding>);
+pub(super) type ExaminationResult<S, K> = (Option<SinkConnection<S, K>>, Vec<ExaminationFinding>);
 
 /// The result of writing one record.
 #[derive(PartialEq, Eq)]
-enum Trial {
+enum TrialResult {
     Written,
     /// It failed with the unexplained error that has this code.
     Failed(String),
@@ -38,72 +38,77 @@ enum Trial {
 }
 
 /// The examination cannot continue, for example because the connection was lost or other records fail too.
-struct Inconclusive;
+struct ExaminationAborted;
 
-struct Examination<S: Store, K: Sink<S>> {
-    attempt: Attempt<S, K>,
-    connection: Option<Connection<S, K>>,
+struct RecordExamination<S: Store, K: Sink<S>> {
+    attempt: WriteAttempt<S, K>,
+    connection: Option<SinkConnection<S, K>>,
     /// The parts from which controls are taken.
     parts: Vec<Part>,
 }
 
 /// Examines the records of the attempt's batch. Controls come from that batch and from `others`.
 pub(super) async fn examine<S: Store, K: Sink<S>>(
-    attempt: Attempt<S, K>,
-    connection: Option<Connection<S, K>>,
+    attempt: WriteAttempt<S, K>,
+    connection: Option<SinkConnection<S, K>>,
     others: Vec<Part>,
-) -> Examined<S, K> {
+) -> ExaminationResult<S, K> {
     let parts = attempt.batch.parts();
     let suspects: Vec<Part> = parts
         .iter()
         .flat_map(|part| part.records().filter_map(|record| part.only(record.offset())))
         .collect();
     let parts = parts.iter().cloned().chain(others).collect();
-    let mut examination = Examination { attempt, connection, parts };
+    let mut examination = RecordExamination { attempt, connection, parts };
     let mut findings = Vec::new();
     for suspect in &suspects {
         match examination.judge(suspect).await {
             Ok(finding) => findings.extend(finding),
-            Err(Inconclusive) => break,
+            Err(ExaminationAborted) => break,
         }
     }
     (examination.connection, findings)
 }
 
-impl<S: Store, K: Sink<S>> Examination<S, K> {
+impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
     /// Returns a finding if the record fails alone and no comparison speaks against it being the cause.
-    async fn judge(&mut self, suspect: &Part) -> Result<Option<Finding>, Inconclusive> {
-        let Trial::Failed(code) = self.write(suspect).await? else { return Ok(None) };
-        let (mut evidence, mut others_fail) = (Evidence::NoComparison, false);
+    async fn judge(&mut self, suspect: &Part) -> Result<Option<ExaminationFinding>, ExaminationAborted> {
+        let TrialResult::Failed(code) = self.write(suspect).await? else { return Ok(None) };
+        let (mut evidence, mut others_fail) = (ControlEvidence::NoComparison, false);
         for control in self.controls(suspect) {
             match self.write(&control).await? {
-                Trial::Written => {
+                TrialResult::Written => {
                     self.compare(suspect, &control, &code).await?;
-                    (evidence, others_fail) = (Evidence::OthersPass, false);
+                    (evidence, others_fail) = (ControlEvidence::OthersPass, false);
                     break;
                 }
-                Trial::Failed(_) => others_fail = true,
-                Trial::Irrelevant => {}
+                TrialResult::Failed(_) => others_fail = true,
+                TrialResult::Irrelevant => {}
             }
         }
         if others_fail {
-            return Err(Inconclusive);
+            return Err(ExaminationAborted);
         }
         let (place, offset) = (suspect.topic_partition().clone(), suspect.interval().from);
-        Ok(Some(Finding { place, offset, code, evidence }))
+        Ok(Some(ExaminationFinding { place, offset, code, evidence }))
     }
 
     /// Runs the remaining trials after the suspect has failed once and the control has passed once. They
     /// follow the Thue-Morse sequence, which has no period that a recurring error could keep in step with.
-    async fn compare(&mut self, suspect: &Part, control: &Part, code: &str) -> Result<(), Inconclusive> {
+    async fn compare(
+        &mut self,
+        suspect: &Part,
+        control: &Part,
+        code: &str,
+    ) -> Result<(), ExaminationAborted> {
         for number in 2..TRIALS {
             let (record, expected) = if number.count_ones().is_multiple_of(2) {
-                (suspect, Trial::Failed(code.to_owned()))
+                (suspect, TrialResult::Failed(code.to_owned()))
             } else {
-                (control, Trial::Written)
+                (control, TrialResult::Written)
             };
             if self.write(record).await? != expected {
-                return Err(Inconclusive);
+                return Err(ExaminationAborted);
             }
         }
         Ok(())
@@ -148,33 +153,35 @@ impl<S: Store, K: Sink<S>> Examination<S, K> {
     }
 
     /// Writes one record in a transaction that is rolled back.
-    async fn write(&mut self, record: &Part) -> Result<Trial, Inconclusive> {
+    async fn write(&mut self, record: &Part) -> Result<TrialResult, ExaminationAborted> {
         self.attempt.batch = batch_of(record);
         let gate = Arc::clone(&self.attempt.gate);
-        let Connection { session, sink } = tokio::select! {
+        let SinkConnection { session, sink } = tokio::select! {
             biased;
-            () = gate.withdrawn() => return Err(Inconclusive),
-            connected = self.attempt.connected(self.connection.take()) => connected.map_err(|_| Inconclusive)?,
+            () = gate.withdrawn() => return Err(ExaminationAborted),
+            connected = self.attempt.connected(self.connection.take()) => connected.map_err(|_| ExaminationAborted)?,
         };
         self.attempt.sink = Some(sink.clone());
         if sink.encode::<S>(&mut self.attempt.batch).is_err() {
-            self.connection = Some(Connection { session, sink });
-            return Ok(Trial::Irrelevant);
+            self.connection = Some(SinkConnection { session, sink });
+            return Ok(TrialResult::Irrelevant);
         }
         let (result, session) = trial(&self.attempt, &*sink.sink, session).await;
-        self.connection = session.map(|session| Connection { session, sink });
+        self.connection = session.map(|session| SinkConnection { session, sink });
         match result {
             Ok(topics) if topics.iter().any(|topic| topic.counts.records + topic.counts.deleted > 0) => {
-                Ok(Trial::Written)
+                Ok(TrialResult::Written)
             }
-            Ok(_) | Err(Outcome::Bad(_) | Outcome::Unfetched) => Ok(Trial::Irrelevant),
-            Err(Outcome::RolledBack(failure)) => match failure.suspicion() {
-                Some((Suspicion::Unexplained, code)) => Ok(Trial::Failed(code.to_owned())),
-                Some((Suspicion::MissingObject, _)) => Ok(Trial::Irrelevant),
-                None if failure.class == Class::BadRecord => Ok(Trial::Irrelevant),
-                None => Err(Inconclusive),
+            Ok(_) | Err(TransactionOutcome::Bad(_) | TransactionOutcome::SchemasMissing) => {
+                Ok(TrialResult::Irrelevant)
+            }
+            Err(TransactionOutcome::RolledBack(failure)) => match failure.suspicion() {
+                Some((Suspicion::Unexplained, code)) => Ok(TrialResult::Failed(code.to_owned())),
+                Some((Suspicion::MissingObject, _)) => Ok(TrialResult::Irrelevant),
+                None if failure.class == Class::BadRecord => Ok(TrialResult::Irrelevant),
+                None => Err(ExaminationAborted),
             },
-            Err(_) => Err(Inconclusive),
+            Err(_) => Err(ExaminationAborted),
         }
     }
 }

@@ -11,12 +11,12 @@ const WITHDRAWN: u8 = 2;
 /// Decides atomically whether a transaction sends COMMIT or is withdrawn. The transaction shares it with its
 /// writer, which withdraws the transaction when one of its partitions is taken away.
 #[derive(Debug, Default)]
-pub struct Gate {
+pub struct CommitGate {
     state: AtomicU8,
     changed: Notify,
 }
 
-impl Gate {
+impl CommitGate {
     /// Withdraws the transaction unless COMMIT was sent.
     pub fn withdraw(&self) {
         if self.turn(WITHDRAWN) {
@@ -54,15 +54,15 @@ impl Gate {
 
 #[cfg(test)]
 mod tests {
-    use super::Gate;
+    use super::CommitGate;
 
     #[test]
     fn commit_and_withdrawal_exclude_each_other() {
-        let gate = Gate::default();
+        let gate = CommitGate::default();
         assert!(gate.pass());
         gate.withdraw();
         assert!(gate.passed());
-        let gate = Gate::default();
+        let gate = CommitGate::default();
         gate.withdraw();
         assert!(!gate.pass() && !gate.passed());
     }

@@ -11,52 +11,56 @@ use crate::model::inbox::{self, BatchIds, Dedupe, Known};
 use crate::model::sink::{Sink, Statements};
 use crate::model::store::Store;
 use crate::runtime::metrics::emit;
-use crate::runtime::writer::attempt::{Attempt, Opened};
-use crate::runtime::writer::transaction::{Outcome, abandon};
+use crate::runtime::writer::attempt::{OpenedSink, WriteAttempt};
+use crate::runtime::writer::transaction::{TransactionOutcome, abandon};
 use crate::{Class, Failure};
 
 /// After a duplicate is found, this many batches look up their ids first. Duplicates come in runs, and a
 /// lookup is cheaper than a failed transaction.
-const WARY_BATCHES: u32 = 8;
+const LOOKUP_FIRST_BATCHES: u32 = 8;
 /// How often a batch is retried at once when other writers store its ids first. After that it backs off.
 const ROUNDS: usize = 8;
 
 /// The deduplication settings and state that the writers of a sink share.
 #[doc(hidden)]
 #[derive(Debug)]
-pub struct Inbox {
+pub struct DedupeState {
     dedupe: Dedupe,
     group: Arc<str>,
     /// The number of batches that will still look up their ids first. This affects only speed.
-    wary: AtomicU32,
+    lookup_first_batches: AtomicU32,
 }
 
-impl Inbox {
+impl DedupeState {
     pub(crate) fn new(dedupe: &Dedupe, group: &Arc<str>) -> Arc<Self> {
-        Arc::new(Self { dedupe: dedupe.clone(), group: Arc::clone(group), wary: AtomicU32::new(0) })
+        Arc::new(Self {
+            dedupe: dedupe.clone(),
+            group: Arc::clone(group),
+            lookup_first_batches: AtomicU32::new(0),
+        })
     }
 
-    fn looks_first(&self) -> bool {
-        let left = self.wary.load(Ordering::Relaxed);
-        self.wary.store(left.saturating_sub(1), Ordering::Relaxed);
+    fn should_look_up_first(&self) -> bool {
+        let left = self.lookup_first_batches.load(Ordering::Relaxed);
+        self.lookup_first_batches.store(left.saturating_sub(1), Ordering::Relaxed);
         left > 0
     }
 }
 
-impl<S: Store, K: Sink<S>> Attempt<S, K> {
+impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     pub(super) async fn without_duplicates(
         &mut self,
-        inbox: &Inbox,
-        sink: &Opened<K>,
+        inbox: &DedupeState,
+        sink: &OpenedSink<K>,
         mut session: S::Session,
-    ) -> (Outcome, Option<S::Session>) {
+    ) -> (TransactionOutcome, Option<S::Session>) {
         let ids = match BatchIds::of(&self.batch, &inbox.dedupe, &inbox.group) {
             Ok(ids) => ids,
-            Err(without) => return (Outcome::Bad(without), Some(session)),
+            Err(without) => return (TransactionOutcome::Bad(without), Some(session)),
         };
         // A record that cannot be encoded never gets as far as inserting its id, yet it is not bad if it is a
         // duplicate. So an encoding error also requires a lookup.
-        let mut looks = inbox.looks_first() || sink.encode::<S>(&mut self.batch).is_err();
+        let mut looks = inbox.should_look_up_first() || sink.encode::<S>(&mut self.batch).is_err();
         for _ in 0..ROUNDS {
             let mut known = Known::new();
             if looks && !ids.0.is_empty() {
@@ -66,22 +70,26 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
                 };
             }
             if !known.is_empty() {
-                inbox.wary.store(WARY_BATCHES, Ordering::Relaxed);
+                inbox.lookup_first_batches.store(LOOKUP_FIRST_BATCHES, Ordering::Relaxed);
             }
-            let sifted = ids.sift(&known);
-            self.batch.leave_out(&sifted.duplicates);
-            match self.encode_and_write(sink, session, &sifted).await {
-                (Outcome::Seen, Some(again)) => (session, looks) = (again, true),
+            let dedupe_plan = ids.sift(&known);
+            self.batch.leave_out(&dedupe_plan.duplicates);
+            match self.encode_and_write(sink, session, &dedupe_plan).await {
+                (TransactionOutcome::DuplicateId, Some(again)) => (session, looks) = (again, true),
                 ended => return ended,
             }
             emit::transaction(&inbox.group, "rolled_back");
         }
-        (Outcome::Seen, Some(session))
+        (TransactionOutcome::DuplicateId, Some(session))
     }
 
     /// Looks up which ids are stored. It uses a separate transaction, so that no locks are held while the
     /// batch is encoded again.
-    async fn look(&self, session: S::Session, ids: &BatchIds) -> Result<(Known, S::Session), Outcome> {
+    async fn look(
+        &self,
+        session: S::Session,
+        ids: &BatchIds,
+    ) -> Result<(Known, S::Session), TransactionOutcome> {
         let id = S::session_id(&session);
         let looking = async {
             let mut tx = self.store.begin(session, Statements::Known).await?;
@@ -90,6 +98,6 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             Ok((known, self.store.rollback(tx).await.ok_or_else(lost)?))
         };
         let looked = self.call("event ids", looking).await.inspect_err(|_| drop(abandon(&self.store, id)))?;
-        looked.map_err(|failure| Outcome::RolledBack(inbox::of_the_table(failure)))
+        looked.map_err(|failure| TransactionOutcome::RolledBack(inbox::of_the_table(failure)))
     }
 }

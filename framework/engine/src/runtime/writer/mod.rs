@@ -17,12 +17,12 @@ pub(crate) mod state;
 mod tables;
 mod transaction;
 
-pub use attempt::{Attempt, ConfigSource, Connection, Ended as EndedAttempt, open_on};
+pub use attempt::{ConfigSource, EndedAttempt, SinkConnection, WriteAttempt, open_on};
 #[cfg(test)]
 pub(crate) use buffered::BufferedCounts;
-pub(crate) use buffered::{Buffered, First};
-pub use gate::Gate;
-pub use inbox::Inbox;
-pub(crate) use run::{Instruction, WriterHandle, WriterMessage, WriterSettings, start};
-pub(crate) use state::{Break, Gone, Report};
-pub use transaction::{Outcome, Took};
+pub(crate) use buffered::{FirstRecordTime, SharedBufferedRecords};
+pub use gate::CommitGate;
+pub use inbox::DedupeState;
+pub(crate) use run::{WriterHandle, WriterInstruction, WriterMessage, WriterSettings, start};
+pub(crate) use state::{GiveUpReason, ReadInterruption, WriterReport};
+pub use transaction::{PhaseDurations, TransactionOutcome};

@@ -18,11 +18,11 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::JoinHandle;
 use uuid::Uuid;
 
-use self::thread::Moment;
+use self::thread::SharedInstant;
 pub(crate) use self::thread::{WriterHandle, start};
 use crate::clients::kafka::{ClaimNumber, DrainQueue, Item, RawRecord};
 use crate::clients::schemas::{AwaitedSchemas, POLL_EVERY, Schemas};
-use crate::model::accounting::TopicBooks;
+use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Class, DataError, Failure, Reason};
 use crate::model::record::TopicPartition;
@@ -30,20 +30,21 @@ use crate::model::schemas::are_unfetched;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
 use crate::model::sink::Sink;
 use crate::model::store::{Fence, Settled, Step, Store};
-use crate::runtime::metrics::emit::{self, Gap, TopicMeter};
-use crate::runtime::writer::attempt::{Attempt, ConfigSource, Connection, Ended, Opened};
-use crate::runtime::writer::backlog::Backlog;
+use crate::runtime::metrics::emit::{self, OffsetGapCause, TopicMeter};
+use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection, WriteAttempt};
+use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
 use crate::runtime::writer::buffered::BufferedCounts;
-use crate::runtime::writer::examination::Examined;
-use crate::runtime::writer::gate::Gate;
-use crate::runtime::writer::inbox::Inbox;
-use crate::runtime::writer::schema_wait::{SchemaWait, Waited};
+use crate::runtime::writer::examination::ExaminationResult;
+use crate::runtime::writer::gate::CommitGate;
+use crate::runtime::writer::inbox::DedupeState;
+use crate::runtime::writer::schema_wait::{SchemaWait, SchemaWaitStatus};
 use crate::runtime::writer::state::{
-    BadDescription, Break, Effect, Event, Gone, Report, Taken, Verdict, WriterState,
+    DataErrorDescription, GiveUpReason, ReadInterruption, RecordAcceptance, SettleOutcome, WriterEffect,
+    WriterEvent, WriterReport, WriterState,
 };
-use crate::runtime::writer::transaction::{Outcome, Took};
+use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome};
 use crate::util::back_off::back_off;
 
 /// The maximum number of items that the writer polls before it attends to anything else.
@@ -55,7 +56,7 @@ const AGAIN_AFTER: Duration = Duration::from_millis(50);
 
 /// A message from the supervisor to a writer.
 #[derive(Debug)]
-pub(crate) enum Instruction {
+pub(crate) enum WriterInstruction {
     /// Start writing a claimed partition at offset `start`. Records below `waited` have already waited for
     /// the rows that their foreign keys refer to.
     HandOver {
@@ -83,20 +84,20 @@ pub(crate) enum WriterMessage {
     /// The consumer has reached the end of the partition, which proves that the log extends to the stored
     /// offset. This is sent only if `reports_ends` is set.
     AtEnd { place: TopicPartition, claim: ClaimNumber },
-    /// See [`Report`].
-    Report(Report),
+    /// See [`WriterReport`].
+    Report(WriterReport),
     /// A readable explanation of why the partition in the next report cannot be written.
-    Sick { place: TopicPartition, reason: String, sql_state: Option<String> },
+    PartitionFailed { place: TopicPartition, reason: String, sql_state: Option<String> },
     /// The writer cannot write anything, because the database is unreachable or rejects it. Holds the reason.
-    Ill(String),
+    DatabaseDown(String),
     /// The writer commits again after a database failure.
-    Well,
+    DatabaseUp,
     /// Why the writer waits for the schema registry, or `None` when the wait has ended.
     Registry(Option<String>),
     /// The partition is about to stop at a bad record. Holds the missing schemas, if they are the cause.
-    Awaits { place: TopicPartition, schemas: Option<AwaitedSchemas> },
+    AwaitsSchemas { place: TopicPartition, schemas: Option<AwaitedSchemas> },
     /// The writer is about to resolve a commit in doubt, and will write this token into its offset rows.
-    Settles(Uuid),
+    SettleToken(Uuid),
     /// The sink cannot continue.
     Fatal(Failure),
 }
@@ -115,16 +116,16 @@ pub(crate) struct WriterSettings {
     /// The number of bad records at which the partition stops, because they indicate an outage.
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.
-    pub(crate) told: Arc<BadRecordLog>,
+    pub(crate) bad_record_log: Arc<BadRecordLog>,
     /// Whether to report to the supervisor when the end of a partition is reached.
-    pub(crate) tells_ends: bool,
+    pub(crate) reports_ends: bool,
     /// The deduplication state, if the sink has `dedupe`.
-    pub(crate) inbox: Option<Arc<Inbox>>,
+    pub(crate) inbox: Option<Arc<DedupeState>>,
     pub(crate) schemas: Schemas,
 }
 
 /// A kind of failure: its class, whether access was denied, and its SQLSTATE.
-type Trouble = (Class, bool, Option<String>);
+type FailureKind = (Class, bool, Option<String>);
 
 /// The state that a writer's thread owns.
 struct WriterLoop<S: Store, K: Sink<S>> {
@@ -132,20 +133,20 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     settings: WriterSettings,
-    said: UnboundedSender<(usize, WriterMessage)>,
+    to_supervisor: UnboundedSender<(usize, WriterMessage)>,
     runtime: tokio::runtime::Handle,
     state: WriterState,
-    gathering: BatchBuilder,
+    batch_builder: BatchBuilder,
     /// Full batches that were closed while earlier ones were being written.
-    backlog: Backlog,
+    backlog: BatchBacklog,
     /// The batch from the backlog that is being started.
     next: Option<Batch>,
-    attempt: Option<JoinHandle<Ended<S, K>>>,
-    examination: Option<JoinHandle<Examined<S, K>>>,
+    attempt: Option<JoinHandle<EndedAttempt<S, K>>>,
+    examination: Option<JoinHandle<ExaminationResult<S, K>>>,
     settle: Option<JoinHandle<Result<Vec<Settled>, Failure>>>,
-    gate: Arc<Gate>,
-    connection: Option<Connection<S, K>>,
-    sink: Option<Opened<K>>,
+    gate: Arc<CommitGate>,
+    connection: Option<SinkConnection<S, K>>,
+    sink: Option<OpenedSink<K>>,
     sinks_opened: u64,
     /// Whether the sink must be opened again on the current connection.
     reread: bool,
@@ -153,36 +154,41 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     settle_token: Option<Uuid>,
     /// The batch and counts of the transaction in doubt. They go into the metrics if it turns out to have
     /// committed.
-    doubtful: Option<(Batch, Box<[TopicBooks]>)>,
+    in_doubt_batch: Option<(Batch, Box<[TopicCounts]>)>,
     wake_at: Option<Instant>,
     schema_wait: Option<SchemaWait>,
     /// When the current series of database failures began, and the kinds that have been logged.
-    trouble: Option<(Instant, Vec<Trouble>)>,
+    database_failures: Option<(Instant, Vec<FailureKind>)>,
     /// The message of the last failure that concerned a single table or other object.
-    sick: String,
+    last_object_error: String,
     /// The SQLSTATE of that failure.
-    sick_state: Option<String>,
+    last_object_sql_state: Option<String>,
     /// The codes of the unexplained errors that have been logged.
     logged_errors: HashSet<String>,
     /// Whether the log says that the size of transactions is limited.
     is_limited: bool,
-    holdings: BufferedCounts,
-    last_empty: Moment,
+    buffered_counts: BufferedCounts,
+    last_empty: SharedInstant,
     meters: HashMap<Arc<str>, TopicMeter>,
 }
 
 /// The event that woke the writer's loop.
-enum Wakeup<S: Store, K: Sink<S>> {
-    Instruction(Option<Instruction>),
-    Ended(Box<Result<Ended<S, K>, tokio::task::JoinError>>),
-    Examined(Box<Result<Examined<S, K>, tokio::task::JoinError>>),
+enum WriterWakeup<S: Store, K: Sink<S>> {
+    Instruction(Option<WriterInstruction>),
+    Ended(Box<Result<EndedAttempt<S, K>, tokio::task::JoinError>>),
+    Examined(Box<Result<ExaminationResult<S, K>, tokio::task::JoinError>>),
     Settled(Result<Result<Vec<Settled>, Failure>, tokio::task::JoinError>),
     Queue,
     Due,
 }
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
-    async fn run(mut self, mut queue: DrainQueue, mut inbox: UnboundedReceiver<Instruction>, turn: Moment) {
+    async fn run(
+        mut self,
+        mut queue: DrainQueue,
+        mut inbox: UnboundedReceiver<WriterInstruction>,
+        turn: SharedInstant,
+    ) {
         let fd = match queue.readiness() {
             Ok(fd) => fd,
             Err(error) => {
@@ -192,19 +198,19 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let mut not_empty = true;
         loop {
             turn.tick();
-            self.settings.told.rest(Instant::now());
+            self.settings.bad_record_log.flush_if_ended(Instant::now());
             let draining = not_empty && self.may_drain();
             match self.wait(&mut inbox, &fd, draining).await {
-                Wakeup::Instruction(Some(Instruction::End) | None) => return,
-                Wakeup::Instruction(Some(instruction)) => self.instruct(instruction),
-                Wakeup::Ended(ended) => self.ended(*ended),
-                Wakeup::Examined(examined) => self.examined(*examined),
-                Wakeup::Settled(answer) => self.settled(answer),
-                Wakeup::Queue => {
+                WriterWakeup::Instruction(Some(WriterInstruction::End) | None) => return,
+                WriterWakeup::Instruction(Some(instruction)) => self.instruct(instruction),
+                WriterWakeup::Ended(ended) => self.ended(*ended),
+                WriterWakeup::Examined(examined) => self.examined(*examined),
+                WriterWakeup::Settled(answer) => self.settled(answer),
+                WriterWakeup::Queue => {
                     queue.clear_wake();
                     not_empty = true;
                 }
-                Wakeup::Due => {
+                WriterWakeup::Due => {
                     // Poll the queue on every tick, in case a wake-up was lost.
                     not_empty = true;
                     self.due();
@@ -223,53 +229,61 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// timer would sleep for a millisecond.
     async fn wait(
         &mut self,
-        inbox: &mut UnboundedReceiver<Instruction>,
+        inbox: &mut UnboundedReceiver<WriterInstruction>,
         fd: &AsyncFd<std::os::fd::OwnedFd>,
         draining: bool,
-    ) -> Wakeup<S, K> {
+    ) -> WriterWakeup<S, K> {
         let until = self.next_due();
         let may_drain = self.may_drain();
         let Self { attempt, examination, settle, .. } = self;
         tokio::select! {
             biased;
-            instruction = inbox.recv() => Wakeup::Instruction(instruction),
-            ended = join(attempt), if attempt.is_some() => Wakeup::Ended(Box::new(ended)),
-            examined = join(examination), if examination.is_some() => Wakeup::Examined(Box::new(examined)),
-            answer = join(settle), if settle.is_some() => Wakeup::Settled(answer),
+            instruction = inbox.recv() => WriterWakeup::Instruction(instruction),
+            ended = join(attempt), if attempt.is_some() => WriterWakeup::Ended(Box::new(ended)),
+            examined = join(examination), if examination.is_some() => WriterWakeup::Examined(Box::new(examined)),
+            answer = join(settle), if settle.is_some() => WriterWakeup::Settled(answer),
             ready = fd.readable(), if may_drain => {
                 if let Ok(mut ready) = ready {
                     ready.clear_ready();
                 }
-                Wakeup::Queue
+                WriterWakeup::Queue
             }
-            () = tokio::task::yield_now(), if draining => Wakeup::Due,
-            () = tokio::time::sleep_until(until.into()), if !draining => Wakeup::Due,
+            () = tokio::task::yield_now(), if draining => WriterWakeup::Due,
+            () = tokio::time::sleep_until(until.into()), if !draining => WriterWakeup::Due,
         }
     }
 
     fn next_due(&self) -> Instant {
         let tick = Instant::now() + TICK;
-        let batch = if self.state.is_idle() { self.gathering.due() } else { None };
+        let batch = if self.state.is_idle() { self.batch_builder.due() } else { None };
         [self.wake_at, batch].into_iter().flatten().fold(tick, Instant::min)
     }
 
     fn may_drain(&self) -> bool {
-        self.backlog.may_drain() && !self.gathering.is_full()
+        self.backlog.may_drain() && !self.batch_builder.is_full()
     }
 
-    fn instruct(&mut self, instruction: Instruction) {
+    fn instruct(&mut self, instruction: WriterInstruction) {
         match instruction {
-            Instruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
+            WriterInstruction::HandOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
                 self.meter(&place.topic);
                 let begins = place.clone();
-                self.step(Event::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until });
-                self.holdings.hand_over(&begins);
+                self.step(WriterEvent::HandedOver {
+                    place,
+                    claim,
+                    fence,
+                    start,
+                    alone,
+                    waited,
+                    dead_letter_until,
+                });
+                self.buffered_counts.hand_over(&begins);
             }
-            Instruction::Release { place, claim, finish } => {
-                self.step(Event::Released { place, claim, finish })
+            WriterInstruction::Release { place, claim, finish } => {
+                self.step(WriterEvent::Released { place, claim, finish })
             }
-            Instruction::End => {}
+            WriterInstruction::End => {}
         }
     }
 
@@ -279,7 +293,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if self.waits_for_schemas() {
                 self.wake_at = Some(Instant::now() + POLL_EVERY);
             } else {
-                self.step(Event::BackedOff);
+                self.step(WriterEvent::BackedOff);
             }
         }
     }
@@ -287,11 +301,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn waits_for_schemas(&mut self) -> bool {
         let Some(wait) = &mut self.schema_wait else { return false };
         match wait.poll(&self.settings.schemas) {
-            Waited::GoesOn(None) => {}
-            Waited::GoesOn(reason) => self.say(WriterMessage::Registry(reason)),
-            Waited::Over => {
+            SchemaWaitStatus::Continues(None) => {}
+            SchemaWaitStatus::Continues(reason) => self.send_message(WriterMessage::Registry(reason)),
+            SchemaWaitStatus::Over => {
                 self.schema_wait = None;
-                self.say(WriterMessage::Registry(None));
+                self.send_message(WriterMessage::Registry(None));
             }
         }
         self.schema_wait.is_some()
@@ -299,7 +313,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Closes the batch that was being built, and returns its parts.
     fn take_parts(&mut self, now: Instant) -> Vec<Part> {
-        let parts = self.gathering.take_parts(now);
+        let parts = self.batch_builder.take_parts(now);
         self.settings.schemas.serve(&parts);
         parts
     }
@@ -308,7 +322,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn drain(&mut self, queue: &mut DrainQueue) -> bool {
         let now = Instant::now();
         for _ in 0..DRAIN_MAX {
-            if self.gathering.is_full() {
+            if self.batch_builder.is_full() {
                 return true;
             }
             match queue.poll() {
@@ -320,14 +334,14 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 Some(Item::Record(record)) => self.record(&record, now),
                 Some(Item::End { topic, partition, offset }) => self.end(&topic, partition, offset),
                 Some(Item::Broken { topic, partition, out_of_range, truncated, intact, reason, .. }) => {
-                    let place = self.gathering.place(&topic, partition);
+                    let place = self.batch_builder.place(&topic, partition);
                     let why = match (truncated, out_of_range) {
-                        (true, _) => Break::Truncated { intact },
-                        (false, true) => Break::OutOfRange,
-                        (false, false) => Break::Error,
+                        (true, _) => ReadInterruption::Truncated { intact },
+                        (false, true) => ReadInterruption::OutOfRange,
+                        (false, false) => ReadInterruption::Error,
                     };
                     tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
-                    self.step(Event::Broken { place, why });
+                    self.step(WriterEvent::Broken { place, why });
                 }
                 Some(Item::Other) => {}
             }
@@ -336,10 +350,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     fn record(&mut self, record: &RawRecord<'_>, now: Instant) {
-        let place = self.gathering.place(record.topic(), record.partition());
+        let place = self.batch_builder.place(record.topic(), record.partition());
         match self.state.take(&place, record.offset()) {
-            Taken::From(from) => {
-                let builder = match self.gathering.follow(&place, from) {
+            RecordAcceptance::From(from) => {
+                let builder = match self.batch_builder.follow(&place, from) {
                     Ok(builder) => builder,
                     Err(at) => return self.missing(place, at, from),
                 };
@@ -353,43 +367,43 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     record.headers(),
                 );
                 let bytes = builder.bytes() - before;
-                self.gathering.pushed(bytes, now);
-                self.holdings.touch();
+                self.batch_builder.pushed(bytes, now);
+                self.buffered_counts.touch();
                 if from < record.offset() {
-                    self.meter(&place.topic).gap(Gap::Missing);
+                    self.meter(&place.topic).gap(OffsetGapCause::Missing);
                 }
             }
-            Taken::Below => self.meter(&place.topic).gap(Gap::Below),
-            Taken::Unwanted => self.meter(&place.topic).gap(Gap::Unwanted),
+            RecordAcceptance::Below => self.meter(&place.topic).gap(OffsetGapCause::Below),
+            RecordAcceptance::Unwanted => self.meter(&place.topic).gap(OffsetGapCause::Unwanted),
         }
     }
 
     fn end(&mut self, topic: &str, partition: i32, offset: i64) {
-        let place = self.gathering.place(topic, partition);
-        if self.settings.tells_ends
+        let place = self.batch_builder.place(topic, partition);
+        if self.settings.reports_ends
             && let Some(claim) = self.state.claim(&place)
         {
-            self.say(WriterMessage::AtEnd { place: place.clone(), claim });
+            self.send_message(WriterMessage::AtEnd { place: place.clone(), claim });
         }
-        if let Taken::From(from) = self.state.pass(&place, offset) {
-            match self.gathering.follow(&place, from) {
+        if let RecordAcceptance::From(from) = self.state.pass(&place, offset) {
+            match self.batch_builder.follow(&place, from) {
                 Ok(builder) => builder.pass_to(offset),
                 Err(at) => return self.missing(place, at, from),
             }
-            self.meter(&place.topic).gap(Gap::Missing);
+            self.meter(&place.topic).gap(OffsetGapCause::Missing);
         }
     }
 
     /// Reports that records were lost between the queue and the batch. The records before the gap are
     /// complete, and no later record is accepted.
     fn missing(&mut self, place: TopicPartition, from: i64, to: i64) {
-        self.step(Event::Broken { place, why: Break::Missing { from, to } });
+        self.step(WriterEvent::Broken { place, why: ReadInterruption::Missing { from, to } });
     }
 
     /// Starts the next transaction if the writer is idle. Otherwise closes the current batch if it is full.
     fn begin_next(&mut self) {
         if !self.state.is_idle() {
-            if self.gathering.is_full() && self.backlog.may_drain() {
+            if self.batch_builder.is_full() && self.backlog.may_drain() {
                 self.prepare();
             }
             return;
@@ -398,11 +412,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.next = self.backlog.pop();
         let parts = match &self.next {
             Some(batch) => batch.parts().to_vec(),
-            None if self.gathering.due().is_some_and(|due| due <= now) => self.take_parts(now),
+            None if self.batch_builder.due().is_some_and(|due| due <= now) => self.take_parts(now),
             None => return,
         };
-        self.holdings.begin(&parts);
-        self.step(Event::Gathered { parts });
+        self.buffered_counts.begin(&parts);
+        self.step(WriterEvent::Gathered { parts });
         // If the prepared batch was not used, it belonged to partitions that have left this writer.
         self.next = None;
         self.encode_ahead();
@@ -427,7 +441,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     fn publish(&mut self) {
-        self.holdings.publish(&self.gathering, self.backlog.parts());
+        self.buffered_counts.publish(&self.batch_builder, self.backlog.parts());
     }
 
     fn meter(&mut self, topic: &Arc<str>) -> &TopicMeter {
@@ -435,67 +449,70 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.meters.entry(Arc::clone(topic)).or_insert_with(|| TopicMeter::new(group, topic, *policy))
     }
 
-    fn step(&mut self, event: Event) {
+    fn step(&mut self, event: WriterEvent) {
         for effect in self.state.step(event) {
             self.carry_out(effect);
         }
     }
 
-    fn carry_out(&mut self, effect: Effect) {
+    fn carry_out(&mut self, effect: WriterEffect) {
         match effect {
-            Effect::AcknowledgeHandOver { place, claim } => {
-                self.say(WriterMessage::HandedOver { place, claim })
+            WriterEffect::AcknowledgeHandOver { place, claim } => {
+                self.send_message(WriterMessage::HandedOver { place, claim })
             }
-            Effect::AcknowledgeRelease { place, claim } => self.say(WriterMessage::Released { place, claim }),
-            Effect::Discard { place } => self.discard(&place),
-            Effect::Run { parts, steps, suspected } => self.start_attempt(parts, steps, suspected),
-            Effect::Examine { parts, steps, queued } => self.start_examination(parts, steps, queued),
-            Effect::Reopen => (self.connection, self.sink) = (None, None),
-            Effect::Reread => (self.sink, self.reread) = (None, true),
-            Effect::Withdraw => self.gate.withdraw(),
-            Effect::BackOff { attempts } => {
+            WriterEffect::AcknowledgeRelease { place, claim } => {
+                self.send_message(WriterMessage::Released { place, claim })
+            }
+            WriterEffect::Discard { place } => self.discard(&place),
+            WriterEffect::Run { parts, steps, suspected } => self.start_attempt(parts, steps, suspected),
+            WriterEffect::Examine { parts, steps, queued } => self.start_examination(parts, steps, queued),
+            WriterEffect::Reopen => (self.connection, self.sink) = (None, None),
+            WriterEffect::Reread => (self.sink, self.reread) = (None, true),
+            WriterEffect::Withdraw => self.gate.withdraw(),
+            WriterEffect::BackOff { attempts } => {
                 self.wake_at = Some(Instant::now() + back_off(AGAIN_AFTER, attempts))
             }
-            Effect::Settle { steps } => self.settle(steps),
-            Effect::Verdict(verdict) => self.verdict(verdict),
-            Effect::Report(report) => self.report(report),
+            WriterEffect::Settle { steps } => self.settle(steps),
+            WriterEffect::Verdict(verdict) => self.verdict(verdict),
+            WriterEffect::Report(report) => self.report(report),
         }
     }
 
-    fn say(&self, said: WriterMessage) {
+    fn send_message(&self, message: WriterMessage) {
         // The supervisor outlives its writers. If it is gone, nobody needs the message.
-        let _ = self.said.send((self.index, said));
+        let _ = self.to_supervisor.send((self.index, message));
     }
 
     fn fatal(&self, failure: Failure) {
-        self.say(WriterMessage::Fatal(failure));
+        self.send_message(WriterMessage::Fatal(failure));
     }
 
-    fn report(&mut self, report: Report) {
+    fn report(&mut self, report: WriterReport) {
         match &report {
-            Report::Stored { place, offset, records, .. } => {
-                self.holdings.stored(place, *offset, *records);
+            WriterReport::Stored { place, offset, records, .. } => {
+                self.buffered_counts.stored(place, *offset, *records);
             }
-            Report::Gone { place, why: Gone::Sick, .. } => {
-                let (reason, sql_state) = (self.sick.clone(), self.sick_state.clone());
-                self.say(WriterMessage::Sick { place: place.clone(), reason, sql_state });
+            WriterReport::Gone { place, why: GiveUpReason::TableFailed, .. } => {
+                let (reason, sql_state) =
+                    (self.last_object_error.clone(), self.last_object_sql_state.clone());
+                self.send_message(WriterMessage::PartitionFailed { place: place.clone(), reason, sql_state });
             }
             _ => {}
         }
-        self.say(WriterMessage::Report(report));
+        self.send_message(WriterMessage::Report(report));
     }
 
     fn discard(&mut self, place: &TopicPartition) {
-        self.gathering.discard(place);
+        self.batch_builder.discard(place);
         self.backlog.discard(place);
-        self.holdings.discard(place);
+        self.buffered_counts.discard(place);
         self.schema_wait.iter_mut().for_each(|wait| wait.discard(place));
     }
 
     fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, suspected: bool) {
-        self.holdings.run(&parts);
+        self.buffered_counts.run(&parts);
         // Any earlier commit in doubt has been resolved, or is left to the partitions' next owners.
-        (self.settle_token, self.doubtful) = (None, None);
+        (self.settle_token, self.in_doubt_batch) = (None, None);
         // During a retry, the prepared batch may be a later one. In that case it is kept.
         let ours = self.next.take_if(|next| next.parts() == parts);
         let mut batch = ours.unwrap_or_else(|| Batch::new(parts));
@@ -506,15 +523,16 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             // An error occurs again in the attempt, which handles it in the right order.
             let _ = sink.encode::<S>(&mut batch);
         }
-        let attempt = Attempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
+        let attempt =
+            WriteAttempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
         let connection = self.connection.take();
         self.attempt = Some(self.runtime.spawn(attempt.run(connection)));
     }
 
-    fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> Attempt<S, K> {
+    fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<S, K> {
         self.sinks_opened += 1;
-        self.gate = Arc::new(Gate::default());
-        Attempt {
+        self.gate = Arc::new(CommitGate::default());
+        WriteAttempt {
             store: Arc::clone(&self.store),
             config: Arc::clone(&self.config),
             batch,
@@ -526,7 +544,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             call_max: self.settings.call_max,
             next_number: self.sinks_opened,
             sink: None,
-            took: Took::default(),
+            took: PhaseDurations::default(),
         }
     }
 
@@ -535,7 +553,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         if self.settle_token.replace(token).is_none() {
             // Announce the token before writing it, or the supervisor would mistake our write for somebody
             // else's.
-            self.say(WriterMessage::Settles(token));
+            self.send_message(WriterMessage::SettleToken(token));
         }
         // Close the old connection. Resolving the commit fences its session.
         self.connection = None;
@@ -556,15 +574,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         match answer {
             Ok(Ok(verdicts)) => {
                 self.settle_token = None;
-                self.step(Event::Settled { verdicts });
+                self.step(WriterEvent::Settled { verdicts });
             }
             Ok(Err(failure)) => {
-                self.ill(&failure);
-                self.step(Event::SettleFailed);
+                self.report_database_down(&failure);
+                self.step(WriterEvent::SettleFailed);
             }
             Err(error) => {
                 tracing::error!("the task that checks the result of a commit failed: {error}");
-                self.step(Event::SettleFailed);
+                self.step(WriterEvent::SettleFailed);
             }
         }
     }

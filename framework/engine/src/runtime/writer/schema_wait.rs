@@ -20,11 +20,11 @@ pub(super) struct SchemaWait {
     told: Option<Instant>,
 }
 
-pub(super) enum Waited {
+pub(super) enum SchemaWaitStatus {
     Over,
     /// The wait continues. The reason is included periodically, because partitions that were assigned or
     /// received records in the meantime are blocked too.
-    GoesOn(Option<String>),
+    Continues(Option<String>),
 }
 
 impl SchemaWait {
@@ -36,7 +36,7 @@ impl SchemaWait {
         self.parts.retain(|part| part.topic_partition() != place);
     }
 
-    pub(super) fn poll(&mut self, schemas: &Schemas) -> Waited {
+    pub(super) fn poll(&mut self, schemas: &Schemas) -> SchemaWaitStatus {
         let why = match schemas.poll(&Vec::from_iter(self.parts.iter().map(Part::lookups))) {
             FetchProgress::Done => {
                 if self.told.is_some() {
@@ -45,19 +45,21 @@ impl SchemaWait {
                         self.since.elapsed().as_secs_f64()
                     );
                 }
-                return Waited::Over;
+                return SchemaWaitStatus::Over;
             }
-            FetchProgress::Pending(_) if self.since.elapsed() < USUAL => return Waited::GoesOn(None),
+            FetchProgress::Pending(_) if self.since.elapsed() < USUAL => {
+                return SchemaWaitStatus::Continues(None);
+            }
             FetchProgress::Pending(why) | FetchProgress::Trouble(why) => why,
         };
         if self.told.is_some_and(|told| told.elapsed() < USUAL) {
-            return Waited::GoesOn(None);
+            return SchemaWaitStatus::Continues(None);
         }
         if self.logged.len() < LOGGED_MAX && !self.logged.contains(&why) {
             tracing::warn!("{why}; the records that need the schema are waiting");
             self.logged.push(why.clone());
         }
         self.told = Some(Instant::now());
-        Waited::GoesOn(Some(why))
+        SchemaWaitStatus::Continues(Some(why))
     }
 }

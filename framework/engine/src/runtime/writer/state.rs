@@ -14,16 +14,16 @@
 //! - A commit in doubt is resolved before anything else of its partitions is written.
 
 mod bad;
-use bad::Streak;
+use bad::BadRecordStreak;
 mod size_limit;
 use size_limit::SizeLimit;
 mod suspect;
 mod transactions;
-use transactions::{Held, PendingTransaction, split};
-mod words;
-pub(crate) use words::{
-    BadDescription, Break, Effect, Event, Evidence, Finding, Gone, Phase, Report, SuspectError, Taken,
-    Verdict,
+use transactions::{ClaimedPart, PendingTransaction, split};
+mod events;
+pub(crate) use events::{
+    ControlEvidence, DataErrorDescription, ExaminationFinding, GiveUpReason, ReadInterruption,
+    RecordAcceptance, SettleOutcome, SuspectError, WriterEffect, WriterEvent, WriterPhase, WriterReport,
 };
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -45,7 +45,7 @@ const OVERDUE_MAX: u32 = 2;
 
 /// The writer's state for one partition that was handed over to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Intake {
+struct WriterPartition {
     claim: ClaimNumber,
     fence: Fence,
     /// The next offset to accept from the queue.
@@ -59,13 +59,13 @@ struct Intake {
     /// The offset that has been committed so far.
     stored: i64,
     /// Why the partition was closed. This is reported once all records accepted before are committed.
-    broken: Option<Break>,
+    broken: Option<ReadInterruption>,
     /// Records below this offset have already waited for the rows that their foreign keys refer to.
     waited: i64,
     /// Bad records before this offset are saved as dead letters, whatever the policy is.
     dead_letter_until: i64,
     /// The series of bad records at the end of what has been committed.
-    streak: Streak,
+    streak: BadRecordStreak,
 }
 
 /// The state of one writer.
@@ -75,9 +75,9 @@ pub(crate) struct WriterState {
     policy: OnBadRecord,
     /// The number of bad records at which a partition stops, because they indicate an outage.
     bad_records_max: Option<BadRecordsMax>,
-    intakes: BTreeMap<TopicPartition, Intake>,
+    partition_states: BTreeMap<TopicPartition, WriterPartition>,
     queue: VecDeque<PendingTransaction>,
-    phase: Phase,
+    phase: WriterPhase,
     /// The releases to acknowledge when the running transaction has ended.
     leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
     size_limit: SizeLimit,
@@ -96,7 +96,7 @@ impl WriterState {
 
     /// Returns whether no transaction is running or waiting.
     pub(crate) fn is_idle(&self) -> bool {
-        self.phase == Phase::Idle
+        self.phase == WriterPhase::Idle
     }
 
     /// Returns the number of records that a transaction may hold, if larger ones have failed.
@@ -106,53 +106,56 @@ impl WriterState {
 
     /// During a back-off, returns the parts that will be retried after it.
     pub(crate) fn backing_off(&self) -> Option<Vec<Part>> {
-        let run = self.queue.front().filter(|_| self.phase == Phase::BackingOff)?;
+        let run = self.queue.front().filter(|_| self.phase == WriterPhase::BackingOff)?;
         Some(run.held.iter().map(|held| held.part.clone()).collect())
     }
 
     /// Decides whether to accept the record at `offset`. If so, the result holds the offset at which a slice
     /// that begins with this record starts.
-    pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> Taken {
-        match self.intakes.get_mut(place) {
-            Some(intake) if intake.open && offset >= intake.next => {
-                let from = intake.next;
-                intake.next = after(offset);
-                Taken::From(from)
+    pub(crate) fn take(&mut self, place: &TopicPartition, offset: i64) -> RecordAcceptance {
+        match self.partition_states.get_mut(place) {
+            Some(partition_state) if partition_state.open && offset >= partition_state.next => {
+                let from = partition_state.next;
+                partition_state.next = after(offset);
+                RecordAcceptance::From(from)
             }
-            Some(intake) if intake.open => Taken::Below,
-            _ => Taken::Unwanted,
+            Some(partition_state) if partition_state.open => RecordAcceptance::Below,
+            _ => RecordAcceptance::Unwanted,
         }
     }
 
     /// Returns the claim under which the partition's records are accepted, or `None` if they are not
     /// accepted.
     pub(crate) fn claim(&self, place: &TopicPartition) -> Option<ClaimNumber> {
-        self.intakes.get(place).filter(|intake| intake.open).map(|intake| intake.claim)
+        self.partition_states
+            .get(place)
+            .filter(|partition_state| partition_state.open)
+            .map(|partition_state| partition_state.claim)
     }
 
     /// Advances to `end`, the end of the partition, without a record. The result is as for
     /// [`WriterState::take`].
-    pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> Taken {
-        match self.intakes.get_mut(place) {
-            Some(intake) if intake.open && end > intake.next => {
-                let from = intake.next;
-                intake.next = end;
-                Taken::From(from)
+    pub(crate) fn pass(&mut self, place: &TopicPartition, end: i64) -> RecordAcceptance {
+        match self.partition_states.get_mut(place) {
+            Some(partition_state) if partition_state.open && end > partition_state.next => {
+                let from = partition_state.next;
+                partition_state.next = end;
+                RecordAcceptance::From(from)
             }
-            Some(intake) if intake.open => Taken::Below,
-            _ => Taken::Unwanted,
+            Some(partition_state) if partition_state.open => RecordAcceptance::Below,
+            _ => RecordAcceptance::Unwanted,
         }
     }
 
     /// Handles one event, and returns the effects that the writer's loop must carry out.
-    pub(crate) fn step(&mut self, event: Event) -> Vec<Effect> {
+    pub(crate) fn step(&mut self, event: WriterEvent) -> Vec<WriterEffect> {
         let mut effects = Vec::new();
         match event {
-            Event::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
-                effects.push(Effect::Discard { place: place.clone() });
-                effects.push(Effect::AcknowledgeHandOver { place: place.clone(), claim });
+            WriterEvent::HandedOver { place, claim, fence, start, alone, waited, dead_letter_until } => {
+                effects.push(WriterEffect::Discard { place: place.clone() });
+                effects.push(WriterEffect::AcknowledgeHandOver { place: place.clone(), claim });
                 let (next, gathered, stored) = (start, start, start);
-                let intake = Intake {
+                let partition_state = WriterPartition {
                     claim,
                     fence,
                     next,
@@ -163,20 +166,24 @@ impl WriterState {
                     broken: None,
                     waited,
                     dead_letter_until,
-                    streak: Streak::default(),
+                    streak: BadRecordStreak::default(),
                 };
-                self.intakes.insert(place, intake);
+                self.partition_states.insert(place, partition_state);
             }
-            Event::Released { place, claim, finish } => self.release(&place, claim, finish, &mut effects),
-            Event::Broken { place, why } => self.broken(place, why, &mut effects),
-            Event::Gathered { parts } => self.gathered(parts, &mut effects),
-            Event::BackedOff if matches!(self.phase, Phase::BackingOff | Phase::SettleBackingOff) => {
-                self.go_on(&mut effects);
+            WriterEvent::Released { place, claim, finish } => {
+                self.release(&place, claim, finish, &mut effects)
+            }
+            WriterEvent::Broken { place, why } => self.broken(place, why, &mut effects),
+            WriterEvent::Gathered { parts } => self.gathered(parts, &mut effects),
+            WriterEvent::BackedOff
+                if matches!(self.phase, WriterPhase::BackingOff | WriterPhase::SettleBackingOff) =>
+            {
+                self.start_next(&mut effects);
             }
             // This back-off is obsolete.
-            Event::BackedOff => {}
-            Event::Settled { verdicts } => self.settled(&verdicts, &mut effects),
-            Event::SettleFailed => self.settle_failed(&mut effects),
+            WriterEvent::BackedOff => {}
+            WriterEvent::Settled { verdicts } => self.settled(&verdicts, &mut effects),
+            WriterEvent::SettleFailed => self.settle_failed(&mut effects),
             outcome => self.outcome(outcome, &mut effects),
         }
         effects
@@ -187,15 +194,16 @@ impl WriterState {
         place: &TopicPartition,
         claim: ClaimNumber,
         finish: bool,
-        effects: &mut Vec<Effect>,
+        effects: &mut Vec<WriterEffect>,
     ) {
-        if self.intakes.get(place).is_some_and(|intake| intake.claim == claim) {
-            self.intakes.remove(place);
-            effects.push(Effect::Discard { place: place.clone() });
+        if self.partition_states.get(place).is_some_and(|partition_state| partition_state.claim == claim) {
+            self.partition_states.remove(place);
+            effects.push(WriterEffect::Discard { place: place.clone() });
         }
         let mut in_transaction = false;
         for (index, run) in self.queue.iter_mut().enumerate() {
-            let answer_pending = index == 0 && matches!(self.phase, Phase::Running | Phase::Settling);
+            let answer_pending =
+                index == 0 && matches!(self.phase, WriterPhase::Running | WriterPhase::Settling);
             if !answer_pending {
                 run.held.retain(|held| held.claim != claim || held.place() != place);
                 continue;
@@ -203,88 +211,100 @@ impl WriterState {
             // Keep the part until the result arrives, because the result lists the parts by position.
             for held in run.held.iter_mut().filter(|held| held.claim == claim && held.place() == place) {
                 held.released = true;
-                in_transaction = self.phase == Phase::Running;
+                in_transaction = self.phase == WriterPhase::Running;
             }
         }
         if !in_transaction {
             // If a commit is in doubt, the next owner's claim finds out its outcome.
-            effects.push(Effect::AcknowledgeRelease { place: place.clone(), claim });
+            effects.push(WriterEffect::AcknowledgeRelease { place: place.clone(), claim });
             return;
         }
         self.leaving.insert((place.clone(), claim));
         if !finish {
-            effects.push(Effect::Withdraw);
+            effects.push(WriterEffect::Withdraw);
         }
     }
 
     /// Stops accepting records of a partition. The records before a damaged batch are good and are committed
     /// first, because they would otherwise be read and dropped forever. If the log itself has changed, the
     /// records already read are dropped.
-    fn broken(&mut self, place: TopicPartition, why: Break, effects: &mut Vec<Effect>) {
-        if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.open) {
-            intake.open = false;
-            if why == Break::Error && intake.stored < intake.next {
-                intake.broken = Some(why);
+    fn broken(&mut self, place: TopicPartition, why: ReadInterruption, effects: &mut Vec<WriterEffect>) {
+        if let Some(partition_state) =
+            self.partition_states.get_mut(&place).filter(|partition_state| partition_state.open)
+        {
+            partition_state.open = false;
+            if why == ReadInterruption::Error && partition_state.stored < partition_state.next {
+                partition_state.broken = Some(why);
                 return;
             }
-            let claim = intake.claim;
-            effects.push(Effect::Report(Report::Gone { place, claim, why: Gone::Broken(why) }));
+            let claim = partition_state.claim;
+            effects.push(WriterEffect::Report(WriterReport::Gone {
+                place,
+                claim,
+                why: GiveUpReason::Broken(why),
+            }));
         }
     }
 
-    fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<Effect>) {
+    fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
         self.size_limit.begin_batch();
         let mut together = Vec::new();
         for mut part in parts {
-            let Some(intake) = self.intakes.get_mut(part.topic_partition()) else { continue };
-            let Intake { claim, fence, alone, waited, gathered, .. } = *intake;
+            let Some(partition_state) = self.partition_states.get_mut(part.topic_partition()) else {
+                continue;
+            };
+            let WriterPartition { claim, fence, alone, waited, gathered, .. } = *partition_state;
             let Interval { from, to } = part.interval();
-            intake.gathered = to;
+            partition_state.gathered = to;
             // A part after the range stays equal to the one that was encoded ahead.
-            if from < intake.dead_letter_until {
-                part.dead_letter_until(intake.dead_letter_until);
+            if from < partition_state.dead_letter_until {
+                part.dead_letter_until(partition_state.dead_letter_until);
             }
-            let held = Held { part, claim, fence, behind: None, waited, released: false };
+            let held = ClaimedPart { part, claim, fence, leave_reason: None, waited, released: false };
             if from != gathered {
-                self.give_up(held, Gone::Broken(Break::Missing { from: gathered, to: from }), effects);
+                self.give_up(
+                    held,
+                    GiveUpReason::Broken(ReadInterruption::Missing { from: gathered, to: from }),
+                    effects,
+                );
                 continue;
             }
             if alone {
-                self.queue.push_back(PendingTransaction::of(vec![held]));
+                self.queue.push_back(PendingTransaction::new(vec![held]));
             } else {
                 together.push(held);
             }
         }
         if !together.is_empty() {
             together.sort_by(|a, b| a.place().cmp(b.place()));
-            self.queue.push_front(PendingTransaction::of(together));
+            self.queue.push_front(PendingTransaction::new(together));
         }
-        self.go_on(effects);
+        self.start_next(effects);
     }
 
     /// Starts the transaction at the front of the queue, or resumes resolving it if it is in doubt.
-    fn go_on(&mut self, effects: &mut Vec<Effect>) {
+    fn start_next(&mut self, effects: &mut Vec<WriterEffect>) {
         while self.queue.front().is_some_and(|run| run.held.is_empty()) {
             // All partitions of the waiting or doubtful transaction have left, so the next one starts from
             // scratch.
             self.queue.pop_front();
-            self.phase = Phase::Idle;
+            self.phase = WriterPhase::Idle;
         }
-        if self.phase != Phase::SettleBackingOff {
+        if self.phase != WriterPhase::SettleBackingOff {
             self.apply_size_limit();
         }
         let Some(run) = self.queue.front() else {
-            self.phase = Phase::Idle;
+            self.phase = WriterPhase::Idle;
             return;
         };
-        let steps = run.held.iter().map(Held::step).collect();
-        if self.phase == Phase::SettleBackingOff {
-            self.phase = Phase::Settling;
-            effects.push(Effect::Settle { steps });
+        let steps = run.held.iter().map(ClaimedPart::step).collect();
+        if self.phase == WriterPhase::SettleBackingOff {
+            self.phase = WriterPhase::Settling;
+            effects.push(WriterEffect::Settle { steps });
         } else {
-            self.phase = Phase::Running;
+            self.phase = WriterPhase::Running;
             let parts = run.held.iter().map(|held| held.part.clone()).collect();
-            effects.push(Effect::Run { parts, steps, suspected: run.reopened });
+            effects.push(WriterEffect::Run { parts, steps, suspected: run.reopened });
         }
     }
 
@@ -308,69 +328,71 @@ impl WriterState {
         self.queue.push_front(first);
     }
 
-    fn outcome(&mut self, outcome: Event, effects: &mut Vec<Effect>) {
-        if self.phase != Phase::Running {
+    fn outcome(&mut self, outcome: WriterEvent, effects: &mut Vec<WriterEffect>) {
+        if self.phase != WriterPhase::Running {
             return;
         }
         let Some(mut run) = self.queue.pop_front() else { return };
-        let committed = matches!(outcome, Event::Committed);
+        let committed = matches!(outcome, WriterEvent::Committed);
         self.acknowledge_leaving(effects);
         if committed {
             self.size_limit.committed(run.size());
             for held in run.held.drain(..) {
                 self.stored(held, effects);
             }
-            self.phase = Phase::Idle;
-            return self.go_on(effects);
+            self.phase = WriterPhase::Idle;
+            return self.start_next(effects);
         }
-        if let Event::NotMine { matched } = &outcome {
+        if let WriterEvent::NotMine { matched } = &outcome {
             let mut matched = matched.iter();
-            let unmatched: Vec<Held> =
+            let unmatched: Vec<ClaimedPart> =
                 run.held.extract_if(.., |_| !matched.next().copied().unwrap_or(false)).collect();
             for held in unmatched {
-                self.give_up(held, Gone::NotMine, effects);
+                self.give_up(held, GiveUpReason::NotMine, effects);
             }
         }
         let held = run.held.len();
         run.held.retain(|held| !held.released);
         let some_left = run.held.len() < held;
-        self.phase = Phase::Idle;
+        self.phase = WriterPhase::Idle;
         match outcome {
-            Event::InDoubt => return self.in_doubt(run, effects),
-            Event::Contended { locked } => {
-                let contended: Vec<Held> =
+            WriterEvent::InDoubt => return self.in_doubt(run, effects),
+            WriterEvent::Contended { locked } => {
+                let contended: Vec<ClaimedPart> =
                     run.held.extract_if(.., |held| locked.contains(held.place())).collect();
                 let freed = contended.is_empty();
                 for held in contended {
-                    self.give_up(held, Gone::Contended, effects);
+                    self.give_up(held, GiveUpReason::Contended, effects);
                 }
                 if freed {
                     return self.back_off(run, effects);
                 }
                 self.queue.push_front(run);
             }
-            Event::Suspect(_) if some_left => self.queue.push_front(run),
-            Event::Suspect(error) => return self.suspect(run, error, effects),
+            WriterEvent::Suspect(_) if some_left => self.queue.push_front(run),
+            WriterEvent::Suspect(error) => return self.suspect(run, error, effects),
             // An examination that was withdrawn has not seen all records.
-            Event::Examined { .. } if some_left => self.queue.push_front(run),
-            Event::Examined { findings } => {
+            WriterEvent::Examined { .. } if some_left => self.queue.push_front(run),
+            WriterEvent::Examined { findings } => {
                 self.queue.push_front(PendingTransaction { findings: Some(findings), ..run });
             }
-            Event::Bad { records } => self.bad(run, records, effects),
-            Event::Unkept { records } => self.unkept(run, records, effects),
+            WriterEvent::Bad { records } => self.bad(run, records, effects),
+            WriterEvent::DeadLetterTooLarge { records } => {
+                self.on_dead_letter_too_large(run, records, effects)
+            }
             // The cause may have been a record of a partition that has since been released. Retry the rest
             // before drawing any conclusion.
-            Event::BadSomewhere { .. } if some_left => self.queue.push_front(run),
-            Event::BadSomewhere { description } => self.search(run, description, effects),
-            Event::RolledBack { class } => match class {
+            WriterEvent::UnidentifiedBadRecord { .. } if some_left => self.queue.push_front(run),
+            WriterEvent::UnidentifiedBadRecord { description } => self.search(run, description, effects),
+            WriterEvent::RolledBack { class } => match class {
                 Class::Fatal => {
                     // A connector that has violated its contract gets no more records.
                     self.queue.clear();
-                    self.intakes.clear();
-                    effects.push(Effect::Report(Report::Fatal));
+                    self.partition_states.clear();
+                    effects.push(WriterEffect::Report(WriterReport::Fatal));
                 }
-                Class::StaleCatalog if !run.reopened => self.reopen(run, Effect::Reopen, effects),
-                Class::StaleCatalog | Class::SickObject => self.sick(run, effects),
+                Class::StaleCatalog if !run.reopened => self.reopen(run, WriterEffect::Reopen, effects),
+                Class::StaleCatalog | Class::SickObject => self.split_by_partition(run, effects),
                 Class::Timeout => return self.overdue(run, effects),
                 Class::Transient | Class::WrongServer | Class::BadRecord => {
                     return self.back_off(run, effects);
@@ -378,27 +400,29 @@ impl WriterState {
             },
             _ => self.queue.push_front(run),
         }
-        self.go_on(effects);
+        self.start_next(effects);
     }
 
-    fn acknowledge_leaving(&mut self, effects: &mut Vec<Effect>) {
+    fn acknowledge_leaving(&mut self, effects: &mut Vec<WriterEffect>) {
         for (place, claim) in std::mem::take(&mut self.leaving) {
-            effects.push(Effect::AcknowledgeRelease { place, claim });
+            effects.push(WriterEffect::AcknowledgeRelease { place, claim });
         }
     }
 
     /// Records that a part was committed. If the partition was to leave after this part, reports why.
-    fn stored(&mut self, held: Held, effects: &mut Vec<Effect>) {
+    fn stored(&mut self, held: ClaimedPart, effects: &mut Vec<WriterEffect>) {
         let (place, claim, offset) = (held.place().clone(), held.claim, held.part.interval().to);
         let mut broken = None;
-        if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.claim == claim) {
-            intake.alone = false;
-            intake.fence = held.fence;
-            intake.stored = offset;
-            intake.streak.pass(&held.part, self.bad_records_max);
-            broken = intake.broken.filter(|_| offset == intake.next);
+        if let Some(partition_state) =
+            self.partition_states.get_mut(&place).filter(|partition_state| partition_state.claim == claim)
+        {
+            partition_state.alone = false;
+            partition_state.fence = held.fence;
+            partition_state.stored = offset;
+            partition_state.streak.pass(&held.part, self.bad_records_max);
+            broken = partition_state.broken.filter(|_| offset == partition_state.next);
         }
-        effects.push(Effect::Report(Report::Stored {
+        effects.push(WriterEffect::Report(WriterReport::Stored {
             place: place.clone(),
             claim,
             offset,
@@ -407,44 +431,48 @@ impl WriterState {
         }));
         if let Some(why) = broken {
             let place = place.clone();
-            effects.push(Effect::Report(Report::Gone { place, claim, why: Gone::Broken(why) }));
+            effects.push(WriterEffect::Report(WriterReport::Gone {
+                place,
+                claim,
+                why: GiveUpReason::Broken(why),
+            }));
         }
-        if let Some(why) = held.behind {
-            effects.push(Effect::Report(Report::Gone { place, claim, why }));
+        if let Some(why) = held.leave_reason {
+            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, why }));
         }
     }
 
     /// Drops a partition with its collected and queued records, and reports why.
-    fn give_up(&mut self, held: Held, why: Gone, effects: &mut Vec<Effect>) {
+    fn give_up(&mut self, held: ClaimedPart, why: GiveUpReason, effects: &mut Vec<WriterEffect>) {
         let (place, claim) = (held.place().clone(), held.claim);
         self.forget(&place, claim, effects);
         if !held.released {
-            effects.push(Effect::Report(Report::Gone { place, claim, why }));
+            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, why }));
         }
     }
 
-    fn forget(&mut self, place: &TopicPartition, claim: ClaimNumber, effects: &mut Vec<Effect>) {
+    fn forget(&mut self, place: &TopicPartition, claim: ClaimNumber, effects: &mut Vec<WriterEffect>) {
         for run in &mut self.queue {
             run.held.retain(|held| held.claim != claim || held.place() != place);
         }
-        if self.intakes.get(place).is_some_and(|intake| intake.claim == claim) {
-            self.intakes.remove(place);
-            effects.push(Effect::Discard { place: place.clone() });
+        if self.partition_states.get(place).is_some_and(|partition_state| partition_state.claim == claim) {
+            self.partition_states.remove(place);
+            effects.push(WriterEffect::Discard { place: place.clone() });
         }
     }
 
-    fn back_off(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
+    fn back_off(&mut self, mut run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
         if run.held.is_empty() {
-            return self.go_on(effects);
+            return self.start_next(effects);
         }
         run.attempts = run.attempts.saturating_add(1);
-        effects.push(Effect::BackOff { attempts: run.attempts });
+        effects.push(WriterEffect::BackOff { attempts: run.attempts });
         self.queue.push_front(run);
-        self.phase = Phase::BackingOff;
+        self.phase = WriterPhase::BackingOff;
     }
 
     /// Halves a transaction that keeps running out of time, and keeps the smaller size for later ones.
-    fn overdue(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
+    fn overdue(&mut self, mut run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
         run.overdue = run.overdue.saturating_add(1);
         if run.overdue >= OVERDUE_MAX {
             match split(&run) {
@@ -459,7 +487,7 @@ impl WriterState {
         self.back_off(run, effects);
     }
 
-    fn reopen(&mut self, mut run: PendingTransaction, how: Effect, effects: &mut Vec<Effect>) {
+    fn reopen(&mut self, mut run: PendingTransaction, how: WriterEffect, effects: &mut Vec<WriterEffect>) {
         run.reopened = true;
         effects.push(how);
         self.queue.push_front(run);
@@ -467,7 +495,7 @@ impl WriterState {
 
     /// Handles a failing table by splitting the transaction by partition, so that healthy partitions can
     /// commit. A partition that fails alone is given up.
-    fn sick(&mut self, mut run: PendingTransaction, effects: &mut Vec<Effect>) {
+    fn split_by_partition(&mut self, mut run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
         if run.held.len() > 1 {
             let right = run.held.split_off(run.held.len() / 2);
             self.queue.push_front(PendingTransaction { held: right, ..run.clone() });
@@ -475,38 +503,38 @@ impl WriterState {
             return;
         }
         for held in run.held {
-            self.give_up(held, Gone::Sick, effects);
+            self.give_up(held, GiveUpReason::TableFailed, effects);
         }
     }
 
-    fn in_doubt(&mut self, run: PendingTransaction, effects: &mut Vec<Effect>) {
+    fn in_doubt(&mut self, run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
         if run.held.is_empty() {
-            return self.go_on(effects);
+            return self.start_next(effects);
         }
-        effects.push(Effect::Settle { steps: run.held.iter().map(Held::step).collect() });
+        effects.push(WriterEffect::Settle { steps: run.held.iter().map(ClaimedPart::step).collect() });
         self.queue.push_front(run);
-        self.phase = Phase::Settling;
+        self.phase = WriterPhase::Settling;
     }
 
-    fn settle_failed(&mut self, effects: &mut Vec<Effect>) {
-        if self.phase != Phase::Settling {
+    fn settle_failed(&mut self, effects: &mut Vec<WriterEffect>) {
+        if self.phase != WriterPhase::Settling {
             return;
         }
         let Some(run) = self.queue.front_mut() else { return };
         run.held.retain(|held| !held.released);
         run.attempts = run.attempts.saturating_add(1);
-        effects.push(Effect::BackOff { attempts: run.attempts });
-        self.phase = Phase::SettleBackingOff;
+        effects.push(WriterEffect::BackOff { attempts: run.attempts });
+        self.phase = WriterPhase::SettleBackingOff;
     }
 
     /// Handles the offsets that were read to resolve a commit in doubt. The partitions that this writer still
     /// owns determine the outcome, and they must agree.
-    fn settled(&mut self, verdicts: &[Settled], effects: &mut Vec<Effect>) {
-        if self.phase != Phase::Settling {
+    fn settled(&mut self, verdicts: &[Settled], effects: &mut Vec<WriterEffect>) {
+        if self.phase != WriterPhase::Settling {
             return;
         }
         let Some(mut run) = self.queue.pop_front() else { return };
-        self.phase = Phase::Idle;
+        self.phase = WriterPhase::Idle;
         let (mut mine, mut released, mut fenced) = (Vec::new(), Vec::new(), Vec::new());
         for (mut held, verdict) in run.held.drain(..).zip(verdicts) {
             match *verdict {
@@ -521,23 +549,23 @@ impl WriterState {
         }
         // Released partitions need no further action, but the outcome of the transaction is still reported.
         let verdict = verdict(if mine.is_empty() { &released } else { &mine });
-        effects.push(Effect::Verdict(verdict));
+        effects.push(WriterEffect::Verdict(verdict));
         for held in fenced {
-            self.give_up(held, Gone::NotMine, effects);
+            self.give_up(held, GiveUpReason::NotMine, effects);
         }
         // The transaction was atomic. If one of its parts is stored, no other part may be retried as not
         // applied.
         let contradicted = mine.iter().any(|(held, offset)| *offset == held.part.interval().to);
         for (held, found) in mine {
             let from = held.part.interval().from;
-            if verdict == Verdict::Applied {
+            if verdict == SettleOutcome::Applied {
                 self.stored(held, effects);
             } else if found == from && !contradicted {
                 run.held.push(held);
             } else if found < from {
-                self.give_up(held, Gone::Rewound { found }, effects);
+                self.give_up(held, GiveUpReason::Rewound { found }, effects);
             } else {
-                self.give_up(held, Gone::Odd { found }, effects);
+                self.give_up(held, GiveUpReason::UnexpectedOffset { found }, effects);
             }
         }
         run.undone += 1;
@@ -547,16 +575,18 @@ impl WriterState {
             self.queue.push_front(PendingTransaction { held: right, ..run.clone() });
         }
         self.queue.push_front(run);
-        self.go_on(effects);
+        self.start_next(effects);
     }
 
     /// Applies the new fence that resolving a commit wrote to everything that belongs to the same claim.
-    fn adopt(&mut self, held: &mut Held, fence: Fence, effects: &mut Vec<Effect>) {
+    fn adopt(&mut self, held: &mut ClaimedPart, fence: Fence, effects: &mut Vec<WriterEffect>) {
         held.fence = fence;
         let (place, claim) = (held.place().clone(), held.claim);
-        effects.push(Effect::Report(Report::Refenced { place: place.clone(), claim, fence }));
-        if let Some(intake) = self.intakes.get_mut(&place).filter(|intake| intake.claim == claim) {
-            intake.fence = fence;
+        effects.push(WriterEffect::Report(WriterReport::Refenced { place: place.clone(), claim, fence }));
+        if let Some(partition_state) =
+            self.partition_states.get_mut(&place).filter(|partition_state| partition_state.claim == claim)
+        {
+            partition_state.fence = fence;
         }
         for other in self.queue.iter_mut().flat_map(|run| &mut run.held) {
             if other.claim == claim && other.place() == &place {
@@ -567,16 +597,16 @@ impl WriterState {
 }
 
 /// Derives the outcome of a commit in doubt from the offsets found for the parts that this writer still owns.
-fn verdict(mine: &[(Held, i64)]) -> Verdict {
+fn verdict(mine: &[(ClaimedPart, i64)]) -> SettleOutcome {
     let all = |end: fn(&Part) -> i64| mine.iter().all(|(held, found)| *found == end(&held.part));
     if mine.is_empty() {
-        Verdict::Fenced
+        SettleOutcome::Fenced
     } else if all(|part| part.interval().to) {
-        Verdict::Applied
+        SettleOutcome::Applied
     } else if all(|part| part.interval().from) {
-        Verdict::NotApplied
+        SettleOutcome::NotApplied
     } else {
-        Verdict::Rewound
+        SettleOutcome::Rewound
     }
 }
 

@@ -1,28 +1,34 @@
 //! Creates and extends a sink's managed tables before an attempt begins its transaction.
 
-use super::attempt::{Attempt, Connection, Opened};
-use super::transaction::Outcome;
+use super::attempt::{OpenedSink, SinkConnection, WriteAttempt};
+use super::transaction::TransactionOutcome;
 use crate::model::store::Store;
-use crate::model::tables::{self, Managed, Rounds};
+use crate::model::tables::{self, Managed, TablePreparation};
 use crate::{Class, Sink, SinkError};
 
-impl<S: Store, K: Sink<S>> Attempt<S, K> {
+impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Returns the connection once the sink's tables exist and have all columns that the batch needs.
     pub(super) async fn with_tables(
         &mut self,
-        mut connection: Connection<S, K>,
-    ) -> Result<Connection<S, K>, Outcome> {
-        let mut rounds = Rounds::default();
+        mut connection: SinkConnection<S, K>,
+    ) -> Result<SinkConnection<S, K>, TransactionOutcome> {
+        let mut rounds = TablePreparation::default();
         while !self.is_ready(&connection.sink, &mut rounds).await? {
             // All sinks that one attempt opens have the same number, so the cached encoding must be cleared.
             (self.reread, self.batch.encoded_by) = (true, None);
-            connection =
-                self.call("connect", self.connected(Some(connection))).await?.map_err(Outcome::RolledBack)?;
+            connection = self
+                .call("connect", self.connected(Some(connection)))
+                .await?
+                .map_err(TransactionOutcome::RolledBack)?;
         }
         Ok(connection)
     }
 
-    async fn is_ready(&mut self, sink: &Opened<K>, rounds: &mut Rounds) -> Result<bool, Outcome> {
+    async fn is_ready(
+        &mut self,
+        sink: &OpenedSink<K>,
+        rounds: &mut TablePreparation,
+    ) -> Result<bool, TransactionOutcome> {
         let mut managed: Vec<Managed> =
             sink.topics.iter().flat_map(|topic| sink.sink.managed(topic)).collect();
         if managed.is_empty() {
@@ -40,15 +46,17 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
                 if !is_new {
                     return Ok(false);
                 }
-                let foreseen =
-                    sink.sink.foresee(&Vec::from_iter(self.batch.records())).map_err(Outcome::RolledBack)?;
+                let foreseen = sink
+                    .sink
+                    .foresee(&Vec::from_iter(self.batch.records()))
+                    .map_err(TransactionOutcome::RolledBack)?;
                 foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default()
             }
             _ => Vec::new(),
         };
-        let tables = tables::of(&*self.store).map_err(Outcome::RolledBack)?;
+        let tables = tables::of(&*self.store).map_err(TransactionOutcome::RolledBack)?;
         self.call("making tables", rounds.is_ready(&*tables, &managed, needed))
             .await?
-            .map_err(Outcome::RolledBack)
+            .map_err(TransactionOutcome::RolledBack)
     }
 }

@@ -8,48 +8,48 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::model::accounting::{TopicBooks, Written};
+use crate::model::accounting::{TopicCounts, Written};
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
-use crate::model::inbox::{self, Sighting};
+use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
-use crate::runtime::writer::attempt::Attempt;
+use crate::runtime::writer::attempt::WriteAttempt;
 
 /// How long a rollback may take before its connection is closed instead.
 const ROLLBACK_MAX: Duration = Duration::from_secs(1);
 
 /// How a transaction ended.
 #[derive(Debug)]
-pub enum Outcome {
+pub enum TransactionOutcome {
     /// The rows and offsets are committed. Holds the record counts of each topic.
-    Committed(Vec<TopicBooks>),
+    Committed(Vec<TopicCounts>),
     /// It was rolled back because some offset rows have another owner or an unexpected offset. Holds whether
     /// each row matched.
     NotMine(Vec<bool>),
     /// It was rolled back because other transactions have locked these offset rows.
     Contended(Vec<TopicPartition>),
     /// It was rolled back because one of the event ids is already stored.
-    Seen,
+    DuplicateId,
     /// It was rolled back or never began, because the sink needs schemas that have not been fetched yet.
-    Unfetched,
+    SchemasMissing,
     /// It was rolled back because these records are bad.
     Bad(Vec<BadRecord>),
     /// It was rolled back because these bad records are too large to store as dead letters.
-    Unkept(Vec<BadRecord>),
+    DeadLetterTooLarge(Vec<BadRecord>),
     /// It was rolled back or rejected by the server. The failure's class decides what happens next.
     RolledBack(Failure),
     /// It was abandoned before COMMIT was sent.
     Withdrawn,
     /// COMMIT was sent, but its outcome is unknown. The record counts apply if it turns out to have
     /// committed.
-    InDoubt(Failure, Option<Box<[TopicBooks]>>),
+    InDoubt(Failure, Option<Box<[TopicCounts]>>),
 }
 
 /// The duration of each phase of a transaction, for the metrics.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Took {
+pub struct PhaseDurations {
     /// The time spent advancing the offsets.
     pub advance: Duration,
     /// The time spent writing rows and dead letters.
@@ -60,7 +60,7 @@ pub struct Took {
     pub commit: Duration,
 }
 
-impl Took {
+impl PhaseDurations {
     /// Returns the label and duration of each phase.
     pub fn phases(&self) -> [(&'static str, Duration); 4] {
         [("advance", self.advance), ("write", self.write), ("guard", self.guard), ("commit", self.commit)]
@@ -68,68 +68,71 @@ impl Took {
 }
 
 /// Why a transaction ended before COMMIT, which decides whether its session can be reused.
-enum Stop {
+enum EarlyEnd {
     /// A call failed, and the transaction can be rolled back.
-    Outcome(Outcome),
+    Outcome(TransactionOutcome),
     /// A call was cancelled while it was running, so the session is unusable.
-    Dropped(Outcome),
+    Dropped(TransactionOutcome),
     /// The failure came during or after the connector's write. The transaction is rolled back and the session
     /// is closed, because it may hold a half-read response. The session is kept only if data was rejected
     /// cleanly and the session still responds after the rollback.
-    Write(Outcome),
+    Write(TransactionOutcome),
 }
 
 /// Runs one transaction. Returns its outcome, and the session if that can be reused.
 pub(crate) async fn transaction<S: Store, K: Sink<S>>(
-    attempt: &Attempt<S, K>,
+    attempt: &WriteAttempt<S, K>,
     sink: &K,
     session: S::Session,
-    ids: &[Sighting],
-    took: &mut Took,
-) -> (Outcome, Option<S::Session>) {
+    ids: &[EventIdEntry],
+    took: &mut PhaseDurations,
+) -> (TransactionOutcome, Option<S::Session>) {
     let store = &attempt.store;
     let id = S::session_id(&session);
     let mut tx = match attempt.call("BEGIN", store.begin(session, sink.statements())).await {
         Ok(Ok(tx)) => tx,
-        Ok(Err(failure)) => return (Outcome::RolledBack(failure.context("BEGIN")), None),
+        Ok(Err(failure)) => return (TransactionOutcome::RolledBack(failure.context("BEGIN")), None),
         Err(outcome) => return (outcome, abandon(store, id)),
     };
-    let books = match attempt.body(sink, &mut tx, ids, took).await {
-        Ok(books) => books,
+    let topic_counts = match attempt.body(sink, &mut tx, ids, took).await {
+        Ok(topic_counts) => topic_counts,
         Err(stop) => return end_early(store, tx, id, stop).await,
     };
     if !attempt.gate.pass() {
-        return (Outcome::Withdrawn, roll_back(store, tx).await);
+        return (TransactionOutcome::Withdrawn, roll_back(store, tx).await);
     }
     let began = Instant::now();
     let answer = tokio::time::timeout(attempt.call_max, store.commit(tx)).await;
     took.commit = began.elapsed();
     match answer {
-        Ok(Ok(session)) => (Outcome::Committed(books), Some(session)),
+        Ok(Ok(session)) => (TransactionOutcome::Committed(topic_counts), Some(session)),
         Ok(Err(CommitFailure::RolledBack(failure))) => {
-            (Outcome::RolledBack(Attempt::<S, K>::during("COMMIT", failure)), None)
+            (TransactionOutcome::RolledBack(WriteAttempt::<S, K>::during("COMMIT", failure)), None)
         }
         Ok(Err(CommitFailure::InDoubt(failure))) => {
-            (Outcome::InDoubt(failure.context("COMMIT"), Some(books.into())), None)
+            (TransactionOutcome::InDoubt(failure.context("COMMIT"), Some(topic_counts.into())), None)
         }
-        Err(_) => (Outcome::InDoubt(no_answer("COMMIT", attempt.call_max), Some(books.into())), None),
+        Err(_) => (
+            TransactionOutcome::InDoubt(no_answer("COMMIT", attempt.call_max), Some(topic_counts.into())),
+            None,
+        ),
     }
 }
 
 /// Runs a transaction up to its COMMIT and rolls it back. Returns what it would have committed.
 pub(super) async fn trial<S: Store, K: Sink<S>>(
-    attempt: &Attempt<S, K>,
+    attempt: &WriteAttempt<S, K>,
     sink: &K,
     session: S::Session,
-) -> (Result<Vec<TopicBooks>, Outcome>, Option<S::Session>) {
+) -> (Result<Vec<TopicCounts>, TransactionOutcome>, Option<S::Session>) {
     let store = &attempt.store;
     let id = S::session_id(&session);
     let mut tx = match attempt.call("BEGIN", store.begin(session, sink.statements())).await {
         Ok(Ok(tx)) => tx,
-        Ok(Err(failure)) => return (Err(Outcome::RolledBack(failure.context("BEGIN"))), None),
+        Ok(Err(failure)) => return (Err(TransactionOutcome::RolledBack(failure.context("BEGIN"))), None),
         Err(outcome) => return (Err(outcome), abandon(store, id)),
     };
-    let mut took = Took::default();
+    let mut took = PhaseDurations::default();
     match attempt.body(sink, &mut tx, &[], &mut took).await {
         Ok(topics) => (Ok(topics), roll_back(store, tx).await),
         Err(stop) => {
@@ -144,40 +147,39 @@ async fn end_early<S: Store>(
     store: &Arc<S>,
     tx: S::Tx,
     id: S::SessionId,
-    stop: Stop,
-) -> (Outcome, Option<S::Session>) {
+    stop: EarlyEnd,
+) -> (TransactionOutcome, Option<S::Session>) {
     match stop {
-        Stop::Outcome(outcome) => {
+        EarlyEnd::Outcome(outcome) => {
             let session = roll_back(store, tx).await;
             // Drop the session of a server that no longer accepts writes. The next connection looks for a
             // writable one.
-            let left =
-                matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::WrongServer);
+            let left = matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::WrongServer);
             (outcome, session.filter(|_| !left))
         }
-        Stop::Write(outcome) => {
+        EarlyEnd::Write(outcome) => {
             let orderly = is_orderly(&outcome);
             let session = roll_back(store, tx).await;
             (outcome, session.filter(|_| orderly))
         }
-        Stop::Dropped(outcome) => {
+        EarlyEnd::Dropped(outcome) => {
             drop(tx);
             (outcome, abandon(store, id))
         }
     }
 }
 
-impl<S: Store, K: Sink<S>> Attempt<S, K> {
+impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     async fn body(
         &self,
         sink: &K,
         tx: &mut S::Tx,
-        ids: &[Sighting],
-        took: &mut Took,
-    ) -> Result<Vec<TopicBooks>, Stop> {
+        ids: &[EventIdEntry],
+        took: &mut PhaseDurations,
+    ) -> Result<Vec<TopicCounts>, EarlyEnd> {
         let began = Instant::now();
         let matched =
-            self.call("advance", self.store.advance(tx, &self.steps)).await.map_err(Stop::Dropped)?;
+            self.call("advance", self.store.advance(tx, &self.steps)).await.map_err(EarlyEnd::Dropped)?;
         took.advance = began.elapsed();
         let matched = match matched {
             Ok(matched) => matched,
@@ -186,45 +188,57 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
             // trigger or check.
             Err(failure) if failure.class == Class::BadRecord => {
                 let failure = Failure { class: Class::SickObject, ..failure };
-                return Err(Stop::Outcome(Outcome::RolledBack(failure.context("advance"))));
+                return Err(EarlyEnd::Outcome(TransactionOutcome::RolledBack(failure.context("advance"))));
             }
-            Err(failure) => return Err(Stop::Outcome(Outcome::RolledBack(failure.context("advance")))),
+            Err(failure) => {
+                return Err(EarlyEnd::Outcome(TransactionOutcome::RolledBack(failure.context("advance"))));
+            }
         };
         if matched.len() != self.steps.len() || matched.contains(&false) {
-            return Err(Stop::Outcome(Outcome::NotMine(matched)));
+            return Err(EarlyEnd::Outcome(TransactionOutcome::NotMine(matched)));
         }
 
         let began = Instant::now();
         self.note_ids(tx, ids).await?;
-        let written = match self.call("write", sink.write(tx, &self.batch)).await.map_err(Stop::Dropped)? {
-            _ if are_unfetched(self.batch.parts()) => return Err(Stop::Write(Outcome::Unfetched)),
+        let written = match self
+            .call("write", sink.write(tx, &self.batch))
+            .await
+            .map_err(EarlyEnd::Dropped)?
+        {
+            _ if are_unfetched(self.batch.parts()) => {
+                return Err(EarlyEnd::Write(TransactionOutcome::SchemasMissing));
+            }
             Ok(written) => written,
-            Err(SinkError::Bad(records)) => return Err(Stop::Write(Outcome::Bad(records))),
+            Err(SinkError::Bad(records)) => return Err(EarlyEnd::Write(TransactionOutcome::Bad(records))),
             Err(SinkError::Failed(failure)) => {
-                return Err(Stop::Write(Outcome::RolledBack(Self::during("write", failure))));
+                return Err(EarlyEnd::Write(TransactionOutcome::RolledBack(Self::during("write", failure))));
             }
         };
         self.keep_dead_letters(tx).await?;
         took.write = began.elapsed();
 
         let began = Instant::now();
-        let guarded = self.call("guard", self.store.guard(tx)).await.map_err(Stop::Dropped)?;
+        let guarded = self.call("guard", self.store.guard(tx)).await.map_err(EarlyEnd::Dropped)?;
         took.guard = began.elapsed();
-        guarded.map_err(|failure| Stop::Write(Outcome::RolledBack(Self::during("guard", failure))))?;
+        guarded.map_err(|failure| {
+            EarlyEnd::Write(TransactionOutcome::RolledBack(Self::during("guard", failure)))
+        })?;
         self.balance(&written)
     }
 
     /// Stores the event ids. This precedes the rows, so that the target table never rejects a duplicate and a
     /// writer that waits for an id holds no lock on a target row.
-    async fn note_ids(&self, tx: &mut S::Tx, ids: &[Sighting]) -> Result<(), Stop> {
+    async fn note_ids(&self, tx: &mut S::Tx, ids: &[EventIdEntry]) -> Result<(), EarlyEnd> {
         if ids.is_empty() {
             return Ok(());
         }
         let noting = async { inbox::of(&*self.store)?.note(tx, ids).await };
-        match self.call("event ids", noting).await.map_err(Stop::Dropped)? {
+        match self.call("event ids", noting).await.map_err(EarlyEnd::Dropped)? {
             Ok(true) => Ok(()),
-            Ok(false) => Err(Stop::Outcome(Outcome::Seen)),
-            Err(failure) => Err(Stop::Write(Outcome::RolledBack(inbox::of_the_table(failure)))),
+            Ok(false) => Err(EarlyEnd::Outcome(TransactionOutcome::DuplicateId)),
+            Err(failure) => {
+                Err(EarlyEnd::Write(TransactionOutcome::RolledBack(inbox::of_the_table(failure))))
+            }
         }
     }
 
@@ -239,7 +253,7 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
 
     /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
     /// do so is never blamed on a record.
-    async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), Stop> {
+    async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), EarlyEnd> {
         let letters = self.batch.dead_letters_under(self.policy);
         if letters.is_empty() {
             return Ok(());
@@ -247,38 +261,41 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         if let Some(room) = self.store.letter_room(tx) {
             let beyond: Vec<BadRecord> = letters.iter().filter_map(|letter| letter.beyond(&room)).collect();
             if !beyond.is_empty() {
-                return Err(Stop::Write(Outcome::Unkept(beyond)));
+                return Err(EarlyEnd::Write(TransactionOutcome::DeadLetterTooLarge(beyond)));
             }
         }
         let kept = self.store.dead_letters(tx, &letters);
-        let kept = self.call("dead letters", kept).await.map_err(Stop::Dropped)?;
+        let kept = self.call("dead letters", kept).await.map_err(EarlyEnd::Dropped)?;
         kept.map_err(|failure| {
             let class = match failure.class {
                 Class::BadRecord | Class::StaleCatalog => Class::SickObject,
                 class => class,
             };
-            Stop::Write(Outcome::RolledBack(Failure { class, ..failure.context("dead letters") }))
+            EarlyEnd::Write(TransactionOutcome::RolledBack(Failure {
+                class,
+                ..failure.context("dead letters")
+            }))
         })
     }
 
     /// Checks that every record that was read is accounted for, and returns the counts.
-    fn balance(&self, written: &Written) -> Result<Vec<TopicBooks>, Stop> {
-        written.books(&self.batch, self.policy).map_err(|difference| {
+    fn balance(&self, written: &Written) -> Result<Vec<TopicCounts>, EarlyEnd> {
+        written.reconcile(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
                 "the record counts do not add up: the connector {:?} {difference}. Its write method must count each record once",
                 K::KIND
             );
-            Stop::Write(Outcome::RolledBack(Failure::fatal(message)))
+            EarlyEnd::Write(TransactionOutcome::RolledBack(Failure::fatal(message)))
         })
     }
 
     /// Handles a lock timeout on the offset rows. It finds the locked rows from outside the transaction, so
     /// that the other partitions can continue.
-    async fn contended(&self, failure: Failure) -> Stop {
+    async fn contended(&self, failure: Failure) -> EarlyEnd {
         match self.call("looking for locks", self.store.locked(&self.steps)).await {
-            Ok(Ok(locked)) => Stop::Outcome(Outcome::Contended(locked)),
-            Err(Outcome::Withdrawn) => Stop::Outcome(Outcome::Withdrawn),
-            _ => Stop::Outcome(Outcome::RolledBack(Failure {
+            Ok(Ok(locked)) => EarlyEnd::Outcome(TransactionOutcome::Contended(locked)),
+            Err(TransactionOutcome::Withdrawn) => EarlyEnd::Outcome(TransactionOutcome::Withdrawn),
+            _ => EarlyEnd::Outcome(TransactionOutcome::RolledBack(Failure {
                 class: Class::Transient,
                 ..failure.context("advance")
             })),
@@ -291,23 +308,23 @@ impl<S: Store, K: Sink<S>> Attempt<S, K> {
         &self,
         name: &'static str,
         call: impl Future<Output = T>,
-    ) -> Result<T, Outcome> {
+    ) -> Result<T, TransactionOutcome> {
         tokio::select! {
             biased;
             answer = tokio::time::timeout(self.call_max, call) => {
-                answer.map_err(|_| Outcome::RolledBack(no_answer(name, self.call_max)))
+                answer.map_err(|_| TransactionOutcome::RolledBack(no_answer(name, self.call_max)))
             }
-            () = self.gate.withdrawn() => Err(Outcome::Withdrawn),
+            () = self.gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
         }
     }
 }
 
 /// Returns whether the server or connector rejected data and the response was read completely. This happens
 /// repeatedly during the search for a bad record, so the session is worth keeping.
-fn is_orderly(outcome: &Outcome) -> bool {
+fn is_orderly(outcome: &TransactionOutcome) -> bool {
     match outcome {
-        Outcome::Bad(_) => true,
-        Outcome::RolledBack(failure) => {
+        TransactionOutcome::Bad(_) => true,
+        TransactionOutcome::RolledBack(failure) => {
             failure.session_alive && (failure.class == Class::BadRecord || failure.suspicion().is_some())
         }
         _ => false,

@@ -1,10 +1,10 @@
 //! Parses the output of [`crate::Headers::to_wire`]. No length is trusted, because anybody may have written
 //! to the dead-letter table.
 
-type Header<'w> = (&'w [u8], Option<&'w [u8]>);
+type RawHeader<'w> = (&'w [u8], Option<&'w [u8]>);
 
 /// Returns the names and values of the headers, or `None` if the bytes are malformed.
-pub(super) fn read(mut wire: &[u8]) -> Option<Vec<Header<'_>>> {
+pub(super) fn read(mut wire: &[u8]) -> Option<Vec<RawHeader<'_>>> {
     let mut headers = Vec::new();
     for _ in 0..usize::try_from(varint(&mut wire)?).ok()? {
         headers.push((bytes(&mut wire)??, bytes(&mut wire)?));
@@ -38,7 +38,7 @@ mod tests {
 
     #[test]
     fn what_was_written_is_read_and_nothing_that_is_cut_or_longer() {
-        let headers: Vec<Header<'_>> = vec![(b"a", None), (b"", Some(b"")), (b"\xff", Some(&[7; 300]))];
+        let headers: Vec<RawHeader<'_>> = vec![(b"a", None), (b"", Some(b"")), (b"\xff", Some(&[7; 300]))];
         let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         slice.push(0, None, None, None, None, headers.clone());
         let wire = slice.build().record(0).unwrap().headers().to_wire().unwrap();

@@ -14,14 +14,14 @@ use crate::model::record::Record;
 
 /// Tracks whether later records supersede the order-dependent dead letters of a partition.
 #[derive(Default)]
-pub(super) struct Order {
-    letters: BTreeMap<i64, State>,
+pub(super) struct ReplayOrder {
+    letters: BTreeMap<i64, LetterOrderState>,
     /// The dead letters whose records were found, indexed by the effects that would supersede them.
-    watched: HashMap<Deed, Vec<i64>>,
+    watched: HashMap<RecordEffect, Vec<i64>>,
     hasher: RandomState,
 }
 
-enum State {
+enum LetterOrderState {
     /// The dead letter's record has not been found yet. The value is the hash of its key and value.
     Expected(u64),
     Free,
@@ -30,7 +30,7 @@ enum State {
 
 /// An effect that a record has on the target, as far as it matters for the order of a replay.
 #[derive(PartialEq, Eq, Hash)]
-enum Deed {
+enum RecordEffect {
     Anything,
     Everything,
     Overwrites(Vec<u8>),
@@ -41,44 +41,46 @@ enum Deed {
     Unknown(Vec<u8>),
 }
 
-fn deeds(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
+fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
     let key = key.map(<[u8]>::to_vec);
-    let mut deeds: Vec<Deed> = match touches {
+    let mut record_effects: Vec<RecordEffect> = match touches {
         Touches::Keys(rows) | Touches::Sums(rows) if rows.is_empty() => Vec::new(),
         Touches::Keys(rows) => {
-            rows.iter().cloned().map(Deed::Overwrites).chain(key.map(Deed::Known)).collect()
+            rows.iter().cloned().map(RecordEffect::Overwrites).chain(key.map(RecordEffect::Known)).collect()
         }
-        Touches::Sums(rows) => rows.iter().cloned().map(Deed::Adds).chain(key.map(Deed::Known)).collect(),
-        Touches::Everything => vec![Deed::Everything],
-        Touches::Unknown => key.map(Deed::Unknown).into_iter().collect(),
+        Touches::Sums(rows) => {
+            rows.iter().cloned().map(RecordEffect::Adds).chain(key.map(RecordEffect::Known)).collect()
+        }
+        Touches::Everything => vec![RecordEffect::Everything],
+        Touches::Unknown => key.map(RecordEffect::Unknown).into_iter().collect(),
     };
-    deeds.push(Deed::Anything);
-    deeds
+    record_effects.push(RecordEffect::Anything);
+    record_effects
 }
 
 /// Returns the effects after which this record must not be written.
-fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<Deed> {
-    let of = |deed| match deed {
-        Deed::Anything => Vec::new(),
+fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<RecordEffect> {
+    let of = |effect| match effect {
+        RecordEffect::Anything => Vec::new(),
         // A truncate would undo even a record that only inserted a row.
-        Deed::Everything => vec![Deed::Anything],
-        Deed::Overwrites(row) => vec![Deed::Overwrites(row.clone()), Deed::Adds(row)],
-        Deed::Adds(row) => vec![Deed::Overwrites(row)],
-        Deed::Known(key) => vec![Deed::Unknown(key)],
-        Deed::Unknown(key) => vec![Deed::Unknown(key.clone()), Deed::Known(key)],
+        RecordEffect::Everything => vec![RecordEffect::Anything],
+        RecordEffect::Overwrites(row) => vec![RecordEffect::Overwrites(row.clone()), RecordEffect::Adds(row)],
+        RecordEffect::Adds(row) => vec![RecordEffect::Overwrites(row)],
+        RecordEffect::Known(key) => vec![RecordEffect::Unknown(key)],
+        RecordEffect::Unknown(key) => vec![RecordEffect::Unknown(key.clone()), RecordEffect::Known(key)],
     };
-    let mut conflicts: Vec<Deed> = deeds(touches, key).into_iter().flat_map(of).collect();
+    let mut conflicts: Vec<RecordEffect> = record_effects(touches, key).into_iter().flat_map(of).collect();
     if !conflicts.is_empty() {
-        conflicts.push(Deed::Everything);
+        conflicts.push(RecordEffect::Everything);
     }
     conflicts
 }
 
-impl Order {
+impl ReplayOrder {
     /// Starts to track a dead letter, if its order matters.
     pub(super) fn expect(&mut self, letter: &Record<'_>, touches: &Touches) {
         if !conflicts(touches, letter.key()).is_empty() {
-            self.letters.insert(letter.offset(), State::Expected(self.hash(letter)));
+            self.letters.insert(letter.offset(), LetterOrderState::Expected(self.hash(letter)));
         }
     }
 
@@ -88,18 +90,19 @@ impl Order {
     }
 
     /// Processes the next record of the log.
-    pub(super) fn meet(&mut self, record: &Record<'_>, touches: &Touches, was_applied: bool) {
+    pub(super) fn observe(&mut self, record: &Record<'_>, touches: &Touches, was_applied: bool) {
         let offset = record.offset();
         if was_applied {
-            for deed in deeds(touches, record.key()) {
-                let letters = self.watched.remove(&deed).into_iter().flatten();
-                self.letters.extend(letters.map(|letter| (letter, State::Superseded(offset))));
+            for effect in record_effects(touches, record.key()) {
+                let letters = self.watched.remove(&effect).into_iter().flatten();
+                self.letters.extend(letters.map(|letter| (letter, LetterOrderState::Superseded(offset))));
             }
         }
-        if matches!(self.letters.get(&offset), Some(State::Expected(hash)) if *hash == self.hash(record)) {
-            self.letters.insert(offset, State::Free);
-            for deed in conflicts(touches, record.key()) {
-                self.watched.entry(deed).or_default().push(offset);
+        if matches!(self.letters.get(&offset), Some(LetterOrderState::Expected(hash)) if *hash == self.hash(record))
+        {
+            self.letters.insert(offset, LetterOrderState::Free);
+            for effect in conflicts(touches, record.key()) {
+                self.watched.entry(effect).or_default().push(offset);
             }
         }
     }
@@ -107,9 +110,9 @@ impl Order {
     /// Returns what prevents the replay of a dead letter, according to the records processed so far.
     pub(super) fn obstacle(&self, offset: i64) -> Option<Obstacle> {
         match self.letters.get(&offset)? {
-            State::Free => None,
-            State::Expected(_) => Some(Obstacle::LogGone),
-            State::Superseded(by) => Some(Obstacle::Superseded(*by)),
+            LetterOrderState::Free => None,
+            LetterOrderState::Expected(_) => Some(Obstacle::LogGone),
+            LetterOrderState::Superseded(by) => Some(Obstacle::Superseded(*by)),
         }
     }
 
@@ -157,10 +160,10 @@ mod tests {
             (Unknown, Unknown, none, false),
         ] {
             for was_applied in [true, false] {
-                let (log, mut order) = (log(&keys), Order::default());
+                let (log, mut order) = (log(&keys), ReplayOrder::default());
                 order.expect(&log.record(0).unwrap(), &letter);
-                order.meet(&log.record(0).unwrap(), &letter, false);
-                order.meet(&log.record(1).unwrap(), &later, was_applied);
+                order.observe(&log.record(0).unwrap(), &letter, false);
+                order.observe(&log.record(1).unwrap(), &later, was_applied);
                 let expected = (superseded && was_applied).then_some(Obstacle::Superseded(1));
                 assert_eq!(order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
             }
@@ -169,11 +172,11 @@ mod tests {
 
     #[test]
     fn only_a_letter_whose_order_matters_needs_its_own_record_in_the_log() {
-        let (kept, mut order) = (log(&["k", "k"]), Order::default());
+        let (kept, mut order) = (log(&["k", "k"]), ReplayOrder::default());
         order.expect(&kept.record(0).unwrap(), &Keys(Vec::new()));
         order.expect(&kept.record(1).unwrap(), &Unknown);
         assert_eq!(order.first_from(0), Some(1));
-        order.meet(&log(&["k", "another"]).record(1).unwrap(), &Unknown, false);
+        order.observe(&log(&["k", "another"]).record(1).unwrap(), &Unknown, false);
         assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(Obstacle::LogGone)]);
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::order::Order;
+use super::order::ReplayOrder;
 use super::{EVERY_OFFSET, History, Letter, NEW, Obstacle, REPLAYED, Replayable, Report, Selection, records};
 use crate::clients::kafka::{LogReader, Monitor, TopicState};
 use crate::clients::schemas::Schemas;
@@ -23,7 +23,7 @@ use crate::model::record::{Record, TopicPartition};
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
-use crate::model::tables::{self, Rounds};
+use crate::model::tables::{self, TablePreparation};
 use crate::runtime::supervisor::refuse_swapped;
 use crate::runtime::writer::{ConfigSource, open_on};
 use crate::util::back_off::back_off;
@@ -73,7 +73,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
     selection: &Selection,
     permissions: Permissions,
 ) -> Report {
-    let mut replay = Replay::<S, K> {
+    let mut replay = DeadLetterReplay::<S, K> {
         settings,
         dedupe: reading.dedupe.as_ref(),
         schemas: &reading.schemas,
@@ -92,7 +92,7 @@ pub async fn replay<S: Store, K: Sink<S>>(
     Report { failure, ..replay.report }
 }
 
-pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
+pub(super) struct DeadLetterReplay<'r, S: Store, K: Sink<S>> {
     pub(super) settings: &'r SinkSettings,
     pub(super) dedupe: Option<&'r Dedupe>,
     pub(super) schemas: &'r Schemas,
@@ -109,17 +109,17 @@ pub(super) struct Replay<'r, S: Store, K: Sink<S>> {
 }
 
 /// The state of one attempt to replay the dead letters of a partition.
-pub(super) struct Pass<K> {
+pub(super) struct PartitionReplay<K> {
     pub(super) place: TopicPartition,
     pub(super) sink: K,
     /// The partition's history, on which the decisions of this attempt are based.
     pub(super) history: History,
-    pub(super) order: Order,
+    pub(super) order: ReplayOrder,
     /// The log reader and the offset that it has reached, or `None` if the log is not needed or not usable.
     log: Option<(LogReader, i64)>,
 }
 
-impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
+impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn all(&mut self) -> Result<(), Failure> {
         if let Some(dedupe) = self.dedupe {
             self.timed(inbox::require_same_paths(&**self.store, &self.settings.name, dedupe, true)).await?;
@@ -164,7 +164,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
         if !self.permissions.write_again {
             letters.retain(|letter| {
-                let obstacle = doubled(letter, &pass.history);
+                let obstacle = duplication_risk(letter, &pass.history);
                 obstacle.map(|obstacle| self.leave(place, letter.offset, obstacle)).is_none()
             });
         }
@@ -203,14 +203,20 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     }
 
     /// Opens the sink for a partition. Returns `None` if the partition does not belong to this sink.
-    async fn open(&mut self, place: &TopicPartition) -> Result<Option<Pass<K>>, Failure> {
+    async fn open(&mut self, place: &TopicPartition) -> Result<Option<PartitionReplay<K>>, Failure> {
         let is_read = self.settings.selection()?.select(&place.topic);
         let history = self.timed(self.letters.history(place)).await?;
         let Some(history) = history.filter(|_| is_read) else { return Ok(None) };
         let sink = self.sink(place).await?;
         let identity = self.settings.with_name(&sink.target(&place.topic));
         let is_ours = history.sink.as_deref().is_none_or(|stored| stored == &*identity);
-        Ok(is_ours.then(|| Pass { place: place.clone(), sink, history, order: Order::default(), log: None }))
+        Ok(is_ours.then(|| PartitionReplay {
+            place: place.clone(),
+            sink,
+            history,
+            order: ReplayOrder::default(),
+            log: None,
+        }))
     }
 
     async fn sink(&mut self, place: &TopicPartition) -> Result<K, Failure> {
@@ -223,12 +229,12 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 
     /// Creates tables and adds columns for these dead letters, if the sink manages its tables. This must
     /// happen before their order is checked, because that depends on the table's key.
-    async fn make_tables(&mut self, pass: &mut Pass<K>, offsets: &[i64]) -> Result<(), Failure> {
+    async fn make_tables(&mut self, pass: &mut PartitionReplay<K>, offsets: &[i64]) -> Result<(), Failure> {
         if pass.sink.managed(&pass.place.topic).is_empty() {
             return Ok(());
         }
         let (tables, part) = (tables::of(&**self.store)?, self.records(&pass.place, offsets).await?);
-        let (letters, mut rounds) = (Vec::from_iter(part.records()), Rounds::default());
+        let (letters, mut rounds) = (Vec::from_iter(part.records()), TablePreparation::default());
         loop {
             let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
             let needed = foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default();
@@ -241,39 +247,40 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 
     /// Opens the log at the first dead letter whose order matters. Returns `None` if the topic was recreated
     /// or truncated.
-    async fn log(&self, pass: &Pass<K>) -> Result<Option<(LogReader, i64)>, Failure> {
+    async fn log(&self, pass: &PartitionReplay<K>) -> Result<Option<(LogReader, i64)>, Failure> {
         if pass.order.first_from(0).is_none() {
             return Ok(None);
         }
-        let monitor = Monitor::new(&self.settings.properties().map_err(unread)?).map_err(unread)?;
-        for topic in monitor.topics(&[Arc::clone(&pass.place.topic)]).await.map_err(unread)? {
+        let monitor =
+            Monitor::new(&self.settings.properties().map_err(log_read_failure)?).map_err(log_read_failure)?;
+        for topic in monitor.topics(&[Arc::clone(&pass.place.topic)]).await.map_err(log_read_failure)? {
             let stored = &pass.history.topic_id;
             match topic.state {
                 TopicState::Exists { id, .. } if stored.is_none() || id == *stored => {}
                 TopicState::Exists { .. } | TopicState::Unknown => return Ok(None),
-                TopicState::Error(reason) => return Err(unread(reason)),
+                TopicState::Error(reason) => return Err(log_read_failure(reason)),
             }
         }
-        let mut ends = monitor.ends(std::slice::from_ref(&pass.place)).await.map_err(unread)?;
-        let ends = ends.pop().transpose().map_err(unread)?;
+        let mut ends = monitor.ends(std::slice::from_ref(&pass.place)).await.map_err(log_read_failure)?;
+        let ends = ends.pop().transpose().map_err(log_read_failure)?;
         let uncut = ends.filter(|ends| ends.high_watermark >= pass.history.offset);
         let Some(first) = uncut.and_then(|ends| pass.order.first_from(ends.log_start)) else {
             return Ok(None);
         };
-        Ok(Some((monitor.log_reader(&self.settings.group, &pass.place).map_err(unread)?, first)))
+        Ok(Some((monitor.log_reader(&self.settings.group, &pass.place).map_err(log_read_failure)?, first)))
     }
 
     /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
-    pub(super) async fn read_log(&self, pass: &mut Pass<K>, to: i64) -> Result<(), Failure> {
+    pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
         let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
         let mut within = Interval { from: *from, to };
         let mut letters = self.list(&Selection::default(), &pass.place, within).await?;
         letters.retain(|letter| letter.status != REPLAYED && !pass.history.went_back_before(letter));
         let unapplied: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
-        log.begin(within.from).map_err(unread)?;
-        while let Some(part) = log.next(&mut within).await.map_err(unread)? {
+        log.begin(within.from).map_err(log_read_failure)?;
+        while let Some(part) = log.next(&mut within).await.map_err(log_read_failure)? {
             for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.meet(&record, &touches, !unapplied.contains(&record.offset()));
+                pass.order.observe(&record, &touches, !unapplied.contains(&record.offset()));
             }
         }
         *from = to;
@@ -355,13 +362,13 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 }
 
 /// Returns an obstacle if the sink itself will write a dead letter's record, or may have written it.
-fn doubled(letter: &Letter, history: &History) -> Option<Obstacle> {
+fn duplication_risk(letter: &Letter, history: &History) -> Option<Obstacle> {
     if letter.offset >= history.offset {
         return Some(Obstacle::Ahead(history.offset));
     }
     history.went_back_before(letter).then_some(Obstacle::ReadAgain)
 }
 
-fn unread(why: impl std::fmt::Display) -> Failure {
+fn log_read_failure(why: impl std::fmt::Display) -> Failure {
     Failure::fatal(format!("the topic cannot be read to check for newer records with the same keys: {why}"))
 }

@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 
-use super::replay::{Pass, Replay};
+use super::replay::{DeadLetterReplay, PartitionReplay};
 use super::{Content, Obstacle, REPLAYED, Selection, records};
 use crate::model::batch::Batch;
 use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
@@ -18,10 +18,14 @@ use crate::model::settings::OnBadRecord;
 use crate::model::sink::{Sink, Statements};
 use crate::model::store::Store;
 
-impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
+impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Writes dead letters in order. If the server rejects one without identifying it, it is found by
     /// bisection.
-    pub(super) async fn write(&mut self, pass: &mut Pass<K>, letters: Vec<Content>) -> Result<(), Failure> {
+    pub(super) async fn write(
+        &mut self,
+        pass: &mut PartitionReplay<K>,
+        letters: Vec<Content>,
+    ) -> Result<(), Failure> {
         let (mut waiting, mut suspected) = (vec![letters], false);
         while let Some(mut letters) = waiting.pop() {
             self.take_out(&pass.place, &mut letters, |offset| pass.order.obstacle(offset));
@@ -72,7 +76,7 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
     /// superseded.
     async fn transaction(
         &mut self,
-        pass: &mut Pass<K>,
+        pass: &mut PartitionReplay<K>,
         letters: &[Content],
         suspected: bool,
     ) -> Result<bool, SinkError> {
@@ -80,13 +84,13 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         if suspected {
             batch.suspect();
         }
-        let sifted = self.sift(&batch).await?;
-        batch.leave_out(&sifted.duplicates);
-        let committed = batch.is_empty() || self.apply(pass, batch, &sifted).await?;
+        let dedupe_plan = self.sift(&batch).await?;
+        batch.leave_out(&dedupe_plan.duplicates);
+        let committed = batch.is_empty() || self.apply(pass, batch, &dedupe_plan).await?;
         // Duplicates are reported only after the commit, because the first record with their id may still
         // turn out to be bad.
         if committed {
-            for offset in sifted.duplicates.values().flatten() {
+            for offset in dedupe_plan.duplicates.values().flatten() {
                 self.leave(&pass.place, *offset, Obstacle::Duplicate);
             }
         }
@@ -105,16 +109,16 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 
     async fn apply(
         &mut self,
-        pass: &mut Pass<K>,
+        pass: &mut PartitionReplay<K>,
         mut batch: Batch,
-        sifted: &DedupePlan,
+        dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         // The loop is needed because a sink may look up its schemas only while it writes.
         loop {
             let records = Vec::from_iter(batch.records());
             let encoded = self.schemas.answer(&records, || pass.sink.encode(&batch)).await??;
             batch.set_encoded(encoded);
-            let written = self.apply_encoded(pass, &batch, sifted).await;
+            let written = self.apply_encoded(pass, &batch, dedupe_plan).await;
             if !are_unfetched(batch.parts()) {
                 return written;
             }
@@ -123,16 +127,17 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 
     async fn apply_encoded(
         &mut self,
-        pass: &mut Pass<K>,
+        pass: &mut PartitionReplay<K>,
         batch: &Batch,
-        sifted: &DedupePlan,
+        dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         let mut tx = self.begin(pass.sink.statements()).await?;
-        let written = match self.take(pass, &mut tx, &offsets).await.map_err(of_our_tables)? {
-            true => {
-                self.rows(&pass.sink, &mut tx, batch, sifted).await.map(|()| !are_unfetched(batch.parts()))
-            }
+        let written = match self.take(pass, &mut tx, &offsets).await.map_err(own_table_failure)? {
+            true => self
+                .rows(&pass.sink, &mut tx, batch, dedupe_plan)
+                .await
+                .map(|()| !are_unfetched(batch.parts())),
             false => Ok(false),
         };
         match &written {
@@ -149,7 +154,12 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
 
     /// Locks the partition and marks the dead letters as replayed. Returns false if one of them has been
     /// superseded in the meantime.
-    async fn take(&self, pass: &mut Pass<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<bool, Failure> {
+    async fn take(
+        &self,
+        pass: &mut PartitionReplay<K>,
+        tx: &mut S::Tx,
+        offsets: &[i64],
+    ) -> Result<bool, Failure> {
         let changed =
             || Failure::new(Class::Transient, "a reset, a discard or another replay ran at the same time");
         let now = self.timed(self.letters.lock(tx, &pass.place)).await?.ok_or_else(changed)?;
@@ -180,20 +190,20 @@ impl<S: Store, K: Sink<S>> Replay<'_, S, K> {
         sink: &K,
         tx: &mut S::Tx,
         batch: &Batch,
-        sifted: &DedupePlan,
+        dedupe_plan: &DedupePlan,
     ) -> Result<(), SinkError> {
-        if !sifted.new.is_empty() {
-            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &sifted.new)).await;
+        if !dedupe_plan.new.is_empty() {
+            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &dedupe_plan.new)).await;
             if !noted.map_err(inbox::of_the_table)? {
                 return Err(inbox::overtaken().into());
             }
         }
         let written = self.timed(sink.write(tx, batch)).await.map_err(|error| match error {
-            SinkError::Bad(refused) => SinkError::Bad(sifted.certain(refused)),
-            SinkError::Failed(failure) => of_the_letters(failure).into(),
+            SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.certain(refused)),
+            SinkError::Failed(failure) => as_data_error(failure).into(),
         })?;
-        self.timed(self.store.guard(tx)).await.map_err(of_the_letters)?;
-        written.books(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
+        self.timed(self.store.guard(tx)).await.map_err(as_data_error)?;
+        written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!(
                 "the record counts do not add up: the connector {:?} {difference}",
                 K::KIND
@@ -251,13 +261,13 @@ fn span(offsets: &[i64]) -> Interval {
 
 /// Treats an error that a record may have caused as a data error, so that the other dead letters are still
 /// replayed. No proof is needed here, because a dead letter that fails stays as it is.
-fn of_the_letters(failure: Failure) -> Failure {
+fn as_data_error(failure: Failure) -> Failure {
     let failure = failure.caused_by_writing();
     if failure.suspicion().is_some() { Failure { class: Class::BadRecord, ..failure } } else { failure }
 }
 
 /// Makes a data error in one of oncesink's own tables fatal, because no record can be at fault.
-fn of_our_tables(failure: Failure) -> Failure {
+fn own_table_failure(failure: Failure) -> Failure {
     match failure.class {
         Class::BadRecord => Failure { class: Class::Fatal, ..failure.context("marking the dead letters") },
         _ => failure,

@@ -11,7 +11,7 @@ use super::floor::ScanFloor;
 use super::run::RunningRelay;
 use super::{Backlog, Outbox, OutboxConnection};
 use crate::model::store::Store;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::util::plural::counted;
 use crate::{Ended, Failure};
 
@@ -35,14 +35,14 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>, un
         remarks: None,
         deletes: ForeignDeletes::new(Instant::now()),
     };
-    let scope = Scope::Topic(running.relay.ledger.topic.clone());
+    let scope = StallScope::Topic(running.relay.ledger.topic.clone());
     loop {
         let began = Instant::now();
         let counted = running.relay.timed(monitor.count()).await;
         let took = began.elapsed();
         let pause = match counted {
             Ok(backlog) => {
-                running.live.moves(&scope, Cause::Database);
+                running.live.clear_stall(&scope, StallCause::Database);
                 monitor.measure(&backlog);
                 if let Some(ended) = until_end.then(|| monitor.ended(&backlog)).flatten() {
                     return ended;
@@ -54,7 +54,12 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>, un
                 // The values are unknown now, so do not keep showing the last ones.
                 [&running.meter.waiting, &running.meter.oldest].iter().for_each(|gauge| gauge.set(f64::NAN));
                 let why = format!("the outbox cannot be counted: {failure}");
-                running.live.standstills().hints(scope.clone(), Cause::Database, &why, Instant::now());
+                running.live.stall_table().raise_delayed_stall(
+                    scope.clone(),
+                    StallCause::Database,
+                    &why,
+                    Instant::now(),
+                );
                 took
             }
         };
@@ -172,14 +177,14 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
     /// id.
     async fn check_owner(&self) {
         let RunningRelay { relay, live, .. } = self.running;
-        let scope = Scope::Topic(relay.ledger.topic.clone());
+        let scope = StallScope::Topic(relay.ledger.topic.clone());
         let stands_by = self.is_overdue() && live.partitions().is_empty();
         if stands_by && matches!(relay.timed(relay.store.state_reason(&relay.ledger)).await, Ok(None)) {
             let why = "events are waiting, but the process that owns the ledger topic is not publishing them. If \
                  that process uses another database, give each relay its own name";
-            live.stands(scope, Cause::Outbox, "", why, "");
+            live.raise_stall(scope, StallCause::Outbox, "", why, "");
         } else {
-            live.moves(&scope, Cause::Outbox);
+            live.clear_stall(&scope, StallCause::Outbox);
         }
     }
 
@@ -205,8 +210,15 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
                      ends it",
                     ends.last_stable
                 );
-                let scope = Scope::Topic(place.topic);
-                if live.standstills().stands_for(OVERDUE, scope, Cause::Outbox, "", &why, Instant::now()) {
+                let scope = StallScope::Topic(place.topic);
+                if live.stall_table().raise_expiring_stall(
+                    OVERDUE,
+                    scope,
+                    StallCause::Outbox,
+                    "",
+                    &why,
+                    Instant::now(),
+                ) {
                     tracing::warn!("{}: {why}", relay.settings.name);
                 }
             } else {

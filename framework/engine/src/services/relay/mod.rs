@@ -38,7 +38,7 @@ pub use crate::model::outbox::OwnDeletes;
 use crate::model::outbox::no_ledger;
 pub use crate::model::outbox::{Address, Columns, Event, LEDGER_PREFIX, OUTBOX, OutboxKeys, TopicRule};
 use crate::model::settings::OnBadRecord;
-use crate::model::store::operator_rules::VerbError;
+use crate::model::store::operator_rules::CommandError;
 use crate::model::store::{EventRow, Store};
 use crate::runtime::supervisor::{preflight, starts};
 use crate::runtime::writer::open_on;
@@ -179,7 +179,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     /// # Errors
     ///
     /// The request is refused if the relay has not stopped at this position.
-    pub async fn skip(&self, position: i64, reason: &str) -> Result<(), VerbError> {
+    pub async fn skip(&self, position: i64, reason: &str) -> Result<(), CommandError> {
         let (tx, outbox) = self.begin_skip(position, reason).await?;
         self.end(&mut None, tx, outbox).await?;
         let (place, reason) = (self.ledger.clone(), format!("the event at position {position}: {reason}"));
@@ -194,20 +194,20 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     /// # Errors
     /// As for `skip`.
     #[doc(hidden)]
-    pub async fn check_skip(&self, position: i64) -> Result<(), VerbError> {
+    pub async fn check_skip(&self, position: i64) -> Result<(), CommandError> {
         let (tx, _) = self.begin_skip(position, "dry run").await?;
         self.store.rollback(tx).await;
         Ok(())
     }
 
-    async fn begin_skip(&self, position: i64, reason: &str) -> Result<(S::Tx, K), VerbError> {
+    async fn begin_skip(&self, position: i64, reason: &str) -> Result<(S::Tx, K), CommandError> {
         let (mut tx, outbox) = self.begin(&mut None).await?;
         let stands = outbox.skip(&mut tx, position, reason).await?;
         if stands == Some(position) {
             return Ok((tx, outbox));
         }
         let before = stands.map_or("no event".to_owned(), |stands| format!("the event at position {stands}"));
-        Err(VerbError::Refused(format!("the relay has stopped before {before}; nothing was changed")))
+        Err(CommandError::Refused(format!("the relay has stopped before {before}; nothing was changed")))
     }
 
     /// Fences the relay's producer, and waits until Kafka has committed or aborted its open transaction.

@@ -26,7 +26,7 @@ use crate::model::position::after;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{Fence, Store};
 use crate::runtime::supervisor::AGAIN_AFTER;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::starts::from_kafka;
 use crate::util::back_off::back_off;
 
@@ -53,7 +53,11 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>) ->
             _ = held.wait_for(|held| held.map(|held| held.fence) != fence) => {}
         }
         // The claim has ended, so any remaining problem is for the ledger's sink to report.
-        running.live.standstills().moves(&(&running.relay.ledger).into(), Cause::Outbox, Instant::now());
+        running.live.stall_table().clear_stall(
+            &(&running.relay.ledger).into(),
+            StallCause::Outbox,
+            Instant::now(),
+        );
     }
 }
 
@@ -122,9 +126,9 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
 
     async fn run(mut self) -> Infallible {
         let RunningRelay { relay, live, .. } = self.running;
-        let (scope, linger) = (Scope::from(&relay.ledger), relay.section.batch.linger);
+        let (scope, linger) = (StallScope::from(&relay.ledger), relay.section.batch.linger);
         // Do not repeat this line while failing deletes cause the ledger to be claimed again and again.
-        if !live.standstills().holds(&scope, Cause::Table) {
+        if !live.stall_table().holds(&scope, StallCause::Table) {
             tracing::info!("{}: this process publishes", relay.settings.name);
         }
         let (mut failures, mut idle) = (0, Duration::ZERO);
@@ -142,14 +146,14 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 }
                 Err(failure) => {
                     let reason = failure.to_string();
-                    live.stands(scope.clone(), Cause::Outbox, &reason, &reason, "");
+                    live.raise_stall(scope.clone(), StallCause::Outbox, &reason, &reason, "");
                     sleep(back_off(AGAIN_AFTER, failures)).await;
                     failures += 1;
                     continue;
                 }
             };
             (failures, self.running.progress().stopped) = (0, None);
-            live.moves(&scope, Cause::Outbox);
+            live.clear_stall(&scope, StallCause::Outbox);
             sleep(pause).await;
         }
     }
@@ -163,7 +167,12 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             return ended;
         }
         let why = "nothing is published: Kafka or the database is slow to answer";
-        live.standstills().hints((&relay.ledger).into(), Cause::Outbox, why, Instant::now());
+        live.stall_table().raise_delayed_stall(
+            (&relay.ledger).into(),
+            StallCause::Outbox,
+            why,
+            Instant::now(),
+        );
         round.await
     }
 

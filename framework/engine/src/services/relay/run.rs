@@ -14,16 +14,16 @@ use super::verified::{EventVerifier, VerifiedConfig, VerifiedOutbox};
 use super::{Outbox, Relay, backlog_monitor, promise, publisher, trouble};
 use crate::model::store::Store;
 use crate::runtime::metrics::relays::RelayMeter;
-use crate::runtime::supervisor::patience::{Patience, Peer};
-use crate::runtime::supervisor::preflight::of_our_tables;
-use crate::runtime::supervisor::{Held, told};
+use crate::runtime::supervisor::preflight::retry_own_table_error;
+use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
+use crate::runtime::supervisor::{RunningPartition, shutdown_requested};
 use crate::{Class, Ended, Failure, LiveSink, SinkTask, TopicPartition};
 
 /// The state that a running relay's publisher and backlog monitor share.
 pub(super) struct RunningRelay<S, K> {
     pub(super) relay: Relay<S, K>,
     pub(super) live: Arc<LiveSink>,
-    pub(super) held: watch::Receiver<Option<Held>>,
+    pub(super) held: watch::Receiver<Option<RunningPartition>>,
     pub(super) meter: RelayMeter,
     pub(super) source: Uuid,
     pub(super) verifier: Arc<EventVerifier>,
@@ -56,11 +56,11 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let live = task.live();
         task.within(move |mut sink, stop, mut shutdown| async move {
             let source = tokio::select! {
-                source = self.start(Patience { live: Some(&live), until_end }) => match source {
+                source = self.start(StartupRetry { live: Some(&live), until_end }) => match source {
                     Ok(source) => source,
                     Err(failure) => return Ended::Refused(failure),
                 },
-                () = told(&mut shutdown) => return crate::runtime::supervisor::before_it_began(&live),
+                () = shutdown_requested(&mut shutdown) => return crate::runtime::supervisor::stopped_during_startup(&live),
             };
             let (held, meter) = (live.held.subscribe(), RelayMeter::new(&self.settings.name));
             let running = RunningRelay {
@@ -87,21 +87,25 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     }
 
     /// Runs the startup checks and returns the id of the source database.
-    async fn start(&self, patience: Patience<'_>) -> Result<Uuid, Failure> {
-        patience.wait(Peer::Database, || async { self.store.verify().await.map_err(of_our_tables) }).await?;
+    async fn start(&self, retry: StartupRetry<'_>) -> Result<Uuid, Failure> {
+        retry
+            .wait(AwaitedService::Database, || async {
+                self.store.verify().await.map_err(retry_own_table_error)
+            })
+            .await?;
         let began = Instant::now();
-        let head = patience.wait(Peer::Kafka, || async {
+        let head = retry.wait(AwaitedService::Kafka, || async {
             // A run to the end does not wait for an operator, but brokers need a moment to learn of a new
             // topic.
-            let gives_up = patience.until_end && began.elapsed() > Duration::from_secs(1);
+            let gives_up = retry.until_end && began.elapsed() > Duration::from_secs(1);
             self.ledger_head().await.map_err(|failure| match failure.class {
                 Class::SickObject if gives_up => Failure { class: Class::Fatal, ..failure },
                 _ => failure,
             })
         });
         let head = head.await?;
-        patience.wait(Peer::Database, || self.owns(&head)).await?;
-        patience.wait(Peer::Database, || self.enlist()).await
+        retry.wait(AwaitedService::Database, || self.owns(&head)).await?;
+        retry.wait(AwaitedService::Database, || self.enlist()).await
     }
 
     async fn enlist(&self) -> Result<Uuid, Failure> {
@@ -133,7 +137,7 @@ impl<S: Store, K: Outbox<S>> RunningRelay<S, K> {
     /// Waits for a shutdown or the end of the outbox, and then for the running transaction and its deletes.
     async fn end(&self, mut shutdown: watch::Receiver<bool>, until_end: bool) -> Ended {
         let ended = tokio::select! {
-            () = told(&mut shutdown) => Ended::Stopped,
+            () = shutdown_requested(&mut shutdown) => Ended::Stopped,
             ended = backlog_monitor::run(self, until_end) => ended,
         };
         let drained = async {

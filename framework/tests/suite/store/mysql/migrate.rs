@@ -5,7 +5,7 @@ use std::time::Duration;
 use oncesink::Class;
 use oncesink::mysql::{Mysql, MysqlConfig, Storage, storage_of};
 use oncesink::store::Store;
-use oncesink::store::operate::Meaning;
+use oncesink::store::operate::OffsetMeaning;
 use oncesink_test_support::eventually_within;
 
 use super::{Bench, starts, wanted};
@@ -86,7 +86,7 @@ async fn is_adopted(bench: &Bench, store: &Mysql, expected: [i64; 2]) {
 
 #[tokio::test]
 async fn the_old_recipes_table_is_asked_about_and_taken_over() {
-    for (meaning, expected) in [(Meaning::Next, [41, 0]), (Meaning::Processed, [42, 1])] {
+    for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
         let bench = Bench::empty("migrate_adopt").await;
         bench.schema.execute(RECIPE).await;
         let store = bench.store();
@@ -117,7 +117,7 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 async fn a_migration_that_was_cut_off_is_run_again() {
     let mut cuts = 0;
     for round in 0..60 {
-        let adopt = (round % 2 == 0).then_some(Meaning::Next);
+        let adopt = (round % 2 == 0).then_some(OffsetMeaning::Next);
         let bench = Bench::empty("migrate_cut").await;
         if adopt.is_some() {
             bench.schema.execute(RECIPE).await;
@@ -171,7 +171,7 @@ async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed"), "{failure}");
-        store.apply(Some(Meaning::Next)).await.unwrap();
+        store.apply(Some(OffsetMeaning::Next)).await.unwrap();
         is_adopted(&bench, &store, [41, 0]).await;
     }
 }
@@ -182,11 +182,11 @@ async fn a_failed_adoption_starts_nothing_and_is_finished_when_the_cause_is_gone
     bench.schema.execute(RECIPE).await;
     bench.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
     let store = bench.store();
-    store.apply(Some(Meaning::Next)).await.unwrap_err();
+    store.apply(Some(OffsetMeaning::Next)).await.unwrap_err();
     assert_eq!(bench.schema.count("kafka_offsets").await, 0, "no part of them");
     assert!(store.preflight().await.unwrap().problems[0].contains("was interrupted"));
     bench.schema.execute("DELETE FROM kafka_offsets_before_oncesink WHERE partition_id = 2").await;
-    store.apply(Some(Meaning::Next)).await.unwrap();
+    store.apply(Some(OffsetMeaning::Next)).await.unwrap();
     is_adopted(&bench, &store, [41, 0]).await;
 }
 
@@ -194,7 +194,7 @@ async fn a_failed_adoption_starts_nothing_and_is_finished_when_the_cause_is_gone
 async fn a_strangers_table_is_not_ours() {
     let bench = Bench::empty("migrate_stranger").await;
     bench.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
-    for adopt in [None, Some(Meaning::Next)] {
+    for adopt in [None, Some(OffsetMeaning::Next)] {
         let failure = bench.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("choose another name"), "{failure}");

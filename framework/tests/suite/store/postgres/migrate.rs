@@ -3,7 +3,7 @@
 use oncesink::Class;
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::Store;
-use oncesink::store::operate::Meaning;
+use oncesink::store::operate::OffsetMeaning;
 use sqlx::Executor;
 
 use super::{Bench, starts, wanted};
@@ -78,7 +78,7 @@ async fn two_tables_of_offsets_may_stand_in_one_schema() {
 
 #[tokio::test]
 async fn the_old_recipes_table_is_asked_about_and_taken_over() {
-    for (meaning, expected) in [(Meaning::Next, [41, 0]), (Meaning::Processed, [42, 1])] {
+    for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
         let bench = Bench::empty("migrate_adopt").await;
         bench.schema.execute(RECIPE).await;
         let store = bench.store();
@@ -118,7 +118,7 @@ async fn a_failed_adoption_leaves_everything_as_it_was() {
     let bench = Bench::empty("migrate_failed").await;
     bench.schema.execute(RECIPE).await;
     bench.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
-    bench.store().apply(Some(Meaning::Next)).await.unwrap_err();
+    bench.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
     assert_eq!(bench.schema.count("kafka_offsets").await, 3);
     let tables: i64 =
         bench.schema.value("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()").await;
@@ -129,7 +129,7 @@ async fn a_failed_adoption_leaves_everything_as_it_was() {
 async fn a_strangers_table_is_not_ours() {
     let bench = Bench::empty("migrate_stranger").await;
     bench.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
-    for adopt in [None, Some(Meaning::Next)] {
+    for adopt in [None, Some(OffsetMeaning::Next)] {
         let failure = bench.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("choose another name"), "{failure}");

@@ -2,15 +2,15 @@
 
 use oncesink::TopicPartition;
 use oncesink::position::StartPolicy;
-use oncesink::store::operate::{Reset, ResetTo, VerbError};
+use oncesink::store::operate::{CommandError, Reset, ResetTo};
 use oncesink::store::{EventRow, Fence, Row, Store};
 
 use super::{Bench, claimed, names, step, topic, wanted};
 
 #[track_caller]
-fn refusal<T: std::fmt::Debug>(answer: Result<T, VerbError>) -> String {
+fn refusal<T: std::fmt::Debug>(answer: Result<T, CommandError>) -> String {
     match answer {
-        Err(VerbError::Refused(why)) => why,
+        Err(CommandError::Refused(why)) => why,
         other => panic!("not refused: {other:?}"),
     }
 }

@@ -3,7 +3,7 @@
 use oncesink::Class;
 use oncesink::sqlite::{Sqlite, SqliteConfig, unfit};
 use oncesink::store::Store;
-use oncesink::store::operate::Meaning;
+use oncesink::store::operate::OffsetMeaning;
 use sqlx::Executor;
 
 use super::{Bench, starts, wanted};
@@ -75,7 +75,7 @@ async fn two_tables_of_offsets_may_stand_in_one_file() {
 
 #[tokio::test]
 async fn the_old_recipes_table_is_asked_about_and_taken_over() {
-    for (meaning, expected) in [(Meaning::Next, [41, 0]), (Meaning::Processed, [42, 1])] {
+    for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
         let bench = Bench::empty("migrate_adopt");
         bench.schema.execute(RECIPE).await;
         let store = bench.store();
@@ -113,7 +113,7 @@ async fn a_table_of_the_old_recipe_is_taken_over_whatever_its_name_holds() {
     let bench = Bench::empty("migrate_adopt_name");
     bench.schema.execute(&RECIPE.replace("kafka_offsets", "\"the@old$1\"")).await;
     let config = SqliteConfig::new(bench.schema.url()).with_offsets("the@old$1");
-    let done = Sqlite::new(config, &bench.group).unwrap().apply(Some(Meaning::Next)).await.unwrap();
+    let done = Sqlite::new(config, &bench.group).unwrap().apply(Some(OffsetMeaning::Next)).await.unwrap();
     assert_eq!(done.len(), 3, "{done:?}");
     let offsets: Vec<i64> =
         bench.schema.column("SELECT last_offset FROM \"the@old$1\" ORDER BY partition_id").await;
@@ -127,7 +127,7 @@ async fn a_failed_adoption_leaves_everything_as_it_was() {
         let bench = Bench::empty("migrate_failed");
         bench.schema.execute(RECIPE).await;
         bench.schema.execute(&format!("INSERT INTO kafka_offsets VALUES {odd}")).await;
-        bench.store().apply(Some(Meaning::Next)).await.unwrap_err();
+        bench.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
         assert_eq!(bench.schema.count("kafka_offsets").await, 3);
         assert_eq!(bench.schema.count("sqlite_schema WHERE type = 'table'").await, 1);
     }
@@ -137,7 +137,7 @@ async fn a_failed_adoption_leaves_everything_as_it_was() {
 async fn a_strangers_table_is_not_ours() {
     let bench = Bench::empty("migrate_stranger");
     bench.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
-    for adopt in [None, Some(Meaning::Next)] {
+    for adopt in [None, Some(OffsetMeaning::Next)] {
         let failure = bench.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("choose another name with offsets = \"table\""), "{failure}");

@@ -20,14 +20,14 @@ use tokio::io::unix::AsyncFd;
 
 use super::eventfd::{EventFd, ONE};
 use super::record::{Item, NativeEvent};
-use crate::clients::kafka::context::Context;
+use crate::clients::kafka::context::CallbackContext;
 use crate::clients::kafka::login::AuthenticatedClient;
 use crate::model::record::TopicPartition;
 
 /// The consumer client, shared with its queues. It cannot be dropped by accident: either the consumer thread
 /// closes it explicitly, or it is leaked.
 pub(in crate::clients::kafka) type SharedClient =
-    Arc<ManuallyDrop<AuthenticatedClient<BaseConsumer<Context>>>>;
+    Arc<ManuallyDrop<AuthenticatedClient<BaseConsumer<CallbackContext>>>>;
 
 /// A queue handle that is destroyed with this value, before its client.
 struct QueueHandle {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::aws::{self, MskLogin};
 use super::http;
-use super::oidc::{ClientCredential, Issuer};
+use super::oidc::{ClientCredential, OidcIssuer};
 use super::token::{Token, TokenError};
 
 pub(crate) const METHOD: &str = "sasl.oauthbearer.method";
@@ -36,7 +36,7 @@ const KERBEROS: &str = "Kerberos (GSSAPI) needs Cyrus SASL (libsasl2), which thi
      SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
 
 /// A function that returns the value of an option.
-type Keys<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
+type OptionLookup<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{key:?}: {what}")]
@@ -59,14 +59,14 @@ pub(crate) struct Login {
 
 #[derive(PartialEq)]
 enum TokenSource {
-    Issuer(Issuer),
+    Issuer(OidcIssuer),
     File(String),
     Msk(MskLogin),
 }
 
 impl Login {
     /// Reads the login from the options. Returns `None` if we do not have to supply tokens.
-    pub(crate) fn read(get: &Keys<'_>) -> Result<Option<Self>, LoginOptionError> {
+    pub(crate) fn read(get: &OptionLookup<'_>) -> Result<Option<Self>, LoginOptionError> {
         let Some(method) = method(get)? else {
             return only(get, &[], "without sasl.mechanism = \"OAUTHBEARER\"").map(|()| None);
         };
@@ -103,7 +103,7 @@ impl Login {
     }
 }
 
-fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, LoginOptionError> {
+fn method<'k>(get: &OptionLookup<'k>) -> Result<Option<&'k str>, LoginOptionError> {
     let with_sasl =
         get(PROTOCOL).is_some_and(|protocol| protocol.trim().to_ascii_lowercase().starts_with("sasl"));
     let key = if get("sasl.mechanisms").is_some() { "sasl.mechanisms" } else { "sasl.mechanism" };
@@ -127,12 +127,12 @@ fn method<'k>(get: &Keys<'k>) -> Result<Option<&'k str>, LoginOptionError> {
     }
 }
 
-fn only(get: &Keys<'_>, used: &[&str], when: &str) -> Result<(), LoginOptionError> {
+fn only(get: &OptionLookup<'_>, used: &[&str], when: &str) -> Result<(), LoginOptionError> {
     let idle = KEYS.into_iter().find(|key| get(key).is_some() && !used.contains(key));
     idle.map_or(Ok(()), |key| Err(mistake(key, format!("it has no effect {when}"))))
 }
 
-fn needed(get: &Keys<'_>, key: &'static str) -> Result<String, LoginOptionError> {
+fn needed(get: &OptionLookup<'_>, key: &'static str) -> Result<String, LoginOptionError> {
     match get(key) {
         None => Err(mistake(METHOD, format!("this method needs {key}"))),
         Some("") => Err(mistake(key, "it must not be empty")),
@@ -140,7 +140,7 @@ fn needed(get: &Keys<'_>, key: &'static str) -> Result<String, LoginOptionError>
     }
 }
 
-fn issuer(get: &Keys<'_>) -> Result<TokenSource, LoginOptionError> {
+fn issuer(get: &OptionLookup<'_>) -> Result<TokenSource, LoginOptionError> {
     let (url, client) = (needed(get, URL)?, needed(get, CLIENT)?);
     if http::parse(&url).is_none() {
         return Err(mistake(URL, "write https://host/path, without user and password"));
@@ -151,10 +151,10 @@ fn issuer(get: &Keys<'_>) -> Result<TokenSource, LoginOptionError> {
         _ => return Err(mistake(ASSERTION, format!("set either this option or {SECRET}, not both"))),
     };
     let [scope, ca] = [SCOPE, CA].map(|key| get(key).map(str::to_owned));
-    Ok(TokenSource::Issuer(Issuer { url, client, proof, scope, ca }))
+    Ok(TokenSource::Issuer(OidcIssuer { url, client, proof, scope, ca }))
 }
 
-fn msk(get: &Keys<'_>) -> Result<TokenSource, LoginOptionError> {
+fn msk(get: &OptionLookup<'_>) -> Result<TokenSource, LoginOptionError> {
     let Some(region) = get(REGION).or_else(|| aws::region_of(get("bootstrap.servers")?)) else {
         return Err(mistake(
             METHOD,

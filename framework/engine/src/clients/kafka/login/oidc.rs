@@ -13,7 +13,7 @@ use super::token::{self, Token, TokenError};
 const QUOTED_MAX: usize = 300;
 
 #[derive(PartialEq)]
-pub(super) struct Issuer {
+pub(super) struct OidcIssuer {
     pub(super) url: String,
     pub(super) client: String,
     pub(super) proof: ClientCredential,
@@ -29,7 +29,7 @@ pub(super) enum ClientCredential {
     AssertionFile(String),
 }
 
-impl Issuer {
+impl OidcIssuer {
     pub(super) fn token(&self) -> Result<Token, TokenError> {
         let answer: Value = serde_json::from_str(&self.ask()?).unwrap_or_default();
         let place = http::place(&self.url);

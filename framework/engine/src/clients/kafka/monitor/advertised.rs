@@ -5,7 +5,7 @@ use crate::clients::diagnose::brokers;
 
 /// Returns an explanation if librdkafka's last connection error is about an advertised address that is not
 /// among the configured `brokers`.
-pub(super) fn misled(words: &str, brokers: &str) -> Option<String> {
+pub(super) fn unreachable_advertised_address(words: &str, brokers: &str) -> Option<String> {
     let (name, what) = brokers::plain(words).split_once(": ")?;
     // A connection has a broker id once the cluster's metadata has named that broker. Before that it is
     // called "bootstrap".
@@ -59,7 +59,7 @@ mod tests {
             (refused("localhost:9092/1"), "localhost", None),
             ("the answer took too long".to_owned(), "localhost:9092", None),
         ] {
-            let found = misled(&words, brokers);
+            let found = unreachable_advertised_address(&words, brokers);
             assert_eq!(found.is_some(), said.is_some(), "{words}: {found:?}");
             assert!(found.unwrap_or_default().starts_with(said.unwrap_or_default()), "{words}");
         }

@@ -109,16 +109,16 @@ fn read_api_versions(config: &ClientConfig) -> Result<ApiVersions, AdminError> {
 }
 
 #[derive(Default)]
-struct ApiLog(Mutex<Lists>);
+struct ApiLog(Mutex<ApiVersionLists>);
 
 #[derive(Default)]
-struct Lists {
+struct ApiVersionLists {
     /// The lists that are still being logged, by the name of the connection's thread.
     partial: HashMap<String, ApiVersions>,
     complete: Option<ApiVersions>,
 }
 
-impl Lists {
+impl ApiVersionLists {
     /// Reads a line such as `[thrd:b:9092/1]: b:9092/1:   ApiKey EndTxn (26) Versions 0..5`. The lines about
     /// librdkafka's features follow the last of these, so the first one marks the list as complete.
     fn read(&mut self, line: &str) {
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_list_is_used_only_when_its_own_connection_has_logged_all_of_it() {
-        let mut lists = Lists::default();
+        let mut lists = ApiVersionLists::default();
         lists.read("[thrd:a:1/1]: a:1/1:   ApiKey EndTxn (26) Versions 0..5");
         lists.read("[thrd:b:1/2]: b:1/2:  Feature MsgVer1: Produce (2..2) supported by broker");
         assert_eq!(lists.complete, None);

@@ -11,9 +11,9 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::KafkaError;
 
-use super::offsets::Unknown;
+use super::offsets::UnknownPartitions;
 use super::{MonitorError, PropertySource, locked};
-use crate::clients::diagnose::brokers::{self, LastWords};
+use crate::clients::diagnose::brokers::{self, LastConnectionError};
 use crate::clients::kafka::consumer::ClientError;
 use crate::clients::kafka::ffi::{self, AdminError, ResponseWatch};
 use crate::clients::kafka::last_timeout::LastTimeout;
@@ -31,13 +31,13 @@ const METADATA_EVERY_MS: &str = "2000";
 /// The monitor client's librdkafka context. It keeps the last connection error to explain a failed request,
 /// instead of logging it.
 #[derive(Debug, Default)]
-pub(super) struct Listener {
-    pub(super) words: LastWords,
+pub(super) struct MonitorContext {
+    pub(super) words: LastConnectionError,
     /// Whether any request has been answered. After that, requests always wait for their full timeout.
     answered: AtomicBool,
 }
 
-impl ClientContext for Listener {
+impl ClientContext for MonitorContext {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
         if context::is_connection(facility) {
             self.words.note(message);
@@ -54,39 +54,39 @@ impl ClientContext for Listener {
     }
 }
 
-impl ConsumerContext for Listener {}
+impl ConsumerContext for MonitorContext {}
 
-impl ResponseWatch for Listener {
+impl ResponseWatch for MonitorContext {
     fn is_hopeless(&self, asked: Instant) -> bool {
         !self.answered.load(Ordering::Relaxed) && self.words.is_hopeless(asked)
     }
 }
 
-pub(super) type Client = AuthenticatedClient<BaseConsumer<Listener>>;
+pub(super) type MonitorClient = AuthenticatedClient<BaseConsumer<MonitorContext>>;
 
-pub(super) struct Inner {
+pub(super) struct MonitorState {
     /// The source from which the properties are read again after a request has failed.
     pub(super) source: Option<PropertySource>,
     pub(super) properties: Mutex<BTreeMap<String, String>>,
     pub(super) secrets: Mutex<SecretsFingerprint>,
-    pub(super) client: Mutex<Arc<Client>>,
-    pub(super) unknown: Mutex<Unknown>,
+    pub(super) client: Mutex<Arc<MonitorClient>>,
+    pub(super) unknown: Mutex<UnknownPartitions>,
     /// The topics that we were not allowed to read when their permissions were last checked.
     pub(super) forbidden: Mutex<HashSet<String>>,
     /// The last timeout among the clients of a Kafka store, and when this monitor last checked it.
     pub(super) last_timeout: Option<(LastTimeout, Mutex<Instant>)>,
 }
 
-pub(super) fn create(properties: &BTreeMap<String, String>) -> Result<Client, ClientError> {
+pub(super) fn create(properties: &BTreeMap<String, String>) -> Result<MonitorClient, ClientError> {
     client_of(&config(properties))
 }
 
-pub(super) fn client_of(config: &ClientConfig) -> Result<Client, ClientError> {
+pub(super) fn client_of(config: &ClientConfig) -> Result<MonitorClient, ClientError> {
     // Check the files first, because librdkafka's error names neither the file nor the cause.
     if let Some(flaw) = brokers::flaw_of_files(config) {
         return Err(ClientError(flaw));
     }
-    login::create(config, Listener::default()).map_err(|error| ClientError::new(&error))
+    login::create(config, MonitorContext::default()).map_err(|error| ClientError::new(&error))
 }
 
 pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
@@ -108,12 +108,12 @@ pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
     config
 }
 
-impl Inner {
+impl MonitorState {
     pub(super) fn ask<T>(
         &self,
-        question: impl FnOnce(&Client) -> Result<T, AdminError>,
+        question: impl FnOnce(&MonitorClient) -> Result<T, AdminError>,
     ) -> Result<T, MonitorError> {
-        self.heed_silence();
+        self.reconnect_after_timeout();
         if locked(&self.secrets).is_look_due() {
             self.renew();
         }
@@ -145,7 +145,7 @@ impl Inner {
             })
     }
 
-    fn heed_silence(&self) {
+    fn reconnect_after_timeout(&self) {
         let Some((last_timeout, looked)) = &self.last_timeout else { return };
         // The lock is held until the new client exists, so that no other request uses the old one.
         let mut looked = locked(looked);
@@ -155,7 +155,7 @@ impl Inner {
     }
 
     /// Explains an unanswered request with the last connection error.
-    fn explained(&self, error: MonitorError, listener: &Listener) -> MonitorError {
+    fn explained(&self, error: MonitorError, listener: &MonitorContext) -> MonitorError {
         let MonitorError::Transient(said) = &error else { return error };
         let words = listener.words.get();
         // Once the brokers have answered, every error is transient, because a running sink keeps retrying.

@@ -6,7 +6,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::groups::GroupInfo;
 
 use super::topics::all_topics;
-use super::{Client, Monitor, MonitorError, TIMEOUT, locked};
+use super::{Monitor, MonitorClient, MonitorError, TIMEOUT, locked};
 use crate::clients::kafka::ffi::{self, AdminError, GroupDescription};
 use crate::clients::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::model::record::TopicPartition;
@@ -134,7 +134,7 @@ impl Monitor {
 }
 
 /// Returns `None` if no broker lists the group.
-fn listed_holders(client: &Client, group: &str) -> Result<Option<Vec<Holder>>, AdminError> {
+fn listed_holders(client: &MonitorClient, group: &str) -> Result<Option<Vec<Holder>>, AdminError> {
     let list = client.client().fetch_group_list(Some(group), TIMEOUT).map_err(|error| {
         let code = error.rdkafka_error_code().unwrap_or(ErrorCode::Fail);
         AdminError { code, reason: error.to_string() }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use rdkafka::consumer::{CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::{Client, PropertySource, client_of, config, locked};
+use super::{MonitorClient, PropertySource, client_of, config, locked};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::producer::{GroupOffset, Trouble};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint};
@@ -21,7 +21,7 @@ use crate::model::record::TopicPartition;
 const EVENTS_MAX: usize = 32;
 
 /// A client, with the secrets that it was created with and its creation time.
-type Made = (Arc<Client>, SecretsFingerprint, Instant);
+type CachedClient = (Arc<MonitorClient>, SecretsFingerprint, Instant);
 
 pub(crate) struct GroupClient {
     source: PropertySource,
@@ -29,7 +29,7 @@ pub(crate) struct GroupClient {
     /// The isolation level. Under `read_committed`, a request waits for offsets that are pending in a
     /// transaction.
     isolation: &'static str,
-    made: Mutex<Option<Made>>,
+    made: Mutex<Option<CachedClient>>,
     last_timeout: LastTimeout,
     /// Whether access to the group was denied, and no request has succeeded since.
     is_refused: AtomicBool,
@@ -117,7 +117,7 @@ impl GroupClient {
 
     async fn ask<T: Send + 'static>(
         self: &Arc<Self>,
-        question: impl FnOnce(&Client) -> Result<T, Trouble> + Send + 'static,
+        question: impl FnOnce(&MonitorClient) -> Result<T, Trouble> + Send + 'static,
     ) -> Result<T, Trouble> {
         let this = Arc::clone(self);
         let asked = tokio::task::spawn_blocking(move || {
@@ -137,7 +137,7 @@ impl GroupClient {
 
     /// Replaces a timeout with an authorization error if access to the group was denied. The client reports
     /// that only once, as an event, and the requests just time out.
-    fn explained<T>(&self, client: &Client, answer: Result<T, Trouble>) -> Result<T, Trouble> {
+    fn explained<T>(&self, client: &MonitorClient, answer: Result<T, Trouble>) -> Result<T, Trouble> {
         let refusal = ErrorCode::GroupAuthorizationFailed;
         let mut said =
             (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());
@@ -152,7 +152,7 @@ impl GroupClient {
         let _ = self.client();
     }
 
-    fn client(&self) -> Result<Arc<Client>, String> {
+    fn client(&self) -> Result<Arc<MonitorClient>, String> {
         let mut made = locked(&self.made);
         close(made.take_if(|(_, secrets, at)| {
             self.last_timeout.came_after(*at) || secrets.is_look_due() && secrets.are_outdated(&self.source)
@@ -185,7 +185,7 @@ impl Drop for GroupClient {
 }
 
 /// Closes a client on another thread, because that blocks.
-fn close(made: Option<Made>) {
+fn close(made: Option<CachedClient>) {
     if let Some(made) = made {
         std::thread::spawn(move || drop(made));
     }

@@ -11,7 +11,7 @@ use rdkafka::error::KafkaError;
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::sample::READING;
-use super::{Client, Monitor, client_of, config, locked};
+use super::{Monitor, MonitorClient, client_of, config, locked};
 use crate::clients::kafka::ffi::RawRecord;
 use crate::clients::kafka::{ClientError, ErrorCode};
 use crate::model::batch::{Part, SliceBuilder};
@@ -26,7 +26,7 @@ const PIECE_RECORDS: usize = 10_000;
 
 /// Reads one partition with a client of its own.
 pub(crate) struct LogReader {
-    client: Arc<Client>,
+    client: Arc<MonitorClient>,
     place: TopicPartition,
 }
 
@@ -105,7 +105,7 @@ impl LogReader {
     }
 }
 
-fn piece(client: &Client, place: TopicPartition, within: Interval) -> Result<Part, String> {
+fn piece(client: &MonitorClient, place: TopicPartition, within: Interval) -> Result<Part, String> {
     let (mut slice, mut heard) = (SliceBuilder::new(place, within.from), Instant::now());
     while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.bytes() < PIECE_BYTES {
         match client.poll(Duration::from_millis(100)) {

@@ -26,13 +26,13 @@ pub struct Ends {
     pub leader_epoch: Option<i32>,
 }
 
-type Found = HashMap<TopicPartition, Result<(i64, Option<i32>), AdminError>>;
+type ListedOffsets = HashMap<TopicPartition, Result<(i64, Option<i32>), AdminError>>;
 
 /// The partitions that the client reports as unknown, each with the time since when it has done so.
 #[derive(Default)]
-pub(super) struct Unknown(HashMap<TopicPartition, Instant>);
+pub(super) struct UnknownPartitions(HashMap<TopicPartition, Instant>);
 
-impl Unknown {
+impl UnknownPartitions {
     /// Records the answers, and returns whether one of their partitions has been unknown for too long.
     fn lasts(&mut self, answers: &[ListedOffset], now: Instant) -> bool {
         let mut lasts = false;
@@ -89,9 +89,9 @@ impl Monitor {
         &self,
         places: &[TopicPartition],
         queries: Vec<OffsetQuery>,
-    ) -> Result<Vec<Found>, MonitorError> {
+    ) -> Result<Vec<ListedOffsets>, MonitorError> {
         if places.is_empty() {
-            return Ok(queries.iter().map(|_| Found::new()).collect());
+            return Ok(queries.iter().map(|_| ListedOffsets::new()).collect());
         }
         let asked = places.to_vec();
         let answers = self.ask(move |client| ffi::list_offsets(client, &asked, &queries, TIMEOUT)).await?;
@@ -117,7 +117,7 @@ fn is_unknown(answer: &ListedOffset) -> bool {
     matches!(code, Some(UnknownPartition | UnknownTopic | UnknownTopicOrPartition))
 }
 
-fn ends_of(place: &TopicPartition, answers: &[Found]) -> Result<Ends, String> {
+fn ends_of(place: &TopicPartition, answers: &[ListedOffsets]) -> Result<Ends, String> {
     let of = |index: usize| {
         let found = answers.get(index).and_then(|found| found.get(place)).cloned();
         found.unwrap_or_else(missing).map_err(|error| error.reason)
@@ -137,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_partition_that_stays_unknown_beside_others_that_are_known_needs_another_client() {
-        let (mut unknown, begin) = (Unknown::default(), Instant::now());
+        let (mut unknown, begin) = (UnknownPartitions::default(), Instant::now());
         let at = |seconds| begin + Duration::from_secs(seconds);
         let new = || [answer(2, Some(ErrorCode::UnknownPartition))];
         assert!(!unknown.lasts(&new(), at(0)));

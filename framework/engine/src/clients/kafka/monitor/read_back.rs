@@ -13,7 +13,7 @@ use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
 use super::log_reader::is_of_a_connection;
 use super::sample::READING;
-use super::{Client, Ends, Monitor, MonitorError, Output, client_of, config, locked};
+use super::{Ends, Monitor, MonitorClient, MonitorError, Output, client_of, config, locked};
 use crate::clients::kafka::ErrorCode;
 use crate::clients::kafka::receipt::{ReadBack, Receipt, RecordState};
 use crate::model::position::after;
@@ -125,7 +125,7 @@ fn judge(config: &ClientConfig, decided: &Receipt) -> Result<ReadBack, MonitorEr
     Ok(states)
 }
 
-fn consumer(config: &ClientConfig, isolation: &str) -> Result<Client, MonitorError> {
+fn consumer(config: &ClientConfig, isolation: &str) -> Result<MonitorClient, MonitorError> {
     client_of(config.clone().set("isolation.level", isolation)).map_err(failed)
 }
 
@@ -148,7 +148,7 @@ fn fetch(config: &ClientConfig, isolation: &str, wanted: &Receipt) -> Result<Rec
 
 /// Returns the partitions of one topic whose last record the client receives, or `None` if we may not read
 /// the topic.
-fn fetch_topic(client: &Client, wanted: &Receipt) -> Result<Option<Receipt>, MonitorError> {
+fn fetch_topic(client: &MonitorClient, wanted: &Receipt) -> Result<Option<Receipt>, MonitorError> {
     let mut list = TopicPartitionList::new();
     for (place, end) in wanted {
         list.add_partition_offset(&place.topic, place.partition, Offset::Offset(end - 1)).map_err(failed)?;

@@ -13,7 +13,7 @@ use rdkafka::{Message, Offset, TopicPartitionList};
 
 use super::log_reader::is_of_a_connection;
 use super::sample::READING;
-use super::{Client, Monitor, client_of, config, locked};
+use super::{Monitor, MonitorClient, client_of, config, locked};
 use crate::clients::kafka::{ClientError, ErrorCode};
 use crate::model::record::TopicPartition;
 
@@ -46,7 +46,7 @@ pub enum NextRecord {
 /// A consumer that looks up the next record of partitions. It is meant to be kept between lookups.
 #[doc(hidden)]
 pub struct RecordTimes {
-    client: Client,
+    client: MonitorClient,
     /// When each topic was last read.
     visited: HashMap<Arc<str>, Instant>,
     /// When the brokers last denied access to a topic.

@@ -12,7 +12,7 @@ use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
-use super::{Client, Ends, Monitor, MonitorError, client_of, config, locked};
+use super::{Ends, Monitor, MonitorClient, MonitorError, client_of, config, locked};
 use crate::clients::kafka::ffi::RawRecord;
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::after;
@@ -87,7 +87,7 @@ fn read(
 }
 
 fn records(
-    client: &Client,
+    client: &MonitorClient,
     partitions: &[&(TopicPartition, Ends)],
     each: usize,
 ) -> Result<Vec<Part>, MonitorError> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rdkafka::consumer::Consumer as _;
 
-use super::{Client, Monitor, MonitorError, TIMEOUT, locked, missing};
+use super::{Monitor, MonitorClient, MonitorError, TIMEOUT, locked, missing};
 use crate::clients::kafka::ffi::{self, AdminError, Permissions};
 use crate::clients::kafka::{ErrorCode, refusal};
 use crate::model::topics::Topics;
@@ -123,7 +123,7 @@ impl Monitor {
 }
 
 /// Returns every topic that we may describe, with its partition count.
-pub(super) fn all_topics(client: &Client) -> Result<Vec<(String, i32)>, AdminError> {
+pub(super) fn all_topics(client: &MonitorClient) -> Result<Vec<(String, i32)>, AdminError> {
     let metadata = client.fetch_metadata(None, TIMEOUT).map_err(|error| AdminError {
         code: error.rdkafka_error_code().unwrap_or(ErrorCode::Fail),
         reason: error.to_string(),

@@ -144,7 +144,8 @@ impl Monitor {
         config.set("transactional.id", id).set("transaction.timeout.ms", timeout_ms);
         config.set("socket.timeout.ms", TIMEOUT.as_millis().to_string());
         let asked = tokio::task::spawn_blocking(move || {
-            let producer: AuthenticatedClient<BaseProducer<Quiet>> = login::create(&config, Quiet)?;
+            let producer: AuthenticatedClient<BaseProducer<QuietContext>> =
+                login::create(&config, QuietContext)?;
             // Connect first, because librdkafka waits for half a second if no broker is connected yet.
             producer.client().fetch_cluster_id(TIMEOUT);
             producer.init_transactions(TRANSACTION_TIMEOUT)
@@ -169,15 +170,15 @@ fn number(mut values: Vec<Option<String>>) -> Option<usize> {
 }
 
 /// A producer context that logs nothing, because a refusal is an expected answer here.
-struct Quiet;
+struct QuietContext;
 
-impl ClientContext for Quiet {
+impl ClientContext for QuietContext {
     fn log(&self, _: RDKafkaLogLevel, _: &str, _: &str) {}
 
     fn error(&self, _: KafkaError, _: &str) {}
 }
 
-impl ProducerContext for Quiet {
+impl ProducerContext for QuietContext {
     type DeliveryOpaque = ();
 
     fn delivery(&self, _: &DeliveryResult<'_>, (): ()) {}

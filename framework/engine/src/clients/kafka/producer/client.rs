@@ -84,16 +84,16 @@ impl DeliveryReports {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Context(Mutex<DeliveryReports>);
+pub(super) struct DeliveryContext(Mutex<DeliveryReports>);
 
-impl Context {
+impl DeliveryContext {
     fn reports(&self) -> MutexGuard<'_, DeliveryReports> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Logs only at debug level, because the failing call returns the relevant error.
-impl ClientContext for Context {
+impl ClientContext for DeliveryContext {
     fn log(&self, _: RDKafkaLogLevel, facility: &str, message: &str) {
         tracing::debug!(target: "librdkafka", facility, "{message}");
     }
@@ -103,7 +103,7 @@ impl ClientContext for Context {
     }
 }
 
-impl ProducerContext for Context {
+impl ProducerContext for DeliveryContext {
     type DeliveryOpaque = usize;
 
     fn delivery(&self, report: &DeliveryResult<'_>, number: usize) {
@@ -138,8 +138,8 @@ impl ProducerContext for Context {
     }
 }
 
-pub(super) type NativeProducer = AuthenticatedClient<ThreadedProducer<Context>>;
-type Call = Box<dyn FnOnce(&NativeProducer) + Send>;
+pub(super) type NativeProducer = AuthenticatedClient<ThreadedProducer<DeliveryContext>>;
+type ProducerCall = Box<dyn FnOnce(&NativeProducer) + Send>;
 
 /// Waits for all delivery reports, or until a record is rejected. The records after a rejected one may get no
 /// report before they time out.
@@ -159,14 +159,14 @@ pub(super) fn flush(native: &NativeProducer) -> Result<(), Trouble> {
 pub(super) struct ProducerClient {
     // The fields must drop in this order, so that the thread ends after our reference is gone.
     pub(super) native: Arc<NativeProducer>,
-    calls: mpsc::Sender<Call>,
+    calls: mpsc::Sender<ProducerCall>,
 }
 
 impl ProducerClient {
     pub(super) fn new(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
         let native: Arc<NativeProducer> =
-            Arc::new(login::create(&config(properties, id), Context::default())?);
-        let (calls, called) = mpsc::channel::<Call>();
+            Arc::new(login::create(&config(properties, id), DeliveryContext::default())?);
+        let (calls, called) = mpsc::channel::<ProducerCall>();
         let owned = Arc::clone(&native);
         std::thread::Builder::new()
             .name("producer".into())

@@ -14,7 +14,7 @@ use super::topics::from_kafka;
 use super::{GROUP_OFFSETS, Kafka, failures};
 use crate::clients::kafka::{Output, topics};
 use crate::model::store::operator_rules::{
-    self as rules, Moved, Preflight, Reset, ResetTo, Standing, StatusRow, VerbError,
+    self as rules, CommandError, LockedRow, Moved, Preflight, Reset, ResetTo, StatusRow,
 };
 use crate::model::store::{Fence, Store};
 use crate::util::command_hints::quoted;
@@ -96,14 +96,19 @@ impl Kafka {
     }
 
     /// Skips the record at which a partition has stopped.
-    pub async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, VerbError> {
+    pub async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<Moved, CommandError> {
         let found = self.offsets_without_members(&place.topic).await?;
         let moved = rules::skipped(place, expect, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), Some(reason)).await.map(|()| moved)
     }
 
     /// Resumes a stopped or paused partition.
-    pub async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, VerbError> {
+    pub async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         let found = self.offsets_without_members(&place.topic).await?;
         let moved = rules::resumed(place, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), reason).await.map(|()| moved)
@@ -111,7 +116,7 @@ impl Kafka {
 
     /// Moves offsets, and adopts the current cluster id, topic id and target. If a single partition is the
     /// first of its topic to get an offset, the others stop until they are reset too.
-    pub async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, VerbError> {
+    pub async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
         let name = &reset.topic.name;
         let mut found = self.offsets_without_members(name).await?;
         let all = i32::try_from(self.places(slice::from_ref(name)).await?.len()).unwrap_or(i32::MAX);
@@ -141,7 +146,7 @@ impl Kafka {
     }
 
     /// Returns the offsets of a topic. Fails if the group has members, which could move them.
-    async fn offsets_without_members(&self, topic: &Arc<str>) -> Result<StoredOffsets, VerbError> {
+    async fn offsets_without_members(&self, topic: &Arc<str>) -> Result<StoredOffsets, CommandError> {
         self.0.offsets.prepare();
         let places = self.places(slice::from_ref(topic)).await?;
         if self.has_members().await? {
@@ -150,17 +155,17 @@ impl Kafka {
         Ok(self.0.offsets.decided(&places).await?.ok_or_else(failures::held)?)
     }
 
-    fn members_error(&self) -> VerbError {
-        VerbError::Refused(format!(
+    fn members_error(&self) -> CommandError {
+        CommandError::Refused(format!(
             "group {} has members, and Kafka lets nobody else move its offsets; nothing was changed. Stop every process of the sink, repeat this, and start \
              them again. One that was killed is a member until its session has timed out",
             self.0.group
         ))
     }
 
-    fn standing(&self, found: &StoredOffsets, place: &TopicPartition) -> Result<Standing, VerbError> {
+    fn standing(&self, found: &StoredOffsets, place: &TopicPartition) -> Result<LockedRow, CommandError> {
         let row =
-            found.get(place).map(|stored| Standing { offset: stored.offset, state: stored.state.clone() });
+            found.get(place).map(|stored| LockedRow { offset: stored.offset, state: stored.state.clone() });
         rules::standing(row, &self.0.group, place)
     }
 
@@ -169,7 +174,7 @@ impl Kafka {
         mut found: StoredOffsets,
         moves: &[Moved],
         reason: Option<&str>,
-    ) -> Result<(), VerbError> {
+    ) -> Result<(), CommandError> {
         let new = moves.iter().filter_map(|moved| {
             let (place, mut stored) = found.remove_entry(&moved.place)?;
             stored.offset = moved.new?;

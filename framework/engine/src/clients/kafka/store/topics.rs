@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::Kafka;
 use crate::clients::kafka::{MonitorError, Output, Right, TopicState};
-use crate::model::store::LetterRoom;
+use crate::model::store::DeadLetterLimit;
 use crate::util::command_hints::{command, quoted};
 use crate::{Class, Failure, TopicPartition};
 
@@ -118,10 +118,10 @@ impl Kafka {
         Ok(())
     }
 
-    pub(super) async fn room_for_letters(&self) -> Result<Option<LetterRoom>, Failure> {
+    pub(super) async fn room_for_letters(&self) -> Result<Option<DeadLetterLimit>, Failure> {
         let Some(topic) = &self.0.letters else { return Ok(None) };
         let most = self.0.monitor.topic_number(topic, c"max.message.bytes").await.map_err(from_kafka)?;
         let limit = "max.message.bytes of the dead letter topic, which can be raised";
-        Ok(most.map(|most| LetterRoom { bytes: most.saturating_sub(LETTER_OVERHEAD), limit }))
+        Ok(most.map(|most| DeadLetterLimit { bytes: most.saturating_sub(LETTER_OVERHEAD), limit }))
     }
 }

@@ -14,7 +14,7 @@ const CONFIRM_AFTER: Duration = Duration::from_secs(5);
 impl<S: Store> Claimer<S> {
     /// Checks the positions of claimed partitions before they are assigned. An invalid position is checked a
     /// second time before its partition stops.
-    pub(super) async fn check(self: Arc<Self>, claimed: Vec<Row>) {
+    pub(super) async fn check(self: Arc<Self>, claimed: Vec<ClaimedRow>) {
         self.read_ranges(&claimed).await;
         let others = self.read_by_others(&claimed).await;
         self.with_ends(claimed, |(want, claim, row), ends| {
@@ -27,13 +27,13 @@ impl<S: Store> Claimer<S> {
                      target, stop the sink and delete the group in Kafka",
                     row.offset
                 );
-                let halt = Halt { read_to: Some(*theirs), ..Halt::stopped(reason) };
-                let found = Found::Mine { fence: row.fence, offset: row.offset };
-                self.bring(ClaimResult::Halted { place: want.place, claim, halt, found });
-            } else if Position::of(row.offset, &ends) == Position::Readable
-                || judged_by_epoch(&want, &row, &ends)
+                let halt = PartitionHalt { read_to: Some(*theirs), ..PartitionHalt::stopped(reason) };
+                let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
+                self.send_result(ClaimResult::Halted { place: want.place, claim, halt, found });
+            } else if PositionValidity::new(row.offset, &ends) == PositionValidity::Readable
+                || is_left_to_epoch_check(&want, &row, &ends)
             {
-                self.bring(ClaimResult::of(want, claim, row));
+                self.send_result(ClaimResult::claimed(want, claim, row));
             } else {
                 tokio::spawn(Arc::clone(&self).confirm(want, claim, row));
             }
@@ -43,7 +43,7 @@ impl<S: Store> Claimer<S> {
 
     /// Returns the offsets that another program has committed to the mirrored consumer group. It retries
     /// until the brokers answer.
-    async fn read_by_others(&self, claimed: &[Row]) -> BTreeMap<TopicPartition, i64> {
+    async fn read_by_others(&self, claimed: &[ClaimedRow]) -> BTreeMap<TopicPartition, i64> {
         let mut attempts = 0;
         loop {
             let wanted = claimed.iter().filter(|(want, claim, _)| self.current.is(&want.place, *claim));
@@ -51,11 +51,11 @@ impl<S: Store> Claimer<S> {
             let Some(group) = self.mirror.as_ref().filter(|_| !places.is_empty()) else {
                 return BTreeMap::new();
             };
-            let why = match group.of_others(&places).await {
+            let why = match group.foreign_offsets(&places).await {
                 Ok(others) => return others,
                 Err(failure) => format!("claim: {failure}"),
             };
-            if self.waits(places.iter(), "mirror", &why) {
+            if self.report_stall(places.iter(), "mirror", &why) {
                 tracing::warn!("{why}; trying again");
             }
             attempts += 1;
@@ -67,12 +67,17 @@ impl<S: Store> Claimer<S> {
     async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
         match self.read("reading the pause reason", self.store.state_reason(&place)).await {
             Ok(reason) => {
-                let found = Found::Mine { fence: row.fence, offset: row.offset };
-                self.bring(ClaimResult::Halted { place, claim, halt: Halt::paused(reason), found });
+                let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
+                self.send_result(ClaimResult::Halted {
+                    place,
+                    claim,
+                    halt: PartitionHalt::paused(reason),
+                    found,
+                });
             }
             Err(failure) => {
                 tracing::debug!("{place}: the pause reason could not be read: {failure}; trying again");
-                self.again(place, claim);
+                self.restart_claim(place, claim);
             }
         }
     }
@@ -80,8 +85,8 @@ impl<S: Store> Claimer<S> {
     /// Calls `hand_out` with the start and end offsets of each partition as they become known, and retries
     /// until all are. A partition without a leader does not hold back the others. Claims that are no longer
     /// current are dropped.
-    async fn with_ends(&self, mut claimed: Vec<Row>, mut hand_out: impl FnMut(Row, Ends)) {
-        let (began, mut said) = (Instant::now(), false);
+    async fn with_ends(&self, mut claimed: Vec<ClaimedRow>, mut hand_out: impl FnMut(ClaimedRow, Ends)) {
+        let (began, mut is_logged) = (Instant::now(), false);
         let mut attempts = 0;
         loop {
             claimed.retain(|(want, claim, _)| self.current.is(&want.place, *claim));
@@ -100,8 +105,10 @@ impl<S: Store> Claimer<S> {
                                         "it is claimed, and is waiting for Kafka to return its start and \
                                          end offsets: {reason}"
                                     );
-                                    if self.waits([&row.0.place].into_iter(), "ends", &why) && !said {
-                                        said = true;
+                                    if self.report_stall([&row.0.place].into_iter(), "ends", &why)
+                                        && !is_logged
+                                    {
+                                        is_logged = true;
                                         log_partition!(warn, row.0.place, "{}: {why}", row.0.place);
                                     }
                                 }
@@ -112,7 +119,11 @@ impl<S: Store> Claimer<S> {
                 }
                 // Unreachable brokers are logged once for the whole sink, so nothing is logged here.
                 Err(error) if began.elapsed() >= SILENT_AFTER => {
-                    self.waits(claimed.iter().map(|(want, ..)| &want.place), "kafka", &error.to_string());
+                    self.report_stall(
+                        claimed.iter().map(|(want, ..)| &want.place),
+                        "kafka",
+                        &error.to_string(),
+                    );
                 }
                 Err(error) => tracing::debug!("reading start and end offsets: {error}; trying again"),
             }
@@ -131,10 +142,12 @@ impl<S: Store> Claimer<S> {
         self.with_ends(vec![(want.clone(), claim, row.clone())], |_, ends| found = Some(ends)).await;
         let Some(ends) = found else { return };
         let place = want.place.clone();
-        let reason = match Position::of(row.offset, &ends) {
-            Position::Readable => return self.bring(ClaimResult::of(want, claim, row)),
-            Position::Expired => match self.on_expired {
-                OnExpired::Continue(policy) => return self.go_on_at(want, claim, row, &ends, policy).await,
+        let reason = match PositionValidity::new(row.offset, &ends) {
+            PositionValidity::Readable => return self.send_result(ClaimResult::claimed(want, claim, row)),
+            PositionValidity::Expired => match self.on_expired {
+                OnExpired::Continue(policy) => {
+                    return self.skip_expired(want, claim, row, &ends, policy).await;
+                }
                 OnExpired::Stop => format!(
                     "the stored offset {} has expired: {} offsets ({} to {}) are gone from the log, {}",
                     row.offset,
@@ -151,16 +164,16 @@ impl<S: Store> Claimer<S> {
                     }
                 ),
             },
-            Position::Beyond => format!(
+            PositionValidity::Beyond => format!(
                 "the stored offset {} is above the high watermark {}: the topic was truncated or created again",
                 row.offset, ends.high_watermark
             ),
         };
-        self.bring(ClaimResult::stopped(place, claim, &row, reason));
+        self.send_result(ClaimResult::stopped(place, claim, &row, reason));
     }
 
     /// Moves an expired position to where `on_expired` says, and records the lost range as an event.
-    async fn go_on_at(
+    async fn skip_expired(
         self: &Arc<Self>,
         want: Wanted,
         claim: ClaimNumber,
@@ -173,7 +186,7 @@ impl<S: Store> Claimer<S> {
             Ok(offsets) => offsets.first().copied().unwrap_or(ends.log_start).max(ends.log_start),
             Err(failure) => {
                 log_partition!(warn, place, "{place}: resolving {policy}: {failure}; trying again");
-                return self.again(place, claim);
+                return self.restart_claim(place, claim);
             }
         };
         let reason = format!(
@@ -181,21 +194,25 @@ impl<S: Store> Claimer<S> {
             row.offset, ends.log_start
         );
         let forward = self.store.forward(&place, row.fence, row.offset, offset, &reason);
-        match self.answer("advancing the stored offset", forward).await {
+        match self.with_timeout("advancing the stored offset", forward).await {
             Ok(true) => {
                 log_partition!(warn, place, "{place}: {reason}");
-                self.bring(ClaimResult::of(want, claim, Claimed { offset, leader_epoch: None, ..row }));
+                self.send_result(ClaimResult::claimed(
+                    want,
+                    claim,
+                    Claimed { offset, leader_epoch: None, ..row },
+                ));
             }
             // Somebody else changed the row, or an earlier attempt succeeded and its reply was lost. A new
             // claim finds out which.
-            Ok(false) => self.again(place, claim),
+            Ok(false) => self.restart_claim(place, claim),
             Err(failure) => {
                 log_partition!(
                     warn,
                     place,
                     "{place}: advancing past an expired offset: {failure}; trying again"
                 );
-                self.again(place, claim);
+                self.restart_claim(place, claim);
             }
         }
     }
@@ -203,7 +220,7 @@ impl<S: Store> Claimer<S> {
 
 /// Where a stored offset lies relative to the start and end of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Position {
+enum PositionValidity {
     /// The offset is within the log, or exactly at its end.
     Readable,
     /// The offset is below the log start offset.
@@ -213,8 +230,8 @@ enum Position {
     Beyond,
 }
 
-impl Position {
-    fn of(offset: i64, ends: &Ends) -> Self {
+impl PositionValidity {
+    fn new(offset: i64, ends: &Ends) -> Self {
         if offset < ends.log_start {
             Self::Expired
         } else if offset > ends.high_watermark {
@@ -228,8 +245,8 @@ impl Position {
 /// Returns whether a position beyond the end of the log can be left to the leader epoch check. That needs a
 /// known topic id and leader epoch. The leader then reports where the logs diverge as soon as the consumer
 /// fetches from there.
-fn judged_by_epoch(want: &Wanted, row: &Claimed, ends: &Ends) -> bool {
-    Position::of(row.offset, ends) == Position::Beyond
+fn is_left_to_epoch_check(want: &Wanted, row: &Claimed, ends: &Ends) -> bool {
+    PositionValidity::new(row.offset, ends) == PositionValidity::Beyond
         && row.leader_epoch.is_some()
         && !want.topic.id.is_empty()
 }
@@ -242,16 +259,16 @@ mod tests {
     fn a_position_is_readable_from_the_log_start_to_the_end_itself() {
         let ends = Ends { log_start: 500, high_watermark: 901, last_stable: 800, leader_epoch: None };
         for (offset, expected) in [
-            (100, Position::Expired),
-            (499, Position::Expired),
-            (500, Position::Readable),
-            (850, Position::Readable),
-            (901, Position::Readable),
-            (902, Position::Beyond),
+            (100, PositionValidity::Expired),
+            (499, PositionValidity::Expired),
+            (500, PositionValidity::Readable),
+            (850, PositionValidity::Readable),
+            (901, PositionValidity::Readable),
+            (902, PositionValidity::Beyond),
         ] {
-            assert_eq!(Position::of(offset, &ends), expected, "{offset}");
+            assert_eq!(PositionValidity::new(offset, &ends), expected, "{offset}");
         }
         let empty = Ends { log_start: 0, high_watermark: 0, last_stable: 0, leader_epoch: None };
-        assert_eq!(Position::of(0, &empty), Position::Readable);
+        assert_eq!(PositionValidity::new(0, &empty), PositionValidity::Readable);
     }
 }

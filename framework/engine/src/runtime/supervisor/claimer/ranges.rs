@@ -9,12 +9,12 @@ use crate::util::partition_log::log_partition;
 
 /// Where the ranges come from, and the end of the range that each partition's latest claim found.
 #[derive(Default)]
-pub(crate) struct Ranges {
+pub(crate) struct DeadLetterRangeCache {
     source: Option<Arc<dyn DeadLetterRanges>>,
     ends: Mutex<HashMap<TopicPartition, i64>>,
 }
 
-impl Ranges {
+impl DeadLetterRangeCache {
     pub(crate) fn new(source: Option<Arc<dyn DeadLetterRanges>>) -> Self {
         Self { source, ..Self::default() }
     }
@@ -31,7 +31,7 @@ impl Ranges {
 
 impl<S: Store> Claimer<S> {
     /// Reads the ranges of these claims. It retries for as long as one of the claims is current.
-    pub(super) async fn read_ranges(&self, claimed: &[Row]) {
+    pub(super) async fn read_ranges(&self, claimed: &[ClaimedRow]) {
         let Some(source) = &self.ranges.source else { return };
         let mut attempts = 0;
         loop {
@@ -46,7 +46,7 @@ impl<S: Store> Claimer<S> {
                 Ok(found) => return self.remember_ranges(&rows, &found),
                 Err(failure) => {
                     let why = format!("claim: {failure}");
-                    if self.waits(rows.iter().map(|(want, ..)| &want.place), "events", &why) {
+                    if self.report_stall(rows.iter().map(|(want, ..)| &want.place), "events", &why) {
                         tracing::warn!("{why}; trying again");
                     }
                 }
@@ -56,7 +56,7 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    fn remember_ranges(&self, rows: &[&Row], found: &HashMap<TopicPartition, i64>) {
+    fn remember_ranges(&self, rows: &[&ClaimedRow], found: &HashMap<TopicPartition, i64>) {
         let mut ends = self.ranges.ends.lock().unwrap_or_else(PoisonError::into_inner);
         // A later claim may have read newer ranges in the meantime.
         for (Wanted { place, .. }, _, row) in rows.iter().filter(|row| self.current.is(&row.0.place, row.1)) {

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Group, Stored, at_odds, listed};
+use super::{OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::producer::GroupOffset;
 use crate::clients::kafka::{Ends, MIRRORED, MonitorError, TopicState};
 use crate::config::SinkConfig;
@@ -22,11 +22,11 @@ use crate::util::plural::counted;
 /// The prefix of the metadata of an offset that was taken over. It is followed by the group that took it.
 const TAKEN: &str = "oncesink: taken over by ";
 
-pub(in crate::runtime::supervisor) struct OldGroup(pub(super) Group);
+pub(in crate::runtime::supervisor) struct PredecessorGroup(pub(super) WatchedGroup);
 
 /// The offsets that a sink can take over from the old consumer group.
 #[derive(Default)]
-pub(in crate::runtime::supervisor) struct Heritage {
+pub(in crate::runtime::supervisor) struct TakeoverOffsets {
     /// For each topic without offset rows, the start offset and the log's ends of each partition.
     topics: BTreeMap<Arc<str>, Vec<(i64, Ends)>>,
     /// The topics in `topics` of which the old group has read some records.
@@ -34,7 +34,7 @@ pub(in crate::runtime::supervisor) struct Heritage {
     unmarked: Vec<GroupOffset>,
 }
 
-impl Heritage {
+impl TakeoverOffsets {
     /// Returns whether the old group's work explains why this topic's table already has rows.
     pub(in crate::runtime::supervisor) fn fills_table_of(
         &self,
@@ -46,27 +46,31 @@ impl Heritage {
     }
 }
 
-impl OldGroup {
+impl PredecessorGroup {
     /// Finds the offsets to take over, and changes nothing.
-    pub(super) async fn look<S: Store>(&self, settings: &SinkConfig, store: &S) -> Result<Heritage, Failure> {
+    pub(super) async fn look<S: Store>(
+        &self,
+        settings: &SinkConfig,
+        store: &S,
+    ) -> Result<TakeoverOffsets, Failure> {
         if !self.new_places(settings, store).await?.is_empty() {
             self.refuse_members().await?;
         }
-        let mut committed = self.at_rest(store).await?;
+        let mut committed = self.offsets_if_idle(store).await?;
         // Check again after reading the offsets, because another process of this sink may have taken and
         // marked them since.
         let new = self.new_places(settings, store).await?;
-        let mut heritage = Heritage::default();
+        let mut takeover = TakeoverOffsets::default();
         if !new.is_empty() {
             self.refuse_unfit(settings, &new, &committed)?;
-            for (place, begin) in new.iter().zip(self.beginnings(&new, &committed).await?) {
-                heritage.topics.entry(Arc::clone(&place.topic)).or_default().push(begin);
+            for (place, begin) in new.iter().zip(self.start_offsets(&new, &committed).await?) {
+                takeover.topics.entry(Arc::clone(&place.topic)).or_default().push(begin);
             }
             let read = committed.iter().filter(|one| one.offset > 0 && new.contains(&one.place));
-            heritage.resumed = read.map(|one| Arc::clone(&one.place.topic)).collect();
+            takeover.resumed = read.map(|one| Arc::clone(&one.place.topic)).collect();
         }
         committed.retain(|one| !one.metadata.starts_with(TAKEN));
-        Ok(Heritage { unmarked: committed, ..heritage })
+        Ok(TakeoverOffsets { unmarked: committed, ..takeover })
     }
 
     /// Takes over the old group's offsets, and returns all topics that have offset rows afterwards. If two
@@ -78,10 +82,10 @@ impl OldGroup {
         identity: &Identity,
         targets: &BTreeMap<Arc<str>, Arc<str>>,
     ) -> Result<Vec<Arc<str>>, Failure> {
-        let heritage = self.look(settings, store).await?;
-        let names: Vec<Arc<str>> = heritage.topics.keys().cloned().collect();
+        let takeover = self.look(settings, store).await?;
+        let names: Vec<Arc<str>> = takeover.topics.keys().cloned().collect();
         let facts = self.0.monitor.topics(&names).await.map_err(starts::from_kafka)?;
-        for (facts, partitions) in facts.into_iter().zip(heritage.topics.values()) {
+        for (facts, partitions) in facts.into_iter().zip(takeover.topics.values()) {
             let (TopicState::Exists { id, .. }, Some(target)) = (facts.state, targets.get(&facts.name))
             else {
                 return Err(Failure::new(
@@ -98,9 +102,9 @@ impl OldGroup {
             store.register(identity, &Starts { topic, policy: settings.start, first, beginning }).await?;
         }
         if !names.is_empty() {
-            tracing::info!("{}: {}", settings.name, self.words(&heritage));
+            tracing::info!("{}: {}", settings.name, self.describe(&takeover));
         }
-        self.mark(heritage.unmarked, &settings.group).await?;
+        self.mark(takeover.unmarked, &settings.group).await?;
         Ok(store.rows(&self.0.places).await?.into_iter().map(|row| row.place.topic).collect())
     }
 
@@ -114,8 +118,8 @@ impl OldGroup {
         self.0.client.commit(offsets).await.map_err(|trouble| self.0.trouble(&trouble))
     }
 
-    pub(in crate::runtime::supervisor) fn words(&self, heritage: &Heritage) -> String {
-        let (group, partitions) = (&self.0.name, || heritage.topics.values().flatten());
+    pub(in crate::runtime::supervisor) fn describe(&self, takeover: &TakeoverOffsets) -> String {
+        let (group, partitions) = (&self.0.name, || takeover.topics.values().flatten());
         let behind: i64 = partitions().map(|(first, ends)| ends.high_watermark - first).sum();
         match partitions().count() {
             0 => format!("no offsets are left to take over from group {group}"),
@@ -129,7 +133,7 @@ impl OldGroup {
 
     /// Returns the group's offsets. Fails if the group has a member, or has read further since its offsets
     /// were taken.
-    pub(super) async fn at_rest<S: Store>(&self, store: &S) -> Result<Vec<GroupOffset>, Failure> {
+    pub(super) async fn offsets_if_idle<S: Store>(&self, store: &S) -> Result<Vec<GroupOffset>, Failure> {
         // If the members cannot be listed, the offsets may still show that the group has moved.
         let holders = self.0.holders().await;
         if let Some(holder) = holders.as_ref().ok().and_then(|holders| holders.first()) {
@@ -140,7 +144,7 @@ impl OldGroup {
             )));
         }
         let (stored, committed) = self.0.offsets(store).await?;
-        match at_odds(&stored, &committed, |theirs, ours| {
+        match list_conflicts(&stored, &committed, |theirs, ours| {
             !theirs.metadata.starts_with(TAKEN) && theirs.offset != ours
         }) {
             None => holders.map(|_| committed),
@@ -223,15 +227,15 @@ impl OldGroup {
         Err(self.0.refusal(&why))
     }
 
-    async fn beginnings(
+    async fn start_offsets(
         &self,
         new: &[TopicPartition],
         committed: &[GroupOffset],
     ) -> Result<Vec<(i64, Ends)>, Failure> {
-        let committed: Stored = committed.iter().map(|one| (one.place.clone(), one.offset)).collect();
+        let committed: OffsetMap = committed.iter().map(|one| (one.place.clone(), one.offset)).collect();
         let (mut found, mut wrong) = (Vec::new(), Vec::new());
         for (place, ends) in new.iter().zip(starts::all_ends(&self.0.monitor, new).await?) {
-            match beginning(committed.get(place).copied(), &ends) {
+            match start_offset(committed.get(place).copied(), &ends) {
                 Ok(first) => found.push((first, ends)),
                 Err(why) => wrong.push(format!("{place} {why}")),
             }
@@ -249,7 +253,7 @@ impl OldGroup {
 
 /// Returns where a partition starts. One that has records but no committed offset is refused, because a
 /// consumer that was killed before its first commit may have written rows.
-fn beginning(committed: Option<i64>, ends: &Ends) -> Result<i64, String> {
+fn start_offset(committed: Option<i64>, ends: &Ends) -> Result<i64, String> {
     let Ends { log_start, high_watermark, .. } = *ends;
     match committed {
         None if log_start == high_watermark => Ok(log_start),

@@ -1,7 +1,7 @@
 //! Guards the consumer group that offsets are mirrored to. If another program has continued from the mirror,
 //! the group is ahead of the store, and a start would write those records again.
 
-use super::{ANSWER_MAX, Group, Stored, at_odds, listed};
+use super::{ANSWER_MAX, OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::MIRRORED;
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
@@ -34,17 +34,17 @@ pub(in crate::runtime::supervisor) async fn note_mirrored<S: Store>(
     store.register(identity, &note).await
 }
 
-pub(crate) struct OwnGroup(pub(super) Group);
+pub(crate) struct MirroredGroup(pub(super) WatchedGroup);
 
-impl OwnGroup {
+impl MirroredGroup {
     /// Fails if another program has advanced the group. Otherwise returns a message that says whether the
     /// mirror matches the stored offsets.
     pub(super) async fn look<S: Store>(&self, store: &S) -> Result<Result<String, String>, Failure> {
         self.refuse_connect().await?;
         let (stored, committed) = self.0.offsets(store).await?;
-        if let Some(ahead) =
-            at_odds(&stored, &committed, |theirs, ours| theirs.metadata != MIRRORED && theirs.offset > ours)
-        {
+        if let Some(ahead) = list_conflicts(&stored, &committed, |theirs, ours| {
+            theirs.metadata != MIRRORED && theirs.offset > ours
+        }) {
             return Err(self.0.refusal(&format!(
                 "was advanced by another program: {ahead}. The records that it wrote would be written \
                  again, with or without mirror_offsets. To continue where it stopped, set group to a new name \
@@ -55,7 +55,7 @@ impl OwnGroup {
         if stored.is_empty() {
             return Ok(Ok("no offset is stored yet".to_owned()));
         }
-        let mirrored: Stored = committed.into_iter().map(|one| (one.place, one.offset)).collect();
+        let mirrored: OffsetMap = committed.into_iter().map(|one| (one.place, one.offset)).collect();
         let differing = stored.iter().filter(|(place, ours)| mirrored.get(place) != Some(ours));
         Ok(match listed(differing.map(|(place, _)| place.to_string())) {
             None => Ok(format!("Kafka has the stored offsets of {}", counted(stored.len(), "partition"))),
@@ -69,7 +69,7 @@ impl OwnGroup {
 
     /// Returns the offsets that were last committed by another program. A foreign member may have held a
     /// partition since this sink started.
-    pub(crate) async fn of_others(&self, places: &[TopicPartition]) -> Result<Stored, Failure> {
+    pub(crate) async fn foreign_offsets(&self, places: &[TopicPartition]) -> Result<OffsetMap, Failure> {
         let committed = self.0.client.offsets(places, ANSWER_MAX).await;
         let committed = committed.map_err(|trouble| self.0.trouble(&trouble))?.into_iter();
         Ok(committed.filter(|one| one.metadata != MIRRORED).map(|one| (one.place, one.offset)).collect())

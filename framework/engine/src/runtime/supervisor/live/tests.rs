@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use super::*;
 use crate::model::batch::{Part, SliceBuilder};
-use crate::runtime::supervisor::standstill::ABSENT;
+use crate::runtime::supervisor::stalls::ABSENT;
 use crate::runtime::writer::BufferedCounts;
 
 fn ends(log_start: i64, last_stable: i64, high_watermark: i64) -> Ends {
     Ends { log_start, high_watermark, last_stable, leader_epoch: None }
 }
 
-fn shown(stored: Option<i64>, before: Option<i64>, ends: Ends) -> Shown {
-    Shown { state: "running", stored, ends: Some((before, ends)) }
+fn shown(stored: Option<i64>, before: Option<i64>, ends: Ends) -> PartitionView {
+    PartitionView { state: "running", stored, ends: Some((before, ends)) }
 }
 
-fn live(partitions: &[(i32, Shown)]) -> LiveSink {
+fn live(partitions: &[(i32, PartitionView)]) -> LiveSink {
     let live = LiveSink::new("s".into(), "g".into());
     for (partition, shown) in partitions {
         live.partitions().insert(TopicPartition::new("t", *partition), *shown);
@@ -38,14 +38,14 @@ fn lags_are_differences_and_never_negative() {
 
 #[test]
 fn a_partition_without_a_claim_shows_its_ends_and_no_lag() {
-    let refused = Shown { state: "refused", stored: None, ends: Some((None, ends(1, 4, 5))) };
+    let refused = PartitionView { state: "refused", stored: None, ends: Some((None, ends(1, 4, 5))) };
     let series = live(&[(0, refused)]).partition_series().remove(0);
     assert_eq!((series.high_watermark, series.lag_records, series.lag_seconds), (Some(5), None, None));
 }
 
 #[test]
 fn seconds_come_from_facts() {
-    let first = |timestamp| Some(First { from: 3, timestamp });
+    let first = |timestamp| Some(FirstRecordTime { from: 3, timestamp });
     let at = |stored| shown(Some(stored), Some(stored), ends(0, 5, 9));
     assert_eq!(lag_seconds(&at(5), None, 10_000), Some(0.0));
     assert_eq!(lag_seconds(&at(3), first(Some(4_000)), 10_000), Some(6.0));
@@ -56,7 +56,7 @@ fn seconds_come_from_facts() {
     assert_eq!(lag_seconds(&at(3), None, 10_000), None);
     // A record has arrived since the ends were read.
     assert_eq!(lag_seconds(&at(7), first(Some(4_000)), 10_000), Some(6.0));
-    let unknown = Shown { state: "claiming", stored: None, ends: None };
+    let unknown = PartitionView { state: "claiming", stored: None, ends: None };
     assert_eq!(lag_seconds(&unknown, None, 10_000), None);
 }
 
@@ -90,7 +90,7 @@ fn a_loop_that_hangs_is_unhealthy_and_one_that_does_not_run_is_not() {
     live.beat(long);
     let below = live.healthy_at(Instant::now()).unwrap_err();
     assert_eq!(below, "group g: an internal loop has been unresponsive for 31 s");
-    live.rest();
+    live.clear_heartbeat();
     assert_eq!(live.healthy_at(now + long), Ok(()));
     live.beat(long);
     live.end(&Ended::Stopped);
@@ -99,9 +99,9 @@ fn a_loop_that_hangs_is_unhealthy_and_one_that_does_not_run_is_not() {
 
 #[test]
 fn ready_is_joined_with_everything_claimed() {
-    let at = |state| Shown { state, stored: None, ends: None };
+    let at = |state| PartitionView { state, stored: None, ends: None };
     let ready = |states: &[&'static str]| {
-        let partitions: Vec<(i32, Shown)> =
+        let partitions: Vec<(i32, PartitionView)> =
             states.iter().zip(0..).map(|(state, partition)| (partition, at(*state))).collect();
         let live = live(&partitions);
         assert!(live.ready().is_err(), "not joined");
@@ -120,23 +120,23 @@ fn ready_is_joined_with_everything_claimed() {
 
 #[test]
 fn a_sink_is_not_ready_where_nothing_of_it_moves_and_says_why() {
-    let running = |partition| (partition, Shown { state: "running", stored: None, ends: None });
+    let running = |partition| (partition, PartitionView { state: "running", stored: None, ends: None });
     let live = live(&[running(0), running(1)]);
     live.set_joined(true);
     live.set_topics(1);
     let (now, place) = (Instant::now(), |partition| TopicPartition::new("t", partition));
     let soon = now + Duration::from_secs(10);
     let up = || live.sink_series().remove(0);
-    live.standstills().stands((&place(0)).into(), Cause::Table, "", "no table t", now);
-    assert_eq!((live.ready_at(now), live.standing_at(now)), (Ok(()), Vec::new()), "it may pass");
+    live.stall_table().raise_stall((&place(0)).into(), StallCause::Table, "", "no table t", now);
+    assert_eq!((live.ready_at(now), live.stall_lines_at(now)), (Ok(()), Vec::new()), "it may pass");
     assert_eq!(live.ready_at(soon), Ok(()), "the other one flows");
-    assert_eq!(live.standing_at(soon), ["t/0: no table t"]);
-    live.standstills().stands((&place(1)).into(), Cause::Stopped, "", "stopped: field n", now);
+    assert_eq!(live.stall_lines_at(soon), ["t/0: no table t"]);
+    live.stall_table().raise_stall((&place(1)).into(), StallCause::Stopped, "", "stopped: field n", now);
     let told = live.ready_at(soon).unwrap_err();
     assert_eq!(told, "t/0: no table t\nt/1: stopped: field n");
-    live.standstills().moves(&(&place(0)).into(), Cause::Table, soon);
+    live.stall_table().clear_stall(&(&place(0)).into(), StallCause::Table, soon);
     assert_eq!(live.ready_at(soon), Ok(()));
-    live.standstills().stands(Scope::Sink, Cause::Group, "", "group g: full", now);
+    live.stall_table().raise_stall(StallScope::Sink, StallCause::Group, "", "group g: full", now);
     assert!(live.ready_at(soon).unwrap_err().starts_with("s: group g: full\n"));
     assert!(up().up, "not yet for long");
 
@@ -148,13 +148,19 @@ fn a_sink_is_not_ready_where_nothing_of_it_moves_and_says_why() {
 
 #[test]
 fn an_idle_partition_does_not_speak_for_a_database_that_fails_another() {
-    let running = |partition| (partition, Shown { state: "running", stored: None, ends: None });
+    let running = |partition| (partition, PartitionView { state: "running", stored: None, ends: None });
     let live = live(&[running(0), running(1)]);
     live.set_joined(true);
     let [before, then, later, now] =
         [0, 1, 2, 10].map(|seconds| Instant::now() + Duration::from_secs(seconds));
     live.has_stored(before);
-    live.standstills().stands((&TopicPartition::new("t", 0)).into(), Cause::Database, "", "locked", then);
+    live.stall_table().raise_stall(
+        (&TopicPartition::new("t", 0)).into(),
+        StallCause::Database,
+        "",
+        "locked",
+        then,
+    );
     assert_eq!(live.ready_at(later), Ok(()), "it may pass");
     assert_eq!(live.ready_at(now), Err("t/0: locked".to_owned()));
     live.has_stored(later);
@@ -168,7 +174,13 @@ fn a_sink_all_of_whose_topics_are_missing_does_not_work() {
     live.set_topics(2);
     let (now, soon) = (Instant::now(), Instant::now() + Duration::from_secs(10));
     for (topic, expected) in [("a", true), ("b", false)] {
-        live.standstills().stands(Scope::Topic(topic.into()), Cause::Topic, ABSENT, "does not exist", now);
+        live.stall_table().raise_stall(
+            StallScope::Topic(topic.into()),
+            StallCause::Topic,
+            ABSENT,
+            "does not exist",
+            now,
+        );
         assert_eq!(live.ready_at(soon).is_ok(), expected, "{topic}");
     }
 }

@@ -39,7 +39,7 @@ pub(super) async fn refuse_unsupported(
 }
 
 /// Which of the named topics exist at the start.
-pub(super) struct Existing {
+pub(super) struct ExistingTopics {
     /// The topics that exist, with their partition counts.
     pub(super) partitions: BTreeMap<Arc<str>, i32>,
     /// The topics that do not exist yet. The running sink waits for them, and then reads them from their
@@ -48,7 +48,10 @@ pub(super) struct Existing {
     pub(super) ids: TopicIds,
 }
 
-pub(super) async fn existing(monitor: &Monitor, topics: &[Arc<str>]) -> Result<Existing, Failure> {
+pub(super) async fn existing_topics(
+    monitor: &Monitor,
+    topics: &[Arc<str>],
+) -> Result<ExistingTopics, Failure> {
     let mut asked = 0;
     loop {
         asked += 1;
@@ -74,7 +77,7 @@ pub(super) async fn existing(monitor: &Monitor, topics: &[Arc<str>]) -> Result<E
             }
         }
         if unknown.is_empty() || asked >= UNKNOWN_CONFIRMED {
-            return Ok(Existing { partitions, unknown, ids });
+            return Ok(ExistingTopics { partitions, unknown, ids });
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }

@@ -43,7 +43,7 @@ pub(super) async fn claimed_from_the_past<S: Store>(
 ///
 /// `tables` has the target of each topic, and `past` has the topics whose first claim would start before the
 /// end.
-pub(super) async fn first_claims<S: Store, K: Sink<S>>(
+pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
     sink: Option<&K>,
@@ -59,7 +59,9 @@ pub(super) async fn first_claims<S: Store, K: Sink<S>>(
     // The transaction is opened only if a table has to be checked. Dropping it rolls it back.
     let mut looking = None;
     for (table, topics) in topics {
-        if !topics.iter().any(|topic| past.contains(topic)) || begun(store, partitions, &topics).await? {
+        if !topics.iter().any(|topic| past.contains(topic))
+            || was_claimed_before(store, partitions, &topics).await?
+        {
             continue;
         }
         let Some(topic) = topics.first() else { continue };
@@ -105,7 +107,7 @@ pub(super) async fn first_claims<S: Store, K: Sink<S>>(
 }
 
 /// Returns whether any of these topics has been claimed by this group before, or has adopted offsets.
-async fn begun<S: Store>(
+async fn was_claimed_before<S: Store>(
     store: &Arc<S>,
     partitions: &BTreeMap<Arc<str>, i32>,
     topics: &[Arc<str>],

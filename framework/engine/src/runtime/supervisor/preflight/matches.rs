@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::{Opened, first_claims, of_our_tables, opened};
+use super::{OpenedTargets, open_targets, refuse_filled_targets, retry_own_table_error};
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
@@ -17,15 +17,15 @@ use crate::model::store::Store;
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::new_topics::warn_not_read;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::writer::ConfigSource;
 
 /// A topic and its number of partitions.
-type Match = (Arc<str>, i32);
+type MatchedTopic = (Arc<str>, i32);
 /// The reason for each topic that is left out.
-type LeftOut = BTreeMap<Arc<str>, String>;
+type LeftOutTopics = BTreeMap<Arc<str>, String>;
 
-pub(super) struct Matches<'a, S: Store, K: Sink<S>> {
+pub(super) struct PatternMatches<'a, S: Store, K: Sink<S>> {
     pub(super) settings: &'a SinkConfig,
     pub(super) store: &'a Arc<S>,
     pub(super) config: &'a ConfigSource<K::Config>,
@@ -33,15 +33,15 @@ pub(super) struct Matches<'a, S: Store, K: Sink<S>> {
 }
 
 /// A sink that is open for the topics that can be written.
-pub(super) struct Writable<K> {
-    pub(super) opened: Opened<K>,
+pub(super) struct WritableTopics<K> {
+    pub(super) opened: OpenedTargets<K>,
     /// All topics that only a pattern matches, including those that are left out.
-    pub(super) matching: Vec<Match>,
-    pub(super) left_out: LeftOut,
+    pub(super) matching: Vec<MatchedTopic>,
+    pub(super) left_out: LeftOutTopics,
 }
 
-impl<K> Writable<K> {
-    pub(super) fn leave_out(&mut self, topics: LeftOut) {
+impl<K> WritableTopics<K> {
+    pub(super) fn leave_out(&mut self, topics: LeftOutTopics) {
         self.opened.tables.retain(|(topic, _)| !topics.contains_key(topic));
         self.left_out.extend(topics);
     }
@@ -52,19 +52,19 @@ fn may_concern_one_topic(failure: &Failure) -> bool {
     matches!(failure.class, Class::Fatal | Class::SickObject | Class::StaleCatalog)
 }
 
-impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
+impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
     /// Opens the sink for the named topics and for those of `matching` that can be written.
-    pub(super) async fn open(&self, matching: &[Match]) -> Result<Writable<K>, Failure> {
+    pub(super) async fn open(&self, matching: &[MatchedTopic]) -> Result<WritableTopics<K>, Failure> {
         let named = self.topics.names();
         let matched: Vec<Arc<str>> = matching.iter().map(|(topic, _)| Arc::clone(topic)).collect();
-        let writable = |opened, left_out| Writable { opened, matching: matching.to_vec(), left_out };
+        let writable = |opened, left_out| WritableTopics { opened, matching: matching.to_vec(), left_out };
         let failure = match self.open_for(&[named, &matched[..]].concat()).await {
-            Ok(opened) => return Ok(writable(opened, LeftOut::new())),
+            Ok(opened) => return Ok(writable(opened, LeftOutTopics::new())),
             Err(failure) if matched.is_empty() || !may_concern_one_topic(&failure) => return Err(failure),
             Err(failure) => failure,
         };
         // Rule out the causes that no matched topic is to blame for.
-        self.store.verify().await.map_err(of_our_tables)?;
+        self.store.verify().await.map_err(retry_own_table_error)?;
         self.open_for(named).await?;
         let left_out = self.find_unwritable(&matched).await?;
         let mut rest = [named, &matched[..]].concat();
@@ -76,14 +76,14 @@ impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
         Ok(writable(self.open_for(&rest).await?, left_out))
     }
 
-    async fn open_for(&self, topics: &[Arc<str>]) -> Result<Opened<K>, Failure> {
+    async fn open_for(&self, topics: &[Arc<str>]) -> Result<OpenedTargets<K>, Failure> {
         let names = topics.iter().map(|topic| topic.to_string()).collect();
-        opened::<S, K>(self.settings, self.store, self.config, &names).await
+        open_targets::<S, K>(self.settings, self.store, self.config, &names).await
     }
 
     /// Bisects the list, so that one bad topic among hundreds costs only a few attempts.
-    async fn find_unwritable(&self, topics: &[Arc<str>]) -> Result<LeftOut, Failure> {
-        let (mut left_out, mut pending) = (LeftOut::new(), vec![topics]);
+    async fn find_unwritable(&self, topics: &[Arc<str>]) -> Result<LeftOutTopics, Failure> {
+        let (mut left_out, mut pending) = (LeftOutTopics::new(), vec![topics]);
         while let Some(group) = pending.pop() {
             let Err(failure) = self.open_for(group).await else { continue };
             match group {
@@ -102,7 +102,7 @@ impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
 
     /// A topic that is left out is later read from its beginning. At the first start of a pattern that would
     /// ignore any other `start`, so such a start has to wait until every match can be written.
-    async fn require_start_positions(&self, left_out: &LeftOut) -> Result<(), Failure> {
+    async fn require_start_positions(&self, left_out: &LeftOutTopics) -> Result<(), Failure> {
         if self.settings.start == StartPolicy::Earliest && self.settings.start_group.is_none() {
             return Ok(());
         }
@@ -123,10 +123,10 @@ impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
     /// holds rows.
     pub(super) async fn with_filled_tables(
         &self,
-        writable: &Writable<K>,
+        writable: &WritableTopics<K>,
         named: &BTreeMap<Arc<str>, i32>,
-    ) -> Result<LeftOut, Failure> {
-        let mut filled = LeftOut::new();
+    ) -> Result<LeftOutTopics, Failure> {
+        let mut filled = LeftOutTopics::new();
         let candidates: BTreeMap<Arc<str>, i32> = writable
             .matching
             .iter()
@@ -138,13 +138,15 @@ impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
         }
         let new_patterns = self.new_patterns().await?;
         let partitions = named.clone().into_iter().chain(candidates.clone()).collect();
-        let Opened { sink, tables } = &writable.opened;
+        let OpenedTargets { sink, tables } = &writable.opened;
         for (topic, _) in self.without_offsets(&candidates).await? {
             if self.matches_any(&new_patterns, topic) {
                 continue;
             }
             let only = BTreeSet::from([Arc::clone(topic)]);
-            match first_claims(self.settings, self.store, sink.as_ref(), &partitions, tables, &only).await {
+            match refuse_filled_targets(self.settings, self.store, sink.as_ref(), &partitions, tables, &only)
+                .await
+            {
                 Ok(()) => {}
                 Err(failure) if may_concern_one_topic(&failure) => {
                     filled.insert(Arc::clone(topic), failure.to_string());
@@ -153,18 +155,18 @@ impl<S: Store, K: Sink<S>> Matches<'_, S, K> {
             }
         }
         // If no topic would be left, the caller's own check refuses the start.
-        Ok(if filled.len() == tables.len() { LeftOut::new() } else { filled })
+        Ok(if filled.len() == tables.len() { LeftOutTopics::new() } else { filled })
     }
 
     /// Logs each topic that is left out. One that has stored offsets was being read, so it also counts as a
     /// stall.
-    pub(super) async fn report(&self, left_out: &LeftOut, live: &LiveSink) -> Result<(), Failure> {
+    pub(super) async fn report(&self, left_out: &LeftOutTopics, live: &LiveSink) -> Result<(), Failure> {
         let never_read = self.without_offsets(left_out).await?;
         for (topic, reason) in left_out {
             warn_not_read(&self.settings.name, topic, reason);
             if !never_read.iter().any(|(other, _)| *other == topic) {
-                let scope = Scope::Topic(Arc::clone(topic));
-                live.standstills().stands(scope, Cause::Table, "", reason, Instant::now());
+                let scope = StallScope::Topic(Arc::clone(topic));
+                live.stall_table().raise_stall(scope, StallCause::Table, "", reason, Instant::now());
             }
         }
         Ok(())

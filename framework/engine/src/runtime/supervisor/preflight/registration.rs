@@ -10,11 +10,11 @@ use crate::model::error::Failure;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::standstill::{ABSENT, Cause, Scope};
+use crate::runtime::supervisor::stalls::{ABSENT, StallCause, StallScope};
 use crate::runtime::supervisor::starts;
 
 /// Registers the patterns that a sink uses for the first time, with the topics that they match.
-pub(super) struct First<'c, S> {
+pub(super) struct PatternRegistrar<'c, S> {
     pub(super) settings: &'c SinkConfig,
     pub(super) store: &'c Arc<S>,
     pub(super) monitor: &'c Monitor,
@@ -22,7 +22,7 @@ pub(super) struct First<'c, S> {
     pub(super) targets: &'c BTreeMap<Arc<str>, Arc<str>>,
 }
 
-impl<S: Store> First<'_, S> {
+impl<S: Store> PatternRegistrar<'_, S> {
     /// Registers the topics that match a new pattern at the positions of the start policy, and then the
     /// pattern itself as a topic without partitions. Any unrecorded match that is found later is read from
     /// its beginning, even if it was created while no process ran. The pattern comes last, so that an
@@ -68,7 +68,7 @@ impl<S: Store> First<'_, S> {
 
 /// Raises a stall for each topic that does not exist. The message depends on whether the topic has stored
 /// offsets.
-pub(super) async fn tell_of_absent<S: Store>(
+pub(super) async fn report_missing_topics<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
     monitor: &Monitor,
@@ -91,14 +91,14 @@ pub(super) async fn tell_of_absent<S: Store>(
                 crate::util::command_hints::command(reset)
             )
         };
-        live.stands(Scope::Topic(Arc::clone(topic)), Cause::Topic, ABSENT, &why, "");
+        live.raise_stall(StallScope::Topic(Arc::clone(topic)), StallCause::Topic, ABSENT, &why, "");
     }
     Ok(())
 }
 
 /// Registers the topics that do not exist yet with no partitions, so that they are later read from their
 /// beginning whatever the start policy is.
-pub(super) async fn absent<S: Store>(
+pub(super) async fn register_missing_topics<S: Store>(
     settings: &SinkConfig,
     store: &Arc<S>,
     identity: &Identity,

@@ -15,9 +15,9 @@ use crate::model::tables::{self, Managed};
 use crate::util::command_hints;
 
 /// The tables that a sink is allowed to create, for topics that another program has read a part of.
-pub(super) struct Inherited(Vec<Managed>);
+pub(super) struct InheritedTables(Vec<Managed>);
 
-impl Inherited {
+impl InheritedTables {
     /// Finds the tables of the topics in `resumed`, and of those whose offsets `migrate` has adopted.
     pub(super) async fn find<S: Store, K: Sink<S>>(
         store: &S,

@@ -13,11 +13,11 @@ use crate::clients::kafka::{Ends, Monitor};
 impl<S: Store> Supervisor<S> {
     /// Fills in the missing epochs of idle running partitions. It works in the background, one round at a
     /// time.
-    pub(super) fn complete_epochs(&mut self, rows: Vec<(Row, Known)>) {
+    pub(super) fn complete_epochs(&mut self, rows: Vec<(Row, KnownRow)>) {
         if self.completing.as_ref().is_some_and(|round| !round.is_finished()) {
             return;
         }
-        let runs = |row: &Row, known: &Known| {
+        let runs = |row: &Row, known: &KnownRow| {
             known.fence == Some(row.fence)
                 && self.partitions.get(&row.place).is_some_and(|partition| partition.state() == "running")
         };

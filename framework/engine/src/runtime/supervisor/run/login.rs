@@ -5,23 +5,25 @@ use super::*;
 
 impl<S: Store> Supervisor<S> {
     pub(super) fn watch_login(&mut self) {
-        self.tell_of_token();
-        if self.stopping.is_none() && self.over.is_none() && self.credentials.secrets.is_look_due() {
-            self.look_at_secrets();
+        self.report_missing_token();
+        if self.stopping.is_none() && self.session_end.is_none() && self.credentials.secrets.is_look_due() {
+            self.check_secrets();
         }
     }
 
-    fn tell_of_token(&mut self) {
+    fn report_missing_token(&mut self) {
         let lack = self.consumer.lack_of_token();
         let lacked = std::mem::replace(&mut self.credentials.lacks_token, lack.is_some());
         match lack {
-            Some(why) => self.live.stands(Scope::Sink, Cause::Login, "token", &why, "; trying again"),
-            None if lacked => self.live.moves(&Scope::Sink, Cause::Login),
+            Some(why) => {
+                self.live.raise_stall(StallScope::Sink, StallCause::Login, "token", &why, "; trying again")
+            }
+            None if lacked => self.live.clear_stall(&StallScope::Sink, StallCause::Login),
             None => {}
         }
     }
 
-    fn look_at_secrets(&mut self) {
+    fn check_secrets(&mut self) {
         let name = &self.settings.name;
         match self.settings.properties().and_then(|now| self.credentials.secrets.differ_from(&now)) {
             Ok(false) => {}

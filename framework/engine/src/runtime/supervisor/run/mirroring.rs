@@ -11,13 +11,13 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn mirror(&self) {
         let Some(mirror) = &self.mirror else { return };
         for (place, partition) in self.partitions.iter() {
-            let is_void = match &partition.life {
+            let is_void = match &partition.lifecycle {
                 // Another owner may have moved the offset, and the position that a claim finds is not checked
                 // yet.
-                Life::Claiming => true,
+                PartitionState::Claiming => true,
                 // If the log was truncated or recreated, a consumer that continued from this offset would
                 // skip records.
-                Life::Halted(halt) => !halt.in_place,
+                PartitionState::Halted(halt) => !halt.in_place,
                 _ => false,
             };
             mirror.set(place, partition.stored.filter(|_| !is_void));
@@ -27,7 +27,7 @@ impl<S: Store> Supervisor<S> {
     /// Mirrors the final offsets. They are read from the store, because a writer releases a partition without
     /// reporting what its last transaction stored.
     pub(super) async fn mirror_last(&mut self) {
-        let (Some(mirror), Some(Over::Ended(_))) = (&self.mirror, &self.over) else { return };
+        let (Some(mirror), Some(SessionEnd::Ended(_))) = (&self.mirror, &self.session_end) else { return };
         match tokio::time::timeout(READ_MAX, self.store.rows(&mirror.places())).await {
             Ok(Ok(rows)) => rows.iter().for_each(|row| mirror.set(&row.place, Some(row.offset))),
             _ => kafka::MirroredOffsets::warn_behind(&self.settings.group),

@@ -3,8 +3,8 @@
 
 use super::*;
 use crate::clients::kafka::{Ends, TopicFacts};
-use crate::runtime::supervisor::standstill::REFUSED;
-use crate::runtime::supervisor::strangers::Estranged;
+use crate::runtime::supervisor::foreign_members::ForeignPartition;
+use crate::runtime::supervisor::stalls::REFUSED;
 use crate::util::partition_log::log_partition;
 
 /// A writer whose queue was empty within this time had room for the records that arrived since the previous
@@ -13,26 +13,26 @@ const FULL_MAX: Duration = Duration::from_secs(2);
 
 impl<S: Store> Supervisor<S> {
     /// Publishes the topics and partitions that the background tasks should check next.
-    pub(super) fn look(&mut self) {
-        let mut look = Look { topics: self.subscription.topics(), ..Look::default() };
+    pub(super) fn update_watch_list(&mut self) {
+        let mut look = WatchList { topics: self.subscription.topics(), ..WatchList::default() };
         for (place, partition) in self.partitions.iter() {
             look.places.insert(place.clone(), partition.stored);
             if !self.active.remove(place) && partition.is_settled() {
-                let known = Known { fence: partition.seen, stored: partition.stored };
+                let known = KnownRow { fence: partition.seen, stored: partition.stored };
                 look.quiet.insert(place.clone(), known);
             }
         }
         self.active.clear();
-        self.looked.set(look);
+        self.watch_list.set(look);
     }
 
-    pub(super) fn observed(&mut self, seen: Observation) {
+    pub(super) fn on_observation(&mut self, seen: Observation) {
         match seen {
             Observation::Ends(ends) => {
-                self.log_lines.ends(&ends);
+                self.status_logger.ends(&ends);
                 let ends_well = ends.iter().filter(|(_, stored, ends)| *stored >= Some(ends.last_stable));
-                ends_well.for_each(|(place, ..)| self.log_lines.moves(place));
-                self.feed(&ends);
+                ends_well.for_each(|(place, ..)| self.status_logger.on_progress(place));
+                self.check_fetch_stalls(&ends);
             }
             Observation::Rows(rows) => {
                 rows.iter().for_each(|(row, known)| self.row(row, *known));
@@ -43,37 +43,37 @@ impl<S: Store> Supervisor<S> {
             }
             Observation::Topics(topics) => {
                 for topic in topics {
-                    self.topic_moves(&topic);
+                    self.update_topic_stall(&topic);
                     // A single reply without a topic id does not show that the topic has changed.
                     if let TopicState::Exists { id: Some(id), .. } = topic.state {
-                        self.topic_is(&topic.name, &id);
+                        self.check_topic_id(&topic.name, &id);
                     }
                 }
             }
             Observation::Oversized(found) => self.found_oversized(found),
-            Observation::Arrived(arrived) => self.arrived(arrived),
+            Observation::NewTopics(arrived) => self.arrived(arrived),
             Observation::Reached(Some(rows)) => self.reached(&rows),
             Observation::Reached(None) => self.reading_ends = false,
-            Observation::Estranged(estranged) => self.estranged(estranged),
-            Observation::Rival(why) if self.stopping.is_none() => self.stop_as(Ended::Fatal(why)),
-            Observation::Rival(why) => tracing::error!("{why}"),
+            Observation::ForeignPartitions(foreign) => self.show_foreign_partitions(foreign),
+            Observation::OtherProgram(why) if self.stopping.is_none() => self.stop_as(Ended::Fatal(why)),
+            Observation::OtherProgram(why) => tracing::error!("{why}"),
             Observation::Noted(place, claim, reason) => self.noted(&place, claim, reason),
         }
     }
 
     /// Raises or clears the stall of a topic that is missing or unreadable. A topic that only matched a
     /// pattern is allowed to disappear.
-    fn topic_moves(&mut self, TopicFacts { name, state }: &TopicFacts) {
-        let scope = Scope::Topic(Arc::clone(name));
+    fn update_topic_stall(&mut self, TopicFacts { name, state }: &TopicFacts) {
+        let scope = StallScope::Topic(Arc::clone(name));
         match state {
-            TopicState::Exists { .. } => self.live.moves(&scope, Cause::Topic),
+            TopicState::Exists { .. } => self.live.clear_stall(&scope, StallCause::Topic),
             TopicState::Error(reason) => {
-                self.live.stands(scope, Cause::Topic, REFUSED, reason, "");
+                self.live.raise_stall(scope, StallCause::Topic, REFUSED, reason, "");
             }
             // Some brokers do not know a topic right after it was created, so this is logged only if it
             // lasts.
             TopicState::Unknown if self.claimer.topics.is_named(name) => {
-                self.live.misses(name);
+                self.live.report_missing_topic(name);
             }
             TopicState::Unknown => {}
         }
@@ -81,35 +81,38 @@ impl<S: Store> Supervisor<S> {
 
     /// Publishes the partitions that foreign group members hold, including their lag, so that lag alerts keep
     /// working.
-    fn estranged(&mut self, mut estranged: Vec<Estranged>) {
+    fn show_foreign_partitions(&mut self, mut foreign: Vec<ForeignPartition>) {
         // A partition that has since been assigned to this process is reported like any other.
-        estranged.retain(|one| self.partitions.get(&one.place).is_none());
-        let is_there = |place: &TopicPartition| estranged.iter().any(|one| one.place == *place);
+        foreign.retain(|one| self.partitions.get(&one.place).is_none());
+        let is_there = |place: &TopicPartition| foreign.iter().any(|one| one.place == *place);
         let mut shown = self.live.partitions();
         let gone: Vec<TopicPartition> = shown
             .iter()
-            .filter(|(place, shown)| shown.state == ESTRANGED && !is_there(place))
+            .filter(|(place, shown)| shown.state == ASSIGNED_ELSEWHERE && !is_there(place))
             .map(|(place, _)| place.clone())
             .collect();
         shown.retain(|place, _| !gone.contains(place));
-        for Estranged { place, stored, ends, .. } in &estranged {
+        for ForeignPartition { place, stored, ends, .. } in &foreign {
             let ends = Some((Some(*stored), *ends));
-            shown.insert(place.clone(), Shown { state: ESTRANGED, stored: Some(*stored), ends });
+            shown.insert(
+                place.clone(),
+                PartitionView { state: ASSIGNED_ELSEWHERE, stored: Some(*stored), ends },
+            );
         }
         drop(shown);
-        gone.iter().for_each(|place| self.live.moves(&place.into(), Cause::Stranger));
-        for Estranged { place, holder, .. } in &estranged {
+        gone.iter().for_each(|place| self.live.clear_stall(&place.into(), StallCause::ForeignMember));
+        for ForeignPartition { place, holder, .. } in &foreign {
             let why = format!(
                 "the consumer group assigned it to {holder}, which is not a sink or is hanging, and records \
                  are waiting. Stop that program, or give it another group"
             );
-            self.live.stands(place.into(), Cause::Stranger, holder, &why, "");
+            self.live.raise_stall(place.into(), StallCause::ForeignMember, holder, &why, "");
         }
     }
 
     /// Checks that the partitions with lag receive records, and replaces a client that fetches nothing.
-    fn feed(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
-        if self.stopping.is_some() || self.over.is_some() {
+    fn check_fetch_stalls(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
+        if self.stopping.is_some() || self.session_end.is_some() {
             return;
         }
         let hungry = ends.iter().filter(|(place, stored, ends)| {
@@ -151,32 +154,32 @@ impl<S: Store> Supervisor<S> {
 
     /// Claims a partition again if somebody else has changed its offset row. The claim finds out what the
     /// change means.
-    pub(super) fn row(&mut self, row: &Row, known: Known) {
+    pub(super) fn row(&mut self, row: &Row, known: KnownRow) {
         let Some(partition) = self.partitions.get(&row.place) else { return };
-        if self.outside_changes.spoke(partition, known, row) {
+        if self.outside_changes.changed_externally(partition, known, row) {
             log_partition!(
                 info,
                 row.place,
                 "{}: its offset row was changed from outside; claiming again",
                 row.place
             );
-            self.step(Event::OutsideWord(row.place.clone()));
+            self.step(PartitionEvent::RowChangedExternally(row.place.clone()));
         }
     }
 
     /// Claims a partition again if its offset row has been deleted, so that this is reported at once and not
     /// at the next record.
-    pub(super) fn no_row(&mut self, place: &TopicPartition, known: Known) {
+    pub(super) fn no_row(&mut self, place: &TopicPartition, known: KnownRow) {
         let Some(partition) = self.partitions.get(place) else { return };
         if known.fence.is_some() && partition.seen == known.fence && partition.is_settled() {
             log_partition!(info, place, "{place}: its offset row is gone; claiming again");
-            self.step(Event::OutsideWord(place.clone()));
+            self.step(PartitionEvent::RowChangedExternally(place.clone()));
         }
     }
 
     /// Stops a topic's partitions if its id differs from the claimed one. The topic was then recreated, so
     /// the stored offsets do not apply to it.
-    pub(super) fn topic_is(&mut self, name: &Arc<str>, id: &str) {
+    pub(super) fn check_topic_id(&mut self, name: &Arc<str>, id: &str) {
         let Some(known) = self.topic_ids.get_mut(name) else { return };
         let Some(known) = known else {
             // The brokers were upgraded and now report ids. The next claim stores the id.
@@ -197,8 +200,8 @@ impl<S: Store> Supervisor<S> {
             .collect();
         self.topic_ids.remove(name);
         for place in places {
-            let halt = Halt::stopped(reason.clone());
-            self.step(Event::Halt { place, halt });
+            let halt = PartitionHalt::stopped(reason.clone());
+            self.step(PartitionEvent::Halt { place, halt });
         }
     }
 
@@ -220,10 +223,10 @@ impl<S: Store> Supervisor<S> {
     /// log reaches the offset. Otherwise the topic may have been recreated or truncated, and its current
     /// records would count as stored. Another process's partition is left to that process, once we have
     /// joined the group.
-    fn stands_well(&self, place: &TopicPartition) -> bool {
+    fn is_offset_trusted(&self, place: &TopicPartition) -> bool {
         match self.partitions.get(place) {
             None => self.joined,
-            Some(Partition { life: Life::Halted(halt), .. }) => halt.in_place,
+            Some(AssignedPartition { lifecycle: PartitionState::Halted(halt), .. }) => halt.in_place,
             Some(partition) => self.confirmed.get(place) == Some(&partition.claim),
         }
     }
@@ -231,8 +234,9 @@ impl<S: Store> Supervisor<S> {
     /// Returns the result of a run that has reached all its end offsets. It is an error if a named topic is
     /// missing or a matched topic was left out.
     fn end_of_all(&self) -> Ended {
-        let standstills = self.live.standstills();
-        let absent = |name: &&Arc<str>| standstills.holds(&Scope::Topic(Arc::clone(name)), Cause::Topic);
+        let stall_table = self.live.stall_table();
+        let absent =
+            |name: &&Arc<str>| stall_table.holds(&StallScope::Topic(Arc::clone(name)), StallCause::Topic);
         let absent: Vec<&str> = self
             .claimer
             .topics
@@ -261,7 +265,7 @@ impl<S: Store> Supervisor<S> {
         let short: Vec<TopicPartition> = self
             .ends
             .iter()
-            .filter(|(place, end)| !far_enough(place, **end) || !self.stands_well(place))
+            .filter(|(place, end)| !far_enough(place, **end) || !self.is_offset_trusted(place))
             .map(|(place, _)| place.clone())
             .collect();
         let halted = |place: &TopicPartition| {
@@ -274,7 +278,7 @@ impl<S: Store> Supervisor<S> {
         } else {
             return;
         };
-        self.log_lines.reached(&ended);
+        self.status_logger.reached(&ended);
         self.ends.clear();
         self.settings.base.until_end = false;
         self.stop_as(ended);

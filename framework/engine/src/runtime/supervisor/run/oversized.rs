@@ -13,7 +13,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// An ongoing search for the partition that has an oversized record batch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Search {
+pub(super) struct OversizedBatchSearch {
     limit: u64,
     until: Instant,
     /// Whether a probe is running.
@@ -23,7 +23,8 @@ pub(super) struct Search {
 impl<S: Store> Supervisor<S> {
     pub(super) fn refused_for_size(&mut self, refused: Oversized) {
         let looking = self.search.is_some_and(|search| search.looking);
-        self.search = Some(Search { limit: refused.limit, until: Instant::now() + LASTS, looking });
+        self.search =
+            Some(OversizedBatchSearch { limit: refused.limit, until: Instant::now() + LASTS, looking });
     }
 
     /// Probes each partition that has lag and has not stored anything recently.
@@ -56,8 +57,9 @@ impl<S: Store> Supervisor<S> {
             search.looking = false;
         }
         for (place, offset, Oversized { size, limit }) in found {
-            let stands =
-                |partition: &Partition| partition.state() == "running" && partition.stored == Some(offset);
+            let stands = |partition: &AssignedPartition| {
+                partition.state() == "running" && partition.stored == Some(offset)
+            };
             if self.partitions.get(&place).is_some_and(stands) {
                 let reason = format!(
                     "the record batch at offset {offset} takes {size} bytes, but receive.message.max.bytes \
@@ -65,8 +67,8 @@ impl<S: Store> Supervisor<S> {
                 );
                 // The batch was written under the current leader epoch or an earlier one.
                 let ends = self.live.partitions().get(&place).and_then(|shown| shown.ends);
-                let halt = Halt::at_bad_record(reason, ends.and_then(|(_, ends)| ends.leader_epoch));
-                self.step(Event::Halt { place, halt });
+                let halt = PartitionHalt::at_bad_record(reason, ends.and_then(|(_, ends)| ends.leader_epoch));
+                self.step(PartitionEvent::Halt { place, halt });
             }
         }
     }

@@ -6,8 +6,8 @@ use super::*;
 use crate::clients::schemas::AwaitedSchemas;
 use crate::util::units::show_duration;
 
-fn is_at_bad_record(partition: &Partition) -> bool {
-    matches!(partition.life, Life::Halted(Halt { bad_record: true, .. }))
+fn is_at_bad_record(partition: &AssignedPartition) -> bool {
+    matches!(partition.lifecycle, PartitionState::Halted(PartitionHalt { bad_record: true, .. }))
 }
 
 impl<S: Store> Supervisor<S> {
@@ -39,7 +39,7 @@ impl<S: Store> Supervisor<S> {
         });
         for place in arrived {
             tracing::info!("{place}: the schema registry now has the missing schema; resuming");
-            self.step(Event::OutsideWord(place));
+            self.step(PartitionEvent::RowChangedExternally(place));
         }
     }
 }

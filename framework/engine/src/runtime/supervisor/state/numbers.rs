@@ -2,22 +2,22 @@
 //! state that recurs with higher numbers.
 
 use super::*;
-use crate::runtime::growing_numbers::Number;
+use crate::runtime::growing_numbers::GrowingNumber;
 
-impl Partitions {
+impl PartitionMachine {
     /// Calls `show` with every claim number, tenure and fence, so that it can read or replace them. It also
     /// resets the time and the failure counters.
-    pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(Number<'_>)) {
+    pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(GrowingNumber<'_>)) {
         self.now = Duration::ZERO;
         for (place, partition) in &mut self.map {
             (partition.attempts, partition.broken_since, partition.other) = (0, None, None);
             partition.fenced.clear();
-            show(Number::Claim(&mut partition.claim));
-            show(Number::Tenure(&mut partition.tenure));
+            show(GrowingNumber::Claim(&mut partition.claim));
+            show(GrowingNumber::Tenure(&mut partition.tenure));
             for fence in [&mut partition.fence, &mut partition.seen].into_iter().flatten() {
-                show(Number::Fence(place, fence));
+                show(GrowingNumber::Fence(place, fence));
             }
         }
-        show(Number::LastClaim(&mut self.last_claim));
+        show(GrowingNumber::LastClaim(&mut self.last_claim));
     }
 }

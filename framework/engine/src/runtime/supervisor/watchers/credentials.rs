@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 use crate::clients::kafka::SecretsFingerprint;
 
 /// The interval at which a persistent login failure is logged.
-const SAID_EVERY: Duration = Duration::from_secs(60);
+const LOG_EVERY: Duration = Duration::from_secs(60);
 
 /// The properties and secrets that a Kafka client was created with.
-pub(crate) struct Credentials {
+pub(crate) struct ClientCredentials {
     made_with: BTreeMap<String, String>,
-    said: Option<Instant>,
+    last_logged: Option<Instant>,
     /// A fingerprint of the secrets that also covers the content of the certificate files.
     pub(crate) secrets: SecretsFingerprint,
     pub(crate) lacks_token: bool,
@@ -22,31 +22,36 @@ pub(crate) struct Credentials {
 
 /// What to do after the brokers have rejected a login.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum LoginFailureAction {
     /// Create a new client, because the secrets have changed.
-    Renew,
+    RecreateClient,
     /// Log the failure, because the secrets are unchanged.
-    Say,
+    Log,
     /// Log this error, because a secret cannot be read.
     Unreadable(String),
     /// Do nothing, because the failure was logged recently.
-    Silence,
+    Ignore,
 }
 
-impl Credentials {
+impl ClientCredentials {
     pub(crate) fn new(made_with: BTreeMap<String, String>) -> Self {
-        Self { secrets: SecretsFingerprint::of(&made_with), made_with, said: None, lacks_token: false }
+        Self { secrets: SecretsFingerprint::of(&made_with), made_with, last_logged: None, lacks_token: false }
     }
 
     /// Decides what to do about a rejected login. `now` has the properties with the current secrets.
-    pub(crate) fn refused(&mut self, now: Result<BTreeMap<String, String>, String>, at: Instant) -> Verdict {
-        let recent = self.said.is_some_and(|said| at.saturating_duration_since(said) < SAID_EVERY);
+    pub(crate) fn refused(
+        &mut self,
+        now: Result<BTreeMap<String, String>, String>,
+        at: Instant,
+    ) -> LoginFailureAction {
+        let recent =
+            self.last_logged.is_some_and(|last_logged| at.saturating_duration_since(last_logged) < LOG_EVERY);
         match now {
-            Ok(now) if now != self.made_with => Verdict::Renew,
-            _ if recent => Verdict::Silence,
+            Ok(now) if now != self.made_with => LoginFailureAction::RecreateClient,
+            _ if recent => LoginFailureAction::Ignore,
             other => {
-                self.said = Some(at);
-                other.map_or_else(Verdict::Unreadable, |_| Verdict::Say)
+                self.last_logged = Some(at);
+                other.map_or_else(LoginFailureAction::Unreadable, |_| LoginFailureAction::Log)
             }
         }
     }
@@ -62,15 +67,21 @@ mod tests {
             [("sasl.password".to_owned(), password.to_owned())].into()
         };
         let began = Instant::now();
-        let mut credentials = Credentials::new(with("first"));
-        assert_eq!(credentials.refused(Ok(with("first")), began), Verdict::Say);
-        assert_eq!(credentials.refused(Ok(with("first")), began + Duration::from_secs(59)), Verdict::Silence);
+        let mut credentials = ClientCredentials::new(with("first"));
+        assert_eq!(credentials.refused(Ok(with("first")), began), LoginFailureAction::Log);
+        assert_eq!(
+            credentials.refused(Ok(with("first")), began + Duration::from_secs(59)),
+            LoginFailureAction::Ignore
+        );
         assert_eq!(
             credentials.refused(Err("gone".into()), began + Duration::from_secs(59)),
-            Verdict::Silence
+            LoginFailureAction::Ignore
         );
-        let later = began + SAID_EVERY;
-        assert_eq!(credentials.refused(Err("gone".into()), later), Verdict::Unreadable("gone".into()));
-        assert_eq!(credentials.refused(Ok(with("second")), later), Verdict::Renew);
+        let later = began + LOG_EVERY;
+        assert_eq!(
+            credentials.refused(Err("gone".into()), later),
+            LoginFailureAction::Unreadable("gone".into())
+        );
+        assert_eq!(credentials.refused(Ok(with("second")), later), LoginFailureAction::RecreateClient);
     }
 }

@@ -20,27 +20,27 @@ use crate::util::secret::Secret;
 const RECREATED_MAX: Duration = Duration::from_secs(5);
 
 /// The minimum stall timeout. End offsets are read only once a second, so a shorter stall is not significant.
-const PATIENCE_MIN: Duration = Duration::from_secs(5);
+const STALL_TIMEOUT_MIN: Duration = Duration::from_secs(5);
 
 /// Tracks since when each partition with lag has received no records.
 #[derive(Debug)]
-pub(crate) struct FetchStalls {
-    patience: Duration,
+pub(crate) struct FetchStallDetector {
+    stall_timeout: Duration,
     since: BTreeMap<TopicPartition, Instant>,
     recreated: BTreeSet<Arc<str>>,
 }
 
-impl FetchStalls {
-    pub(crate) fn new(patience: Duration) -> Self {
-        Self { patience, since: BTreeMap::new(), recreated: BTreeSet::new() }
+impl FetchStallDetector {
+    pub(crate) fn new(stall_timeout: Duration) -> Self {
+        Self { stall_timeout, since: BTreeMap::new(), recreated: BTreeSet::new() }
     }
 
     /// Creates a detector for a client with these properties. librdkafka retries a request after
     /// `socket.timeout.ms`, so a stall that lasts twice as long will not end by itself.
-    pub(crate) fn of(properties: &BTreeMap<String, Secret>) -> Self {
+    pub(crate) fn from_properties(properties: &BTreeMap<String, Secret>) -> Self {
         let answer = properties.get("socket.timeout.ms").map_or(kafka::ANSWER_MAX, Secret::expose);
-        let patience = answer.parse().map_or(PATIENCE_MIN, Duration::from_millis).saturating_mul(2);
-        Self::new(patience.max(PATIENCE_MIN))
+        let stall_timeout = answer.parse().map_or(STALL_TIMEOUT_MIN, Duration::from_millis).saturating_mul(2);
+        Self::new(stall_timeout.max(STALL_TIMEOUT_MIN))
     }
 
     /// Records that a topic was recreated while this client knew it.
@@ -48,9 +48,9 @@ impl FetchStalls {
         self.recreated.insert(Arc::clone(topic));
     }
 
-    fn patience(&self, place: &TopicPartition) -> Duration {
+    fn stall_timeout(&self, place: &TopicPartition) -> Duration {
         let is_recreated = self.recreated.contains(&place.topic);
-        if is_recreated { self.patience.min(RECREATED_MAX) } else { self.patience }
+        if is_recreated { self.stall_timeout.min(RECREATED_MAX) } else { self.stall_timeout }
     }
 
     /// Records the partitions that could have received records since the last check but did not. Returns the
@@ -69,7 +69,7 @@ impl FetchStalls {
             })
             .collect();
         let lasting = self.since.iter().map(|(place, since)| (place, now - *since));
-        lasting.filter(|(place, lasts)| *lasts >= self.patience(place)).max_by_key(|(_, lasts)| *lasts)
+        lasting.filter(|(place, lasts)| *lasts >= self.stall_timeout(place)).max_by_key(|(_, lasts)| *lasts)
     }
 }
 
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn c143_only_what_gets_nothing_at_every_look_is_starved() {
-        let (mut fetch_stalls, start) = (FetchStalls::new(Duration::from_secs(10)), Instant::now());
+        let (mut fetch_stalls, start) = (FetchStallDetector::new(Duration::from_secs(10)), Instant::now());
         let mut look = |seconds, hungry: &[i32]| {
             let hungry = hungry.iter().map(|number| TopicPartition::new("t", *number));
             let found = fetch_stalls.look(hungry, start + Duration::from_secs(seconds));
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn a_topic_that_was_created_again_is_not_waited_for_as_long() {
-        let (mut fetch_stalls, start) = (FetchStalls::new(Duration::from_secs(60)), Instant::now());
+        let (mut fetch_stalls, start) = (FetchStallDetector::new(Duration::from_secs(60)), Instant::now());
         fetch_stalls.recreated(&"new".into());
         let mut look = |seconds| {
             let hungry = [TopicPartition::new("old", 0), TopicPartition::new("new", 0)];

@@ -11,20 +11,20 @@ use crate::model::record::TopicPartition;
 
 /// The foreign key waits of a sink, at most one per partition.
 #[derive(Debug)]
-pub(crate) struct ForeignKeyWaits {
+pub(crate) struct ForeignKeyWaitTracker {
     wait: Duration,
-    waits: HashMap<TopicPartition, Wait>,
+    waits: HashMap<TopicPartition, ForeignKeyWait>,
 }
 
 /// A foreign key wait, which covers the records at the offsets `from..read`.
 #[derive(Clone, Copy, Debug)]
-struct Wait {
+struct ForeignKeyWait {
     from: i64,
     read: i64,
     since: Instant,
 }
 
-impl ForeignKeyWaits {
+impl ForeignKeyWaitTracker {
     /// Creates an empty tracker. `wait` is the duration of each wait.
     pub(crate) fn new(wait: Duration) -> Self {
         Self { wait, waits: HashMap::new() }
@@ -32,8 +32,14 @@ impl ForeignKeyWaits {
 
     /// Records that the row for the record at `offset` is missing. `read` is the offset up to which the
     /// writer had read.
-    pub(crate) fn met(&mut self, place: &TopicPartition, offset: i64, read: i64, now: Instant) {
-        let wait = Wait { from: offset, read, since: now };
+    pub(crate) fn record_missing_row(
+        &mut self,
+        place: &TopicPartition,
+        offset: i64,
+        read: i64,
+        now: Instant,
+    ) {
+        let wait = ForeignKeyWait { from: offset, read, since: now };
         let known = self.waits.entry(place.clone()).or_insert(wait);
         if !(known.from..known.read).contains(&offset) {
             *known = wait;
@@ -42,7 +48,7 @@ impl ForeignKeyWaits {
 
     /// Returns the offset below which records have finished waiting, or 0 if none has.
     pub(crate) fn waited(&self, place: &TopicPartition, now: Instant) -> i64 {
-        let is_over = |wait: &&Wait| now.saturating_duration_since(wait.since) >= self.wait;
+        let is_over = |wait: &&ForeignKeyWait| now.saturating_duration_since(wait.since) >= self.wait;
         self.waits.get(place).filter(is_over).map_or(0, |wait| wait.read)
     }
 
@@ -66,15 +72,15 @@ mod tests {
     #[test]
     fn a_wait_is_for_all_that_was_read_by_its_begin_and_comes_once() {
         let (place, second, begin) = (TopicPartition::new("t", 0), Duration::from_secs(1), Instant::now());
-        let mut foreign_key_waits = ForeignKeyWaits::new(5 * second);
+        let mut foreign_key_waits = ForeignKeyWaitTracker::new(5 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin), 0);
-        foreign_key_waits.met(&place, 10, 100, begin);
-        foreign_key_waits.met(&place, 10, 200, begin + second);
-        foreign_key_waits.met(&place, 40, 200, begin + 2 * second);
+        foreign_key_waits.record_missing_row(&place, 10, 100, begin);
+        foreign_key_waits.record_missing_row(&place, 10, 200, begin + second);
+        foreign_key_waits.record_missing_row(&place, 40, 200, begin + 2 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin + 4 * second), 0);
         assert_eq!(foreign_key_waits.waited(&place, begin + 5 * second), 100);
         // A record beyond those that were read when the wait began starts a new wait.
-        foreign_key_waits.met(&place, 150, 300, begin + 6 * second);
+        foreign_key_waits.record_missing_row(&place, 150, 300, begin + 6 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin + 10 * second), 0);
         assert_eq!(foreign_key_waits.waited(&place, begin + 11 * second), 300);
         foreign_key_waits.stored(&place, 299);
@@ -82,8 +88,8 @@ mod tests {
         foreign_key_waits.stored(&place, 300);
         assert_eq!(foreign_key_waits.waited(&place, begin + 11 * second), 0);
         // The partition was reset to an earlier offset.
-        foreign_key_waits.met(&place, 150, 300, begin);
-        foreign_key_waits.met(&place, 20, 60, begin + 9 * second);
+        foreign_key_waits.record_missing_row(&place, 150, 300, begin);
+        foreign_key_waits.record_missing_row(&place, 20, 60, begin + 9 * second);
         assert_eq!(foreign_key_waits.waited(&place, begin + 10 * second), 0);
     }
 }

@@ -12,29 +12,29 @@ use crate::clients::kafka::Ends;
 use crate::model::record::TopicPartition;
 
 /// The longest time for which a transaction can be open with the brokers' default settings.
-const PATIENCE: Duration = Duration::from_secs(15 * 60);
+const OPEN_MAX: Duration = Duration::from_secs(15 * 60);
 
 /// Tracks the open transaction that blocks each partition.
 #[derive(Debug, Default)]
-pub(crate) struct OpenTransactions(BTreeMap<TopicPartition, Held>);
+pub(crate) struct OpenTransactionTracker(BTreeMap<TopicPartition, BlockingTransaction>);
 
 /// An open transaction that blocks a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Held {
+pub(crate) struct BlockingTransaction {
     /// The offset at which the transaction begins.
     pub(crate) offset: i64,
     since: Instant,
-    told: bool,
+    is_logged: bool,
 }
 
-impl OpenTransactions {
+impl OpenTransactionTracker {
     /// Records the end offsets and stored offsets of the assigned partitions. Returns the partitions that
     /// have been blocked for too long, each only once.
     pub(crate) fn look(
         &mut self,
         ends: &[(TopicPartition, Option<i64>, Ends)],
         now: Instant,
-    ) -> Vec<(TopicPartition, Held)> {
+    ) -> Vec<(TopicPartition, BlockingTransaction)> {
         let mut before = std::mem::take(&mut self.0);
         let mut overdue = Vec::new();
         for (place, stored, ends) in ends {
@@ -43,9 +43,9 @@ impl OpenTransactions {
                 continue;
             }
             let known = before.remove(place).filter(|held| held.offset == offset);
-            let mut held = known.unwrap_or(Held { offset, since: now, told: false });
-            if !held.told && now - held.since >= PATIENCE {
-                held.told = true;
+            let mut held = known.unwrap_or(BlockingTransaction { offset, since: now, is_logged: false });
+            if !held.is_logged && now - held.since >= OPEN_MAX {
+                held.is_logged = true;
                 overdue.push((place.clone(), held));
             }
             self.0.insert(place.clone(), held);
@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn a_partition_that_waits_at_one_open_transaction_for_fifteen_minutes_is_told_once() {
-        let (mut open_transactions, start) = (OpenTransactions::default(), Instant::now());
+        let (mut open_transactions, start) = (OpenTransactionTracker::default(), Instant::now());
         let mut look = |minutes: u64, stored, last_stable| {
             let ends = Ends { log_start: 0, high_watermark: 20, last_stable, leader_epoch: None };
             let ends = [(TopicPartition::new("t", 0), Some(stored), ends)];

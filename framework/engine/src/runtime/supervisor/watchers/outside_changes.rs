@@ -8,17 +8,17 @@ use std::collections::HashMap;
 use uuid::Uuid;
 
 use crate::model::store::{Fence, Row};
-use crate::runtime::supervisor::state::Partition;
-use crate::runtime::supervisor::watch::Known;
+use crate::runtime::supervisor::state::AssignedPartition;
+use crate::runtime::supervisor::watch::KnownRow;
 
 /// Distinguishes external changes to offset rows from the settles of our own writers.
 #[derive(Debug, Default)]
-pub(crate) struct OutsideChanges {
+pub(crate) struct ExternalChangeDetector {
     /// The token of each writer's latest settle.
     settles: HashMap<usize, Uuid>,
 }
 
-impl OutsideChanges {
+impl ExternalChangeDetector {
     /// Records that a writer is about to settle a commit in doubt with this token.
     pub(crate) fn settles(&mut self, writer: usize, token: Uuid) {
         self.settles.insert(writer, token);
@@ -27,7 +27,12 @@ impl OutsideChanges {
     /// Returns whether somebody else has changed a row. That is so if its fence is not the last one that we
     /// read or wrote. It is also so if the offset went back under our own fence, as after a failover that
     /// lost the last commits.
-    pub(crate) fn spoke(&self, partition: &Partition, known: Known, row: &Row) -> bool {
+    pub(crate) fn changed_externally(
+        &self,
+        partition: &AssignedPartition,
+        known: KnownRow,
+        row: &Row,
+    ) -> bool {
         // The partition has been claimed or has stored records since this row was read.
         if partition.seen != known.fence || !partition.is_settled() {
             return false;
@@ -43,7 +48,7 @@ impl OutsideChanges {
 
     /// Returns whether a claim that found this fence and offset has discovered a rewind. That is an offset
     /// below the known stored one, which no other process or operator has set.
-    pub(crate) fn went_back(&self, partition: &Partition, previous: Fence, offset: i64) -> bool {
+    pub(crate) fn went_back(&self, partition: &AssignedPartition, previous: Fence, offset: i64) -> bool {
         let (Some(fence), Some(stored)) = (partition.fence, partition.stored) else { return false };
         // A writer that has released the partition in the meantime does not report the fence of its settle.
         let settled = self.settles.values().any(|token| *token == previous.token);
@@ -57,20 +62,23 @@ mod tests {
     use super::*;
     use crate::clients::kafka::Tenure;
     use crate::model::record::TopicPartition;
-    use crate::runtime::supervisor::state::{Effect, Event, Partitions, Start};
+    use crate::runtime::supervisor::state::{
+        PartitionEffect, PartitionEvent, PartitionMachine, StartPosition,
+    };
 
     const MINE: Fence = Fence { epoch: 4, token: Uuid::from_u128(4) };
 
     /// Returns a state machine with one partition that is running at offset 5.
-    fn running() -> Partitions {
+    fn running() -> PartitionMachine {
         let place = TopicPartition::new("t", 0);
-        let mut partitions = Partitions::new(1);
-        let effects = partitions.step(Event::Assigned { places: vec![place.clone()], tenure: Tenure(1) });
-        let [Effect::Claim { claim, .. }] = *effects.as_slice() else { panic!("{effects:?}") };
-        let start = Start { offset: 5, leader_epoch: None };
-        partitions.step(Event::Claimed { place: place.clone(), claim, fence: MINE, start });
-        partitions.step(Event::HandedOver { place: place.clone(), claim });
-        partitions.step(Event::Positioned { place, claim });
+        let mut partitions = PartitionMachine::new(1);
+        let effects =
+            partitions.step(PartitionEvent::Assigned { places: vec![place.clone()], tenure: Tenure(1) });
+        let [PartitionEffect::Claim { claim, .. }] = *effects.as_slice() else { panic!("{effects:?}") };
+        let start = StartPosition { offset: 5, leader_epoch: None };
+        partitions.step(PartitionEvent::Claimed { place: place.clone(), claim, fence: MINE, start });
+        partitions.step(PartitionEvent::HandedOver { place: place.clone(), claim });
+        partitions.step(PartitionEvent::Positioned { place, claim });
         partitions
     }
 
@@ -79,23 +87,26 @@ mod tests {
         let place = TopicPartition::new("t", 0);
         let partitions = running();
         let partition = partitions.get(&place).unwrap();
-        let known = Known { fence: Some(MINE), stored: Some(5) };
+        let known = KnownRow { fence: Some(MINE), stored: Some(5) };
         let row = |epoch, token, offset| Row {
             place: place.clone(),
             fence: Fence { epoch, token: Uuid::from_u128(token) },
             offset,
             leader_epoch: None,
         };
-        let mut outside = OutsideChanges::default();
-        assert!(!outside.spoke(partition, known, &row(4, 4, 5)), "nothing has changed");
-        assert!(outside.spoke(partition, known, &row(4, 4, 3)), "it went back");
-        assert!(outside.spoke(partition, known, &row(5, 9, 5)), "somebody raised it");
+        let mut outside = ExternalChangeDetector::default();
+        assert!(!outside.changed_externally(partition, known, &row(4, 4, 5)), "nothing has changed");
+        assert!(outside.changed_externally(partition, known, &row(4, 4, 3)), "it went back");
+        assert!(outside.changed_externally(partition, known, &row(5, 9, 5)), "somebody raised it");
         outside.settles(0, Uuid::from_u128(9));
-        assert!(!outside.spoke(partition, known, &row(5, 9, 5)), "that is us");
-        assert!(outside.spoke(partition, known, &row(5, 8, 5)), "that is not");
-        assert!(outside.spoke(partition, known, &row(3, 9, 5)), "a settle of ours from before a failover");
+        assert!(!outside.changed_externally(partition, known, &row(5, 9, 5)), "that is us");
+        assert!(outside.changed_externally(partition, known, &row(5, 8, 5)), "that is not");
+        assert!(
+            outside.changed_externally(partition, known, &row(3, 9, 5)),
+            "a settle of ours from before a failover"
+        );
         outside.settles(0, MINE.token);
-        assert!(outside.spoke(partition, known, &row(4, 4, 3)), "it went back behind a settle");
+        assert!(outside.changed_externally(partition, known, &row(4, 4, 3)), "it went back behind a settle");
     }
 
     #[test]
@@ -103,7 +114,7 @@ mod tests {
         let partitions = running();
         let partition = partitions.get(&TopicPartition::new("t", 0)).unwrap();
         let fence = |epoch, token| Fence { epoch, token: Uuid::from_u128(token) };
-        let mut outside = OutsideChanges::default();
+        let mut outside = ExternalChangeDetector::default();
         outside.settles(0, Uuid::from_u128(9));
         assert!(outside.went_back(partition, MINE, 3));
         assert!(outside.went_back(partition, fence(3, 7), 3), "my claim was lost, too");

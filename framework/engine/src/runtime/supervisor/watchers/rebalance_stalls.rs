@@ -12,13 +12,13 @@ use crate::model::record::TopicPartition;
 
 /// The start times of the rebalance stalls that have not ended.
 #[derive(Debug, Default)]
-pub(crate) struct RebalanceStalls {
+pub(crate) struct RebalanceStallTimer {
     assigns: Vec<(Instant, BTreeSet<TopicPartition>)>,
     revoke: Option<Instant>,
     lost: Option<Instant>,
 }
 
-impl RebalanceStalls {
+impl RebalanceStallTimer {
     /// Records that the group has assigned these partitions.
     pub(crate) fn assigned(&mut self, places: &[TopicPartition], now: Instant) {
         self.assigns.push((now, places.iter().cloned().collect()));
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn an_assignment_stalls_until_its_last_partition_has_settled() {
-        let (mut rebalance_stalls, start) = (RebalanceStalls::default(), Instant::now());
+        let (mut rebalance_stalls, start) = (RebalanceStallTimer::default(), Instant::now());
         let after = |seconds| start + Duration::from_secs(seconds);
         rebalance_stalls.assigned(&places(&[0, 1]), after(0));
         rebalance_stalls.assigned(&places(&[2]), after(1));
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn a_revoke_stalls_until_its_answer_unless_the_partitions_are_lost() {
-        let (mut rebalance_stalls, start) = (RebalanceStalls::default(), Instant::now());
+        let (mut rebalance_stalls, start) = (RebalanceStallTimer::default(), Instant::now());
         rebalance_stalls.revoked(start);
         assert_eq!(rebalance_stalls.answered(start + Duration::from_secs(1)), Some(Duration::from_secs(1)));
         assert_eq!(rebalance_stalls.answered(start), None);
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn a_loss_stalls_until_the_next_assignment_is_claimed() {
-        let (mut rebalance_stalls, start) = (RebalanceStalls::default(), Instant::now());
+        let (mut rebalance_stalls, start) = (RebalanceStallTimer::default(), Instant::now());
         let after = |seconds| start + Duration::from_secs(seconds);
         rebalance_stalls.lost(after(0));
         rebalance_stalls.lost(after(1));

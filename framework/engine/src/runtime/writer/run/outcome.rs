@@ -9,13 +9,13 @@ use crate::Account;
 use crate::model::record::Record;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
-    pub(super) fn ended(&mut self, ended: Result<Ended<S, K>, tokio::task::JoinError>) {
+    pub(super) fn ended(&mut self, ended: Result<EndedAttempt<S, K>, tokio::task::JoinError>) {
         self.attempt = None;
         let (attempt, connection, outcome) = match ended {
             Ok(ended) => ended,
             Err(error) if self.gate.passed() => {
                 tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
-                return self.step(Event::InDoubt);
+                return self.step(WriterEvent::InDoubt);
             }
             Err(error) => return self.panicked(&error),
         };
@@ -26,15 +26,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let batch = attempt.batch;
         self.count_outcome(&outcome, &batch, &attempt.took);
         let event = match outcome {
-            Outcome::InDoubt(failure, books) => {
+            TransactionOutcome::InDoubt(failure, topic_counts) => {
                 tracing::warn!(
                     "commit in doubt: {failure}; reading the stored offset to find out whether it was applied"
                 );
-                self.doubtful = books.map(|books| (batch, books));
-                Event::InDoubt
+                self.in_doubt_batch = topic_counts.map(|topic_counts| (batch, topic_counts));
+                WriterEvent::InDoubt
             }
-            Outcome::Bad(records) => self.bad(records, &batch),
-            Outcome::Unfetched => return self.wait_for_schemas(),
+            TransactionOutcome::Bad(records) => self.bad(records, &batch),
+            TransactionOutcome::SchemasMissing => return self.wait_for_schemas(),
             outcome => self.event_of(outcome),
         };
         self.step(event);
@@ -43,12 +43,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Ends the sink because the task that ran the connector has failed.
     pub(super) fn panicked(&mut self, error: &tokio::task::JoinError) {
         self.fatal(Failure::fatal(format!("the connector {:?} panicked or was cancelled: {error}", K::KIND)));
-        self.step(Event::RolledBack { class: Class::Fatal });
+        self.step(WriterEvent::RolledBack { class: Class::Fatal });
     }
 
     /// Starts waiting for the schemas of the parts that are still to be written.
     fn wait_for_schemas(&mut self) {
-        self.step(Event::RolledBack { class: Class::Transient });
+        self.step(WriterEvent::RolledBack { class: Class::Transient });
         if let Some(parts) = self.state.backing_off() {
             (self.schema_wait, self.wake_at) = (Some(SchemaWait::new(parts)), Some(Instant::now()));
         }
@@ -62,52 +62,57 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if let Some(first) = first {
                 let schemas = AwaitedSchemas::of(&self.settings.schemas, part)
                     .filter(|_| first.code() == BadRecord::UNKNOWN_SCHEMA);
-                self.say(WriterMessage::Awaits { place: place.clone(), schemas });
+                self.send_message(WriterMessage::AwaitsSchemas { place: place.clone(), schemas });
             }
         }
     }
 
-    pub(super) fn count_outcome(&mut self, outcome: &Outcome, batch: &Batch, took: &Took) {
+    pub(super) fn count_outcome(
+        &mut self,
+        outcome: &TransactionOutcome,
+        batch: &Batch,
+        took: &PhaseDurations,
+    ) {
         let group = Arc::clone(&self.settings.group);
         match outcome {
-            Outcome::Committed(books) => {
+            TransactionOutcome::Committed(topic_counts) => {
                 emit::transaction(&group, "committed");
                 for (phase, lasted) in took.phases() {
                     emit::took(&group, phase, lasted);
                 }
-                self.count_written(batch, books);
+                self.count_written(batch, topic_counts);
             }
-            Outcome::Unfetched => {}
-            Outcome::InDoubt(..) => emit::transaction(&group, "in_doubt"),
-            Outcome::Bad(records) => {
+            TransactionOutcome::SchemasMissing => {}
+            TransactionOutcome::InDoubt(..) => emit::transaction(&group, "in_doubt"),
+            TransactionOutcome::Bad(records) => {
                 emit::transaction(&group, "rolled_back");
                 if self.settings.policy == OnBadRecord::Stop {
                     self.report_unknown_schemas(batch, records);
-                    self.holdings.bad(batch.parts(), records);
+                    self.buffered_counts.bad(batch.parts(), records);
                     self.publish();
                 }
             }
-            Outcome::Unkept(records) => {
+            TransactionOutcome::DeadLetterTooLarge(records) => {
                 emit::transaction(&group, "rolled_back");
-                self.holdings.bad(batch.parts(), records);
+                self.buffered_counts.bad(batch.parts(), records);
                 self.publish();
             }
             _ => emit::transaction(&group, "rolled_back"),
         }
     }
 
-    pub(super) fn count_written(&mut self, batch: &Batch, books: &[TopicBooks]) {
+    pub(super) fn count_written(&mut self, batch: &Batch, topic_counts: &[TopicCounts]) {
         emit::batch(&self.settings.group, batch);
-        self.count_records(batch, books);
+        self.count_records(batch, topic_counts);
         let now = Instant::now();
         for part in batch.parts() {
             for (_, bad) in part.bad_records() {
                 let policy = part.policy_at(bad.offset, self.settings.policy);
-                self.settings.told.aside(policy, std::iter::once(bad), now);
+                self.settings.bad_record_log.log_bad_records(policy, std::iter::once(bad), now);
             }
         }
         self.account(batch);
-        self.well();
+        self.report_database_up();
     }
 
     /// Periodically compares a batch's records with the configured field paths, and logs missing and unmapped
@@ -117,7 +122,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         const RECORDS_MIN: usize = 10;
         const RECORDS_MAX: usize = 1_000;
         let Some(opened) = &self.sink else { return };
-        if !self.settings.told.looks(batch.len() >= RECORDS_MIN, Instant::now()) {
+        if !self.settings.bad_record_log.is_sample_due(batch.len() >= RECORDS_MIN, Instant::now()) {
             return;
         }
         let mut topics: BTreeMap<&str, Vec<Record<'_>>> = BTreeMap::new();
@@ -134,67 +139,67 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if records.len() < RECORDS_MIN {
                 account = Account::new(Vec::new(), account.left_out);
             }
-            account.left_out.retain(|field| self.settings.told.is_new_field(topic, field));
+            account.left_out.retain(|field| self.settings.bad_record_log.is_new_field(topic, field));
             for (name, text) in account.remarks() {
-                self.settings.told.remark(topic, &name, &text);
+                self.settings.bad_record_log.remark(topic, &name, &text);
             }
         }
     }
 
-    pub(super) fn verdict(&mut self, verdict: Verdict) {
+    pub(super) fn verdict(&mut self, verdict: SettleOutcome) {
         emit::settled(&self.settings.group, verdict.label());
         tracing::info!("settled: {}", verdict.label().replace('_', " "));
-        if let Some((batch, books)) = self.doubtful.take()
-            && verdict == Verdict::Applied
+        if let Some((batch, topic_counts)) = self.in_doubt_batch.take()
+            && verdict == SettleOutcome::Applied
         {
-            self.count_written(&batch, &books);
+            self.count_written(&batch, &topic_counts);
         }
     }
 
     /// Adds a committed batch to the metrics of its topics.
-    pub(super) fn count_records(&mut self, batch: &Batch, books: &[TopicBooks]) {
+    pub(super) fn count_records(&mut self, batch: &Batch, topic_counts: &[TopicCounts]) {
         for part in batch.parts() {
             self.meter(&part.topic_partition().topic).latency(part);
         }
-        for of_topic in books {
+        for of_topic in topic_counts {
             self.meter(&of_topic.topic).committed(of_topic);
         }
     }
 
     /// Turns a connector's bad records into an event. The sink ends if none of them is in the batch, because
     /// the writer would otherwise search for them forever.
-    pub(super) fn bad(&mut self, records: Vec<BadRecord>, batch: &Batch) -> Event {
+    pub(super) fn bad(&mut self, records: Vec<BadRecord>, batch: &Batch) -> WriterEvent {
         let known = |bad: &BadRecord| {
             batch.parts().iter().any(|part| *part.topic_partition() == bad.place && part.holds(bad.offset))
         };
         if records.iter().any(known) {
-            return Event::Bad { records };
+            return WriterEvent::Bad { records };
         }
         let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
         self.fatal(Failure::fatal(format!(
             "the connector {:?} reported bad records that are not in its batch: {named}",
             K::KIND
         )));
-        Event::RolledBack { class: Class::Fatal }
+        WriterEvent::RolledBack { class: Class::Fatal }
     }
 
-    pub(super) fn event_of(&mut self, outcome: Outcome) -> Event {
+    pub(super) fn event_of(&mut self, outcome: TransactionOutcome) -> WriterEvent {
         match outcome {
-            Outcome::Committed(_) => Event::Committed,
-            Outcome::NotMine(matched) => Event::NotMine { matched },
-            Outcome::Contended(locked) => Event::Contended { locked },
-            Outcome::Bad(records) => Event::Bad { records },
-            Outcome::Unkept(records) => Event::Unkept { records },
-            Outcome::Withdrawn => Event::Withdrawn,
-            Outcome::Seen => self.rolled_back(crate::model::inbox::overtaken()),
+            TransactionOutcome::Committed(_) => WriterEvent::Committed,
+            TransactionOutcome::NotMine(matched) => WriterEvent::NotMine { matched },
+            TransactionOutcome::Contended(locked) => WriterEvent::Contended { locked },
+            TransactionOutcome::Bad(records) => WriterEvent::Bad { records },
+            TransactionOutcome::DeadLetterTooLarge(records) => WriterEvent::DeadLetterTooLarge { records },
+            TransactionOutcome::Withdrawn => WriterEvent::Withdrawn,
+            TransactionOutcome::DuplicateId => self.rolled_back(crate::model::inbox::overtaken()),
             // The caller handles this outcome, because it needs the batch.
-            Outcome::InDoubt(..) => Event::InDoubt,
-            Outcome::Unfetched => Event::RolledBack { class: Class::Transient },
-            Outcome::RolledBack(failure) => self.rolled_back(failure),
+            TransactionOutcome::InDoubt(..) => WriterEvent::InDoubt,
+            TransactionOutcome::SchemasMissing => WriterEvent::RolledBack { class: Class::Transient },
+            TransactionOutcome::RolledBack(failure) => self.rolled_back(failure),
         }
     }
 
-    pub(super) fn rolled_back(&mut self, failure: Failure) -> Event {
+    pub(super) fn rolled_back(&mut self, failure: Failure) -> WriterEvent {
         let class = failure.class;
         if class != Class::Fatal {
             emit::retry(&self.settings.group, class);
@@ -204,43 +209,43 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
         }
         match class {
-            Class::BadRecord => Event::BadSomewhere { description: describe(failure) },
+            Class::BadRecord => WriterEvent::UnidentifiedBadRecord { description: describe(failure) },
             Class::Fatal => {
                 self.fatal(failure);
-                Event::RolledBack { class }
+                WriterEvent::RolledBack { class }
             }
             // The problem is one object and not the server. It is reported for each affected partition once
             // that partition fails alone.
             Class::SickObject | Class::StaleCatalog => {
                 tracing::debug!(class = class.label(), "{failure}");
-                self.sick = failure.to_string();
-                self.sick_state.clone_from(&failure.sql_state);
-                Event::RolledBack { class }
+                self.last_object_error = failure.to_string();
+                self.last_object_sql_state.clone_from(&failure.sql_state);
+                WriterEvent::RolledBack { class }
             }
             Class::Transient | Class::WrongServer | Class::Timeout => {
-                self.ill(&failure);
-                Event::RolledBack { class }
+                self.report_database_down(&failure);
+                WriterEvent::RolledBack { class }
             }
         }
     }
 
     /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
     /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
-    pub(super) fn ill(&mut self, failure: &Failure) {
+    pub(super) fn report_database_down(&mut self, failure: &Failure) {
         let kind = (failure.class, failure.refused, failure.sql_state.clone());
-        let (_, said) = self.trouble.get_or_insert_with(|| (Instant::now(), Vec::new()));
-        if !said.contains(&kind) {
+        let (_, logged_kinds) = self.database_failures.get_or_insert_with(|| (Instant::now(), Vec::new()));
+        if !logged_kinds.contains(&kind) {
             tracing::warn!(class = failure.class.label(), "{failure}; rolled back, trying again");
-            said.push(kind);
-            self.say(WriterMessage::Ill(failure.to_string()));
+            logged_kinds.push(kind);
+            self.send_message(WriterMessage::DatabaseDown(failure.to_string()));
         }
     }
 
-    pub(super) fn well(&mut self) {
-        if let Some((since, said)) = self.trouble.take() {
-            self.say(WriterMessage::Well);
+    pub(super) fn report_database_up(&mut self) {
+        if let Some((since, logged_kinds)) = self.database_failures.take() {
+            self.send_message(WriterMessage::DatabaseUp);
             tracing::info!(
-                class = said.last().map(|(class, ..)| class.label()),
+                class = logged_kinds.last().map(|(class, ..)| class.label()),
                 "committing again after {:.1} s",
                 since.elapsed().as_secs_f64()
             );
@@ -249,9 +254,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 }
 
 /// Converts a server's data error into the description of a bad record that has yet to be identified.
-pub(super) fn describe(failure: Failure) -> BadDescription {
+pub(super) fn describe(failure: Failure) -> DataErrorDescription {
     let Failure { message, sql_state, data, .. } = failure;
     let unknown = || DataError { reason: Reason::ServerData, table: None, column: None };
     let DataError { reason, table, column } = data.map_or_else(unknown, |data| *data);
-    BadDescription { reason, message, sql_state, table, column }
+    DataErrorDescription { reason, message, sql_state, table, column }
 }

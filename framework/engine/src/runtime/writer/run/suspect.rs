@@ -7,21 +7,23 @@ use crate::runtime::writer::state::SuspectError;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Logs an error that a record may have caused, and turns it into an event.
-    pub(super) fn suspect(&mut self, failure: Failure, suspicion: Suspicion, code: String) -> Event {
-        (self.sick, self.sick_state) = (failure.to_string(), failure.sql_state.clone());
+    pub(super) fn suspect(&mut self, failure: Failure, suspicion: Suspicion, code: String) -> WriterEvent {
+        (self.last_object_error, self.last_object_sql_state) =
+            (failure.to_string(), failure.sql_state.clone());
         // The search provokes the error many times, and each of its results is logged separately.
         if suspicion == Suspicion::Unexplained && self.logged_errors.insert(code.clone()) {
             tracing::warn!(class = failure.class.label(), "{failure}; rolled back, looking for the cause");
         } else {
             tracing::debug!(class = failure.class.label(), "{failure}");
         }
-        let description = BadDescription { message: self.sick.clone(), ..outcome::describe(failure) };
-        Event::Suspect(SuspectError { suspicion, code, description })
+        let description =
+            DataErrorDescription { message: self.last_object_error.clone(), ..outcome::describe(failure) };
+        WriterEvent::Suspect(SuspectError { suspicion, code, description })
     }
 
     pub(super) fn start_examination(&mut self, parts: Vec<Part>, steps: Vec<Step>, mut others: Vec<Part>) {
         // Every record that has been read can serve as a control.
-        if self.gathering.due().is_some() {
+        if self.batch_builder.due().is_some() {
             self.prepare();
         }
         others.extend(self.backlog.parts().cloned());
@@ -29,12 +31,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.examination = Some(self.runtime.spawn(examine(attempt, self.connection.take(), others)));
     }
 
-    pub(super) fn examined(&mut self, examined: Result<Examined<S, K>, tokio::task::JoinError>) {
+    pub(super) fn examined(&mut self, examined: Result<ExaminationResult<S, K>, tokio::task::JoinError>) {
         self.examination = None;
         match examined {
             Ok((connection, findings)) => {
                 self.connection = connection;
-                self.step(Event::Examined { findings });
+                self.step(WriterEvent::Examined { findings });
             }
             Err(error) => self.panicked(&error),
         }

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::mpsc::unbounded_channel;
 
 use super::*;
-use crate::runtime::writer::buffered::Buffered;
+use crate::runtime::writer::buffered::SharedBufferedRecords;
 
 /// The supervisor's handle to a writer's thread.
 pub(crate) struct WriterHandle {
-    pub(crate) instructions: UnboundedSender<Instruction>,
-    last_turn: Moment,
-    last_empty: Moment,
-    pub(crate) buffered: Buffered,
+    pub(crate) instructions: UnboundedSender<WriterInstruction>,
+    last_turn: SharedInstant,
+    last_empty: SharedInstant,
+    pub(crate) buffered: SharedBufferedRecords,
     thread: Option<std::thread::JoinHandle<()>>,
 }
 
@@ -40,43 +40,43 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     settings: WriterSettings,
-    said: UnboundedSender<(usize, WriterMessage)>,
+    to_supervisor: UnboundedSender<(usize, WriterMessage)>,
 ) -> Result<WriterHandle, Failure> {
     let (instructions, inbox) = unbounded_channel();
-    let (last_turn, last_empty) = (Moment::now(), Moment::now());
-    let holdings = BufferedCounts::default();
-    let buffered = holdings.shared();
+    let (last_turn, last_empty) = (SharedInstant::now(), SharedInstant::now());
+    let buffered_counts = BufferedCounts::default();
+    let buffered = buffered_counts.shared();
     let runtime = tokio::runtime::Handle::current();
     let ahead = settings.ahead;
     let writer: WriterLoop<S, K> = WriterLoop {
         index,
         store,
         config,
-        gathering: BatchBuilder::new(settings.batch),
+        batch_builder: BatchBuilder::new(settings.batch),
         state: WriterState::new(settings.policy).stopping_at(settings.bad_records_max),
         settings,
-        said,
+        to_supervisor,
         runtime,
-        backlog: Backlog::new(ahead),
+        backlog: BatchBacklog::new(ahead),
         next: None,
         attempt: None,
         examination: None,
         settle: None,
-        gate: Arc::new(Gate::default()),
+        gate: Arc::new(CommitGate::default()),
         connection: None,
         sink: None,
         sinks_opened: 0,
         reread: false,
         settle_token: None,
-        doubtful: None,
+        in_doubt_batch: None,
         wake_at: None,
         schema_wait: None,
-        trouble: None,
-        sick: String::new(),
-        sick_state: None,
+        database_failures: None,
+        last_object_error: String::new(),
+        last_object_sql_state: None,
         logged_errors: HashSet::new(),
         is_limited: false,
-        holdings,
+        buffered_counts,
         last_empty: last_empty.clone(),
         meters: HashMap::new(),
     };
@@ -98,13 +98,13 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
 
 /// The time at which something last happened, shared between threads.
 #[derive(Clone)]
-pub(super) struct Moment {
+pub(super) struct SharedInstant {
     /// Milliseconds since `started`.
     last: Arc<AtomicU64>,
     started: Instant,
 }
 
-impl Moment {
+impl SharedInstant {
     fn now() -> Self {
         Self { last: Arc::default(), started: Instant::now() }
     }

@@ -18,10 +18,10 @@ impl WriterState {
         &mut self,
         mut run: PendingTransaction,
         records: Vec<BadRecord>,
-        effects: &mut Vec<Effect>,
+        effects: &mut Vec<WriterEffect>,
     ) {
         if !run.reopened {
-            return self.reopen(run, Effect::Reread, effects);
+            return self.reopen(run, WriterEffect::Reread, effects);
         }
         let mut of_place: BTreeMap<TopicPartition, Vec<BadRecord>> = BTreeMap::new();
         for bad in records {
@@ -37,18 +37,18 @@ impl WriterState {
             self.queue.push_front(run);
         } else {
             // The report names no record of this transaction, so a retry would fail in the same way forever.
-            self.sick(run, effects);
+            self.split_by_partition(run, effects);
         }
     }
 
     /// Handles bad records that are too large to store as dead letters. They must not be dropped, so each
     /// partition stops before its first one, whatever the policy. The transaction is first retried once on a
     /// new connection, because the server's size limit is fixed when a connection is made.
-    pub(super) fn unkept(
+    pub(super) fn on_dead_letter_too_large(
         &mut self,
         mut run: PendingTransaction,
         mut records: Vec<BadRecord>,
-        effects: &mut Vec<Effect>,
+        effects: &mut Vec<WriterEffect>,
     ) {
         if !run.renewed {
             run.renewed = true;
@@ -72,11 +72,11 @@ impl WriterState {
     pub(super) fn search(
         &mut self,
         mut run: PendingTransaction,
-        description: BadDescription,
-        effects: &mut Vec<Effect>,
+        description: DataErrorDescription,
+        effects: &mut Vec<WriterEffect>,
     ) {
         if !run.reopened {
-            return self.reopen(run, Effect::Reread, effects);
+            return self.reopen(run, WriterEffect::Reread, effects);
         }
         if let Some((left, right)) = split(&run) {
             self.queue.push_front(right);
@@ -92,7 +92,7 @@ impl WriterState {
                 self.queue.push_front(run);
             }
             // The transaction has no record to write, so the error comes from our own tables.
-            None => self.give_up(held, Gone::Sick, effects),
+            None => self.give_up(held, GiveUpReason::TableFailed, effects),
         }
     }
 
@@ -101,10 +101,10 @@ impl WriterState {
     /// policy says so, or if a record still has to wait for the row that its foreign key refers to.
     pub(super) fn decide(
         &mut self,
-        mut held: Held,
+        mut held: ClaimedPart,
         mut records: Vec<BadRecord>,
-        effects: &mut Vec<Effect>,
-    ) -> Option<Held> {
+        effects: &mut Vec<WriterEffect>,
+    ) -> Option<ClaimedPart> {
         records.sort_by_key(|bad| bad.offset);
         for bad in records {
             let offset = bad.offset;
@@ -113,7 +113,12 @@ impl WriterState {
             }
             if bad.reason == Reason::ForeignKey && offset >= held.waited {
                 let read = self.waits_with(&held, offset);
-                return self.leave_before(held, offset, Gone::Orphan { bad, read }, effects);
+                return self.leave_before(
+                    held,
+                    offset,
+                    GiveUpReason::MissingParentRow { bad, read },
+                    effects,
+                );
             }
             match held.part.policy_at(offset, self.policy) {
                 OnBadRecord::Stop => return self.stop_before(held, bad, effects),
@@ -123,9 +128,9 @@ impl WriterState {
                 }
             }
         }
-        match self.flood(&held) {
+        match self.exceeds_bad_records_max(&held) {
             Some((bad, records)) => {
-                self.leave_before(held, bad.offset, Gone::Flooded { bad, records }, effects)
+                self.leave_before(held, bad.offset, GiveUpReason::TooManyBadRecords { bad, records }, effects)
             }
             None => Some(held),
         }
@@ -133,9 +138,13 @@ impl WriterState {
 
     /// Checks whether the bad records of a part, together with those directly before it, indicate an outage.
     /// If so, returns the first of them in this part and their total number.
-    fn flood(&self, held: &Held) -> Option<(BadRecord, u64)> {
-        let intake = self.intakes.get(held.place()).filter(|intake| intake.claim == held.claim);
-        let mut streak = intake.map(|intake| intake.streak.clone()).unwrap_or_default();
+    fn exceeds_bad_records_max(&self, held: &ClaimedPart) -> Option<(BadRecord, u64)> {
+        let partition_state = self
+            .partition_states
+            .get(held.place())
+            .filter(|partition_state| partition_state.claim == held.claim);
+        let mut streak =
+            partition_state.map(|partition_state| partition_state.streak.clone()).unwrap_or_default();
         let first = streak.pass(&held.part, self.bad_records_max)?.clone();
         Some((first, streak.bad))
     }
@@ -143,12 +152,15 @@ impl WriterState {
     /// Returns the end offset of the records that share the foreign-key wait of the record at `offset`. All
     /// records read so far will have waited equally long when that wait ends, so a partition with many such
     /// records waits only once. If a bad record would stop the partition, each record gets its own wait.
-    fn waits_with(&self, held: &Held, offset: i64) -> i64 {
-        let read = self.intakes.get(held.place()).filter(|intake| intake.claim == held.claim);
+    fn waits_with(&self, held: &ClaimedPart, offset: i64) -> i64 {
+        let read = self
+            .partition_states
+            .get(held.place())
+            .filter(|partition_state| partition_state.claim == held.claim);
         match held.part.policy_at(offset, self.policy) {
             OnBadRecord::Stop => after(offset),
             OnBadRecord::DeadLetter | OnBadRecord::Skip => {
-                read.map_or_else(|| held.part.interval().to, |intake| intake.next)
+                read.map_or_else(|| held.part.interval().to, |partition_state| partition_state.next)
             }
         }
     }
@@ -156,45 +168,45 @@ impl WriterState {
     /// Stops the partition at this record until an operator acts. All earlier records are committed first.
     pub(super) fn stop_before(
         &mut self,
-        held: Held,
+        held: ClaimedPart,
         bad: BadRecord,
-        effects: &mut Vec<Effect>,
-    ) -> Option<Held> {
+        effects: &mut Vec<WriterEffect>,
+    ) -> Option<ClaimedPart> {
         let (offset, leader_epoch) = (bad.offset, held.part.leader_epoch(bad.offset));
-        self.leave_before(held, offset, Gone::Stopped { bad, leader_epoch }, effects)
+        self.leave_before(held, offset, GiveUpReason::Stopped { bad, leader_epoch }, effects)
     }
 
     /// Cuts a part before the record at which its partition leaves the writer. Returns the piece that must
     /// still be written, if any.
     pub(super) fn leave_before(
         &mut self,
-        held: Held,
+        held: ClaimedPart,
         offset: i64,
-        why: Gone,
-        effects: &mut Vec<Effect>,
-    ) -> Option<Held> {
+        why: GiveUpReason,
+        effects: &mut Vec<WriterEffect>,
+    ) -> Option<ClaimedPart> {
         let Some((before, _)) = held.part.before(offset) else { return Some(held) };
         self.forget(held.place(), held.claim, effects);
         if before.interval().is_empty() {
             let (place, claim) = (held.place().clone(), held.claim);
-            effects.push(Effect::Report(Report::Gone { place, claim, why }));
+            effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, why }));
             return None;
         }
-        Some(Held { part: before, behind: Some(why), ..held })
+        Some(ClaimedPart { part: before, leave_reason: Some(why), ..held })
     }
 }
 
 /// A series of bad records in one partition that have the same reason, with no more good records between them
 /// than `bad_records_max` allows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Streak {
+pub(super) struct BadRecordStreak {
     reason: Option<Reason>,
     bad: u64,
     /// The number of all records, good or bad, since the series began.
     read: u64,
 }
 
-impl Streak {
+impl BadRecordStreak {
     /// Extends the series with the records of a part. If the limit is reached in this part, returns the first
     /// bad record of the series that lies in the part, and counts the rest of the series.
     pub(super) fn pass<'p>(&mut self, part: &'p Part, limit: Option<BadRecordsMax>) -> Option<&'p BadRecord> {
@@ -227,7 +239,7 @@ impl Streak {
     }
 }
 
-impl BadDescription {
+impl DataErrorDescription {
     /// Builds the bad record once its partition and offset are known.
     pub(super) fn of(self, place: TopicPartition, offset: i64) -> BadRecord {
         let Self { reason, message, sql_state, table, column } = self;

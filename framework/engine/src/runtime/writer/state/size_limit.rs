@@ -8,13 +8,13 @@ const STEP_DIVISOR: usize = 8;
 /// A writer's limit on the size of its transactions. There is none at first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct SizeLimit {
-    current: Option<Limit>,
+    current: Option<ActiveLimit>,
     /// The limit when the current batch began.
-    at_start: Option<Limit>,
+    at_start: Option<ActiveLimit>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Limit {
+struct ActiveLimit {
     records: usize,
     /// The largest size that failed. The limit is lifted when a transaction of this size commits.
     failed: usize,
@@ -33,7 +33,7 @@ impl SizeLimit {
     /// Lowers the limit to `records` after a transaction of `failed` records was split.
     pub(super) fn lower(&mut self, failed: usize, records: usize) {
         let failed = self.current.map_or(failed, |limit| limit.failed.max(failed));
-        self.current = Some(Limit { records: records.max(1), failed, commits: 0 });
+        self.current = Some(ActiveLimit { records: records.max(1), failed, commits: 0 });
     }
 
     /// Undoes the changes made during this batch. A single record has failed, so the size was not the cause.

@@ -23,12 +23,12 @@ impl WriterState {
         &mut self,
         mut run: PendingTransaction,
         error: SuspectError,
-        effects: &mut Vec<Effect>,
+        effects: &mut Vec<WriterEffect>,
     ) {
         if !run.errors.contains(&error.code) {
             run.errors.push(error.code);
             run.reopened = true;
-            effects.push(Effect::Reopen);
+            effects.push(WriterEffect::Reopen);
             return self.back_off(run, effects);
         }
         let is_unexplained = error.suspicion == Suspicion::Unexplained;
@@ -47,36 +47,43 @@ impl WriterState {
             self.size_limit.restore();
             self.fails_alone(run, error, effects);
         }
-        self.go_on(effects);
+        self.start_next(effects);
     }
 
     /// Whether the transaction is the first one of a partition that had left the writer because of an error.
     fn is_retried(&self, run: &PendingTransaction) -> bool {
-        let is_alone = |held: &Held| self.intakes.get(held.place()).is_some_and(|intake| intake.alone);
+        let is_alone = |held: &ClaimedPart| {
+            self.partition_states.get(held.place()).is_some_and(|partition_state| partition_state.alone)
+        };
         matches!(run.held.as_slice(), [held] if is_alone(held))
     }
 
-    fn examine(&mut self, run: PendingTransaction, effects: &mut Vec<Effect>) {
+    fn examine(&mut self, run: PendingTransaction, effects: &mut Vec<WriterEffect>) {
         let parts = run.held.iter().map(|held| held.part.clone()).collect();
-        let steps = run.held.iter().map(Held::step).collect();
+        let steps = run.held.iter().map(ClaimedPart::step).collect();
         let queued = self.queue.iter().flat_map(|later| &later.held).map(|held| held.part.clone()).collect();
-        effects.push(Effect::Examine { parts, steps, queued });
+        effects.push(WriterEffect::Examine { parts, steps, queued });
         self.queue.push_front(run);
-        self.phase = Phase::Running;
+        self.phase = WriterPhase::Running;
     }
 
     /// Decides about a transaction that cannot be split any further.
-    fn fails_alone(&mut self, mut run: PendingTransaction, error: SuspectError, effects: &mut Vec<Effect>) {
+    fn fails_alone(
+        &mut self,
+        mut run: PendingTransaction,
+        error: SuspectError,
+        effects: &mut Vec<WriterEffect>,
+    ) {
         let Some(held) = run.held.pop() else { return };
         let only = held.part.records().next().map(|record| record.offset());
-        let Some(offset) = only else { return self.give_up(held, Gone::Sick, effects) };
+        let Some(offset) = only else { return self.give_up(held, GiveUpReason::TableFailed, effects) };
         let mut findings = run.findings.iter().flatten();
         let evidence = findings
             .find(|found| found.place == *held.place() && found.offset == offset && found.code == error.code)
             .map(|found| found.evidence);
         let mut bad = error.description.of(held.place().clone(), offset);
         let rest = match (error.suspicion, evidence) {
-            (Suspicion::Unexplained, Some(Evidence::OthersPass)) => {
+            (Suspicion::Unexplained, Some(ControlEvidence::OthersPass)) => {
                 bad.message.push_str("; this record fails alone while other records are accepted");
                 if held.part.policy_at(offset, self.policy) == OnBadRecord::Skip {
                     bad.message.push_str(
@@ -88,13 +95,15 @@ impl WriterState {
                     self.decide(held, vec![bad], effects)
                 }
             }
-            (Suspicion::Unexplained, Some(Evidence::NoComparison)) => {
+            (Suspicion::Unexplained, Some(ControlEvidence::NoComparison)) => {
                 bad.message.push_str("; no other record has shown yet whether this record is the cause");
-                self.leave_before(held, offset, Gone::Waiting { bad }, effects)
+                self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
             }
-            (Suspicion::MissingObject, _) => self.leave_before(held, offset, Gone::Waiting { bad }, effects),
+            (Suspicion::MissingObject, _) => {
+                self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
+            }
             // Other records fail too, or this one does not fail every time.
-            (Suspicion::Unexplained, None) => return self.give_up(held, Gone::Sick, effects),
+            (Suspicion::Unexplained, None) => return self.give_up(held, GiveUpReason::TableFailed, effects),
         };
         run.held.extend(rest);
         self.queue.push_front(run);

@@ -4,19 +4,19 @@ use super::*;
 
 /// A part, with the claim and the fence that entitle this writer to write it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Held {
+pub(super) struct ClaimedPart {
     pub(super) part: Part,
     pub(super) claim: ClaimNumber,
     pub(super) fence: Fence,
     /// Why the partition leaves the writer after this part, if it does.
-    pub(super) behind: Option<Gone>,
+    pub(super) leave_reason: Option<GiveUpReason>,
     /// Records below this offset have already waited for the rows that their foreign keys refer to.
     pub(super) waited: i64,
     /// Whether the partition was released while the transaction was running.
     pub(super) released: bool,
 }
 
-impl Held {
+impl ClaimedPart {
     pub(super) fn place(&self) -> &TopicPartition {
         self.part.topic_partition()
     }
@@ -34,7 +34,7 @@ impl Held {
 /// A transaction that has not committed yet, with its parts and the history of its attempts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct PendingTransaction {
-    pub(super) held: Vec<Held>,
+    pub(super) held: Vec<ClaimedPart>,
     pub(super) attempts: u32,
     pub(super) undone: u32,
     pub(super) overdue: u32,
@@ -44,11 +44,11 @@ pub(super) struct PendingTransaction {
     /// The codes of the suspicious errors that it has failed with.
     pub(super) errors: Vec<String>,
     /// The result of its examination, once there was one.
-    pub(super) findings: Option<Vec<Finding>>,
+    pub(super) findings: Option<Vec<ExaminationFinding>>,
 }
 
 impl PendingTransaction {
-    pub(super) fn of(held: Vec<Held>) -> Self {
+    pub(super) fn new(held: Vec<ClaimedPart>) -> Self {
         Self { held, ..Self::default() }
     }
 
@@ -69,7 +69,7 @@ impl PendingTransaction {
         if let Some(first) = rest.first_mut()
             && let Some((left, right)) = first.part.split_at(room)
         {
-            self.held.push(Held { part: left, behind: None, ..first.clone() });
+            self.held.push(ClaimedPart { part: left, leave_reason: None, ..first.clone() });
             first.part = right;
         }
         Some(Self { held: rest, ..self.clone() })
@@ -81,14 +81,14 @@ impl PendingTransaction {
 pub(super) fn split(run: &PendingTransaction) -> Option<(PendingTransaction, PendingTransaction)> {
     if run.held.len() > 1 {
         let (left, right) = run.held.split_at(run.held.len() / 2);
-        let with = |held: &[Held]| PendingTransaction { held: held.to_vec(), ..run.clone() };
+        let with = |held: &[ClaimedPart]| PendingTransaction { held: held.to_vec(), ..run.clone() };
         return Some((with(left), with(right)));
     }
     let held = run.held.first()?;
     let (left, right) = held.part.halves()?;
     // If the partition is to leave, it does so after the right half.
-    let left = Held { part: left, behind: None, ..held.clone() };
-    let right = Held { part: right, ..held.clone() };
+    let left = ClaimedPart { part: left, leave_reason: None, ..held.clone() };
+    let right = ClaimedPart { part: right, ..held.clone() };
     Some((
         PendingTransaction { held: vec![left], ..run.clone() },
         PendingTransaction { held: vec![right], ..run.clone() },

@@ -11,15 +11,17 @@ use crate::model::batch::{Batch, Part, SliceBuilder};
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::Reason;
 use crate::model::settings::OnBadRecord;
-use crate::model::store::{Claim, EventRow, Fence, Identity, LetterRoom, Row, Settled, Starts, Step, Wanted};
-use crate::runtime::writer::attempt::{Connection, Opened};
-use crate::runtime::writer::gate::Gate;
+use crate::model::store::{
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Wanted,
+};
+use crate::runtime::writer::attempt::{OpenedSink, SinkConnection};
+use crate::runtime::writer::gate::CommitGate;
 
 /// What was called, in order.
 #[derive(Clone, Default)]
-struct Calls(Arc<Mutex<Vec<&'static str>>>);
+struct CallLog(Arc<Mutex<Vec<&'static str>>>);
 
-impl Calls {
+impl CallLog {
     fn note(&self, call: &'static str) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(call);
     }
@@ -31,7 +33,7 @@ impl Calls {
 
 /// How the server answers COMMIT.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Commit {
+enum CommitReply {
     Done,
     InDoubt,
     Silence,
@@ -39,11 +41,11 @@ enum Commit {
 
 /// A scripted store, which also acts as the sink.
 #[derive(Clone)]
-struct Script {
-    calls: Calls,
+struct ScriptedStore {
+    calls: CallLog,
     matched: Vec<bool>,
     guarded: bool,
-    commit: Commit,
+    commit: CommitReply,
     written: usize,
     kept: bool,
     /// How many bytes a dead letter may have.
@@ -51,7 +53,7 @@ struct Script {
     /// Whether the last record of each partition is bad.
     bad: bool,
     policy: OnBadRecord,
-    gate: Arc<Gate>,
+    gate: Arc<CommitGate>,
     withdrawn_in_write: bool,
     /// Whether the session is still open when it is checked.
     there: bool,
@@ -61,14 +63,14 @@ struct Script {
     encoding: Duration,
 }
 
-impl Script {
+impl ScriptedStore {
     /// Returns a script in which two partitions with one record each commit successfully.
-    fn well() -> Self {
+    fn successful() -> Self {
         Self {
-            calls: Calls::default(),
+            calls: CallLog::default(),
             matched: vec![true, true],
             guarded: true,
-            commit: Commit::Done,
+            commit: CommitReply::Done,
             written: 2,
             kept: true,
             room: 1,
@@ -82,7 +84,7 @@ impl Script {
         }
     }
 
-    async fn run(&self) -> Outcome {
+    async fn run(&self) -> TransactionOutcome {
         let batch = Batch::new((0..2).map(|partition| part(partition, self.bad)).collect());
         // This test never fetches from the registry.
         Schemas::registry(RegistrySettings::new("http://registry.invalid").unwrap())
@@ -90,13 +92,16 @@ impl Script {
             .serve(batch.parts());
         let steps: Vec<Step> = batch.parts().iter().map(step).collect();
         let attempt = self.attempt(batch, steps);
-        let (outcome, session) = transaction(&attempt, self, (), &[], &mut Took::default()).await;
-        assert!(session.is_none() || !matches!(outcome, Outcome::InDoubt(..)), "its session is used again");
+        let (outcome, session) = transaction(&attempt, self, (), &[], &mut PhaseDurations::default()).await;
+        assert!(
+            session.is_none() || !matches!(outcome, TransactionOutcome::InDoubt(..)),
+            "its session is used again"
+        );
         outcome
     }
 
-    fn attempt(&self, batch: Batch, steps: Vec<Step>) -> Attempt<Self, Self> {
-        Attempt {
+    fn attempt(&self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<Self, Self> {
+        WriteAttempt {
             store: Arc::new(self.clone()),
             config: Arc::new(|| Ok(())),
             batch,
@@ -108,7 +113,7 @@ impl Script {
             call_max: Duration::from_millis(200),
             next_number: 1,
             sink: None,
-            took: Took::default(),
+            took: PhaseDurations::default(),
         }
     }
 }
@@ -139,7 +144,7 @@ fn step(part: &Part) -> Step {
 }
 
 #[async_trait]
-impl Store for Script {
+impl Store for ScriptedStore {
     type Session = ();
     type SessionId = ();
     type Tx = ();
@@ -161,13 +166,13 @@ impl Store for Script {
 
     async fn dead_letters(&self, (): &mut (), letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         self.calls.note("dead letters");
-        let told: Vec<_> = letters.iter().map(|letter| (letter.offset(), letter.value())).collect();
-        assert_eq!(told, [(8, Some(&b"w"[..])); 2]);
+        let saved: Vec<_> = letters.iter().map(|letter| (letter.offset(), letter.value())).collect();
+        assert_eq!(saved, [(8, Some(&b"w"[..])); 2]);
         if self.kept { Ok(()) } else { Err(Failure::new(Class::BadRecord, "check constraint violated")) }
     }
 
-    fn letter_room(&self, (): &()) -> Option<LetterRoom> {
-        Some(LetterRoom { bytes: self.room, limit: "a setting: raise it" })
+    fn letter_room(&self, (): &()) -> Option<DeadLetterLimit> {
+        Some(DeadLetterLimit { bytes: self.room, limit: "a setting: raise it" })
     }
 
     async fn guard(&self, (): &mut ()) -> Result<(), Failure> {
@@ -178,9 +183,9 @@ impl Store for Script {
     async fn commit(&self, (): ()) -> Result<(), CommitFailure> {
         self.calls.note("commit");
         match self.commit {
-            Commit::Done => Ok(()),
-            Commit::InDoubt => Err(CommitFailure::InDoubt(Failure::new(Class::Transient, "lost"))),
-            Commit::Silence => std::future::pending().await,
+            CommitReply::Done => Ok(()),
+            CommitReply::InDoubt => Err(CommitFailure::InDoubt(Failure::new(Class::Transient, "lost"))),
+            CommitReply::Silence => std::future::pending().await,
         }
     }
 
@@ -255,7 +260,7 @@ impl Store for Script {
 }
 
 #[async_trait]
-impl Sink<Script> for Script {
+impl Sink<ScriptedStore> for ScriptedStore {
     const KIND: &'static str = "told";
     type Config = ();
 
@@ -291,110 +296,125 @@ impl Sink<Script> for Script {
 
 #[tokio::test]
 async fn the_offsets_are_advanced_before_a_row_is_written() {
-    let told = Script::well();
-    let outcome = told.run().await;
-    let Outcome::Committed(books) = outcome else { panic!("{outcome:?}") };
-    assert_eq!(books.iter().map(|of_topic| of_topic.counts.records).sum::<usize>(), 2);
-    assert_eq!(told.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
+    let script = ScriptedStore::successful();
+    let outcome = script.run().await;
+    let TransactionOutcome::Committed(topic_counts) = outcome else { panic!("{outcome:?}") };
+    assert_eq!(topic_counts.iter().map(|of_topic| of_topic.counts.records).sum::<usize>(), 2);
+    assert_eq!(script.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
 }
 
 #[tokio::test]
 async fn dead_letters_are_kept_between_the_rows_and_the_guard_in_the_same_transaction() {
-    let told = Script { bad: true, policy: OnBadRecord::DeadLetter, ..Script::well() };
-    let outcome = told.run().await;
-    let Outcome::Committed(books) = outcome else { panic!("{outcome:?}") };
-    assert_eq!(told.calls.all(), ["begin", "advance", "write", "dead letters", "guard", "commit"]);
-    assert_eq!((books[0].read, books[0].counts.records), (4, 2));
-    assert_eq!(books[0].dead_lettered, [("check", 2)].into());
+    let script = ScriptedStore { bad: true, policy: OnBadRecord::DeadLetter, ..ScriptedStore::successful() };
+    let outcome = script.run().await;
+    let TransactionOutcome::Committed(topic_counts) = outcome else { panic!("{outcome:?}") };
+    assert_eq!(script.calls.all(), ["begin", "advance", "write", "dead letters", "guard", "commit"]);
+    assert_eq!((topic_counts[0].read, topic_counts[0].counts.records), (4, 2));
+    assert_eq!(topic_counts[0].dead_lettered, [("check", 2)].into());
 
-    let told = Script { bad: true, policy: OnBadRecord::Skip, ..Script::well() };
-    let outcome = told.run().await;
-    let Outcome::Committed(books) = outcome else { panic!("{outcome:?}") };
-    assert_eq!(told.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
-    assert_eq!((books[0].read, books[0].counts.records, books[0].counts.skipped), (4, 2, 2));
+    let script = ScriptedStore { bad: true, policy: OnBadRecord::Skip, ..ScriptedStore::successful() };
+    let outcome = script.run().await;
+    let TransactionOutcome::Committed(topic_counts) = outcome else { panic!("{outcome:?}") };
+    assert_eq!(script.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
+    assert_eq!(
+        (topic_counts[0].read, topic_counts[0].counts.records, topic_counts[0].counts.skipped),
+        (4, 2, 2)
+    );
 }
 
 #[tokio::test]
 async fn a_bad_record_is_not_passed_over_unless_it_is_kept() {
-    let told = Script { bad: true, policy: OnBadRecord::DeadLetter, kept: false, ..Script::well() };
-    let outcome = told.run().await;
+    let script = ScriptedStore {
+        bad: true,
+        policy: OnBadRecord::DeadLetter,
+        kept: false,
+        ..ScriptedStore::successful()
+    };
+    let outcome = script.run().await;
     assert!(
-        matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::SickObject),
+        matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::SickObject),
         "the refusal of our own table is no fault of a record: {outcome:?}"
     );
-    assert_eq!(told.calls.all(), ["begin", "advance", "write", "dead letters", "rollback"]);
+    assert_eq!(script.calls.all(), ["begin", "advance", "write", "dead letters", "rollback"]);
 
-    let told = Script { bad: true, policy: OnBadRecord::Stop, ..Script::well() };
-    let outcome = told.run().await;
+    let script = ScriptedStore { bad: true, policy: OnBadRecord::Stop, ..ScriptedStore::successful() };
+    let outcome = script.run().await;
     assert!(
-        matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::Fatal),
+        matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::Fatal),
         "nothing is set aside under policy stop: {outcome:?}"
     );
-    assert_eq!(told.calls.all().last(), Some(&"rollback"));
+    assert_eq!(script.calls.all().last(), Some(&"rollback"));
 }
 
 /// Retrying cannot make the record smaller, so it is reported with its offset and its partition stops before
 /// it.
 #[tokio::test]
 async fn a_dead_letter_that_no_table_could_take_is_named_and_not_tried() {
-    let told = Script { bad: true, policy: OnBadRecord::DeadLetter, room: 0, ..Script::well() };
-    let outcome = told.run().await;
-    let Outcome::Unkept(records) = outcome else { panic!("{outcome:?}") };
+    let script =
+        ScriptedStore { bad: true, policy: OnBadRecord::DeadLetter, room: 0, ..ScriptedStore::successful() };
+    let outcome = script.run().await;
+    let TransactionOutcome::DeadLetterTooLarge(records) = outcome else { panic!("{outcome:?}") };
     let named: Vec<_> = records.iter().map(|bad| (bad.place.partition, bad.offset)).collect();
     assert_eq!(named, [(0, 8), (1, 8)]);
     assert!(
         records[0].message.contains("it has 1 bytes, but at most 0 are allowed by a setting: raise it"),
         "{records:?}"
     );
-    assert_eq!(told.calls.all(), ["begin", "advance", "write", "rollback"]);
+    assert_eq!(script.calls.all(), ["begin", "advance", "write", "rollback"]);
 }
 
 #[tokio::test]
 async fn nothing_is_written_unless_every_offset_moved() {
     for matched in [vec![true, false], vec![false, true], vec![true]] {
-        let told = Script { matched: matched.clone(), ..Script::well() };
-        let outcome = told.run().await;
-        assert!(matches!(&outcome, Outcome::NotMine(told) if *told == matched), "{outcome:?}");
-        assert_eq!(told.calls.all(), ["begin", "advance", "rollback"]);
+        let script = ScriptedStore { matched: matched.clone(), ..ScriptedStore::successful() };
+        let outcome = script.run().await;
+        assert!(
+            matches!(&outcome, TransactionOutcome::NotMine(reported) if *reported == matched),
+            "{outcome:?}"
+        );
+        assert_eq!(script.calls.all(), ["begin", "advance", "rollback"]);
     }
 }
 
 #[tokio::test]
 async fn a_transaction_that_the_guard_refuses_is_never_committed() {
-    let told = Script { guarded: false, ..Script::well() };
-    let outcome = told.run().await;
-    assert!(matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::Fatal), "{outcome:?}");
-    assert_eq!(told.calls.all(), ["begin", "advance", "write", "guard", "rollback"]);
+    let script = ScriptedStore { guarded: false, ..ScriptedStore::successful() };
+    let outcome = script.run().await;
+    assert!(
+        matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::Fatal),
+        "{outcome:?}"
+    );
+    assert_eq!(script.calls.all(), ["begin", "advance", "write", "guard", "rollback"]);
 }
 
 #[tokio::test]
 async fn books_that_do_not_balance_are_not_committed() {
     for written in [1, 3] {
-        let told = Script { written, ..Script::well() };
-        let outcome = told.run().await;
+        let script = ScriptedStore { written, ..ScriptedStore::successful() };
+        let outcome = script.run().await;
         assert!(
-            matches!(&outcome, Outcome::RolledBack(failure) if failure.class == Class::Fatal),
+            matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::Fatal),
             "{outcome:?}"
         );
-        assert_eq!(told.calls.all().last(), Some(&"rollback"));
+        assert_eq!(script.calls.all().last(), Some(&"rollback"));
     }
 }
 
 #[tokio::test]
 async fn a_transaction_that_was_withdrawn_is_never_committed() {
-    let told = Script { withdrawn_in_write: true, ..Script::well() };
-    let outcome = told.run().await;
-    assert!(matches!(outcome, Outcome::Withdrawn), "{outcome:?}");
-    assert!(!told.calls.all().contains(&"commit"), "{:?}", told.calls.all());
+    let script = ScriptedStore { withdrawn_in_write: true, ..ScriptedStore::successful() };
+    let outcome = script.run().await;
+    assert!(matches!(outcome, TransactionOutcome::Withdrawn), "{outcome:?}");
+    assert!(!script.calls.all().contains(&"commit"), "{:?}", script.calls.all());
 }
 
 #[tokio::test]
 async fn a_commit_without_a_clear_answer_is_in_doubt_and_sent_once() {
-    for commit in [Commit::InDoubt, Commit::Silence] {
-        let told = Script { commit, ..Script::well() };
-        let outcome = told.run().await;
-        assert!(matches!(outcome, Outcome::InDoubt(..)), "{outcome:?}");
-        assert_eq!(told.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
+    for commit in [CommitReply::InDoubt, CommitReply::Silence] {
+        let script = ScriptedStore { commit, ..ScriptedStore::successful() };
+        let outcome = script.run().await;
+        assert!(matches!(outcome, TransactionOutcome::InDoubt(..)), "{outcome:?}");
+        assert_eq!(script.calls.all(), ["begin", "advance", "write", "guard", "commit"]);
     }
 }
 
@@ -402,18 +422,21 @@ async fn a_commit_without_a_clear_answer_is_in_doubt_and_sent_once() {
 #[tokio::test]
 async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the_transaction() {
     for there in [true, false] {
-        let told = Script { there, ..Script::well() };
+        let script = ScriptedStore { there, ..ScriptedStore::successful() };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink =
-            Opened { sink: Arc::new(told.clone()), topics: Arc::new(["t".to_owned()].into()), number: 0 };
-        let attempt = told.attempt(Batch::new(parts), steps);
-        let (_, _, outcome) = attempt.run(Some(Connection { session: (), sink })).await;
+        let sink = OpenedSink {
+            sink: Arc::new(script.clone()),
+            topics: Arc::new(["t".to_owned()].into()),
+            number: 0,
+        };
+        let attempt = script.attempt(Batch::new(parts), steps);
+        let (_, _, outcome) = attempt.run(Some(SinkConnection { session: (), sink })).await;
         if there {
-            assert!(matches!(outcome, Outcome::Committed(_)), "{outcome:?}");
-            assert_eq!(told.calls.all(), ["rested", "begin", "advance", "write", "guard", "commit"]);
+            assert!(matches!(outcome, TransactionOutcome::Committed(_)), "{outcome:?}");
+            assert_eq!(script.calls.all(), ["rested", "begin", "advance", "write", "guard", "commit"]);
         } else {
-            assert_eq!(told.calls.all(), ["rested", "connect"]);
+            assert_eq!(script.calls.all(), ["rested", "connect"]);
         }
     }
 }
@@ -421,14 +444,20 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
 #[tokio::test]
 async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() {
     for there in [true, false] {
-        let told = Script { there, encoding: crate::runtime::writer::attempt::LONG_ENCODE, ..Script::well() };
+        let script = ScriptedStore {
+            there,
+            encoding: crate::runtime::writer::attempt::LONG_ENCODE,
+            ..ScriptedStore::successful()
+        };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink = Opened { sink: Arc::new(told.clone()), topics: Arc::default(), number: 0 };
-        let mut attempt = told.attempt(Batch::new(parts), steps);
+        let sink = OpenedSink { sink: Arc::new(script.clone()), topics: Arc::default(), number: 0 };
+        let mut attempt = script.attempt(Batch::new(parts), steps);
         match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.0 {
-            Outcome::Committed(_) => assert!(there),
-            Outcome::RolledBack(failure) => assert_eq!((there, failure.class), (false, Class::Timeout)),
+            TransactionOutcome::Committed(_) => assert!(there),
+            TransactionOutcome::RolledBack(failure) => {
+                assert_eq!((there, failure.class), (false, Class::Timeout))
+            }
             outcome => panic!("{outcome:?}"),
         }
     }
@@ -437,12 +466,15 @@ async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() 
 #[tokio::test]
 async fn a_new_topic_opens_a_successor_of_the_sink_unless_its_tables_are_to_be_read_again() {
     for reread in [false, true] {
-        let told = Script::well();
-        let sink =
-            Opened { sink: Arc::new(told.clone()), topics: Arc::new(["old".to_owned()].into()), number: 0 };
-        let attempt = Attempt { reread, ..told.attempt(Batch::new(vec![part(0, false)]), Vec::new()) };
-        let connected = attempt.connected(Some(Connection { session: (), sink })).await;
-        assert_eq!(told.calls.all().contains(&"open more"), !reread);
+        let script = ScriptedStore::successful();
+        let sink = OpenedSink {
+            sink: Arc::new(script.clone()),
+            topics: Arc::new(["old".to_owned()].into()),
+            number: 0,
+        };
+        let attempt = WriteAttempt { reread, ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new()) };
+        let connected = attempt.connected(Some(SinkConnection { session: (), sink })).await;
+        assert_eq!(script.calls.all().contains(&"open more"), !reread);
         let topics = connected.ok().map(|connection| Vec::from_iter(connection.sink.topics.iter().cloned()));
         assert_eq!(topics, (!reread).then(|| vec!["old".to_owned(), "t".to_owned()]));
     }
@@ -450,7 +482,7 @@ async fn a_new_topic_opens_a_successor_of_the_sink_unless_its_tables_are_to_be_r
 
 #[tokio::test]
 async fn what_a_sink_wrote_without_its_schema_is_rolled_back() {
-    let script = Script { looks_up: true, ..Script::well() };
-    assert!(matches!(script.run().await, Outcome::Unfetched));
+    let script = ScriptedStore { looks_up: true, ..ScriptedStore::successful() };
+    assert!(matches!(script.run().await, TransactionOutcome::SchemasMissing));
     assert!(script.calls.all().ends_with(&["write", "rollback"]));
 }

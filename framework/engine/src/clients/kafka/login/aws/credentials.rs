@@ -15,14 +15,14 @@ use crate::clients::kafka::login::token::{self, TokenError};
 
 const SOURCES: &str = "AWS_ACCESS_KEY_ID, AWS_PROFILE, or the role of the service account, task or instance";
 
-pub(super) struct Credentials {
+pub(super) struct AwsCredentials {
     pub(super) id: String,
     pub(super) secret: String,
     pub(super) session: Option<String>,
     pub(super) expires: Timestamp,
 }
 
-impl Credentials {
+impl AwsCredentials {
     /// Builds temporary credentials from a response whose fields `get` returns. `session` names the field of
     /// the session token, which differs between services.
     pub(super) fn temporary(
@@ -47,10 +47,10 @@ impl Credentials {
     }
 }
 
-pub(super) fn find(msk: &MskLogin) -> Result<Credentials, TokenError> {
+pub(super) fn find(msk: &MskLogin) -> Result<AwsCredentials, TokenError> {
     if variable("AWS_ACCESS_KEY_ID").or_else(|| variable("AWS_SECRET_ACCESS_KEY")).is_some() {
         let half = || TokenError::refused("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".to_owned());
-        return Credentials::written(variable).ok_or_else(half);
+        return AwsCredentials::written(variable).ok_or_else(half);
     }
     if let Some(file) = variable(sts::WEB_IDENTITY) {
         return sts::by_web_identity(msk, &file);
@@ -69,7 +69,7 @@ pub(super) fn find(msk: &MskLogin) -> Result<Credentials, TokenError> {
     from_instance().map_err(|error| error.with_hint(SOURCES))
 }
 
-fn from_profile() -> Result<Option<Credentials>, TokenError> {
+fn from_profile() -> Result<Option<AwsCredentials>, TokenError> {
     const FILE: &str = "AWS_SHARED_CREDENTIALS_FILE";
     let usual =
         || Some(format!("{}/.aws/credentials", variable("HOME")?)).filter(|file| Path::new(file).exists());
@@ -77,7 +77,7 @@ fn from_profile() -> Result<Option<Credentials>, TokenError> {
     let named = variable("AWS_PROFILE");
     let name = named.as_deref().unwrap_or("default");
     let keys = section(&text.unwrap_or_default(), name);
-    match Credentials::written(|key| keys.get(key).cloned()) {
+    match AwsCredentials::written(|key| keys.get(key).cloned()) {
         None if keys.is_empty() && named.is_none() => Ok(None),
         Some(credentials) if !keys.contains_key("ROLE_ARN") => Ok(Some(credentials)),
         _ => Err(TokenError::refused(format!(
@@ -98,7 +98,7 @@ fn section(text: &str, name: &str) -> HashMap<String, String> {
 }
 
 /// Fetches the credentials of an ECS task or of EKS Pod Identity.
-fn from_container(url: &str) -> Result<Credentials, TokenError> {
+fn from_container(url: &str) -> Result<AwsCredentials, TokenError> {
     const FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
     let pass = variable(FILE).map(|file| token::read(FILE, &file)).transpose()?;
     let pass = pass.or_else(|| variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
@@ -106,7 +106,7 @@ fn from_container(url: &str) -> Result<Credentials, TokenError> {
 }
 
 /// Fetches the credentials of an EC2 instance from version 2 of its metadata service.
-fn from_instance() -> Result<Credentials, TokenError> {
+fn from_instance() -> Result<AwsCredentials, TokenError> {
     let base =
         variable("AWS_EC2_METADATA_SERVICE_ENDPOINT").unwrap_or_else(|| "http://169.254.169.254".to_owned());
     let base = base.trim_end_matches('/');
@@ -120,8 +120,8 @@ fn from_instance() -> Result<Credentials, TokenError> {
     fetch(&format!("{roles}{}", role.trim()), header)
 }
 
-fn fetch(url: &str, header: Option<(&str, &str)>) -> Result<Credentials, TokenError> {
+fn fetch(url: &str, header: Option<(&str, &str)>) -> Result<AwsCredentials, TokenError> {
     let answer = HttpRequest { url, header, ..HttpRequest::default() }.send(|_| None)?;
     let answer: serde_json::Value = serde_json::from_str(&answer).unwrap_or_default();
-    Credentials::temporary(|name| answer[name].as_str().map(str::to_owned), "Token", http::place(url))
+    AwsCredentials::temporary(|name| answer[name].as_str().map(str::to_owned), "Token", http::place(url))
 }

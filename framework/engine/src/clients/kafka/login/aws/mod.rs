@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 
-use self::signature::Request;
+use self::signature::UnsignedRequest;
 use super::token::{self, Token, TokenError};
 
 #[derive(PartialEq)]
@@ -30,7 +30,8 @@ impl MskLogin {
         }
         let host = format!("kafka.{}.amazonaws.com", self.region);
         let query = [("Action", "kafka-cluster:Connect")];
-        let request = Request { host: &host, region: &self.region, service: "kafka-cluster", query: &query };
+        let request =
+            UnsignedRequest { host: &host, region: &self.region, service: "kafka-cluster", query: &query };
         let query = request.signed(&credentials, Timestamp::now())?;
         let url = format!("https://{host}/?{query}&User-Agent=oncesink%2F{}", env!("CARGO_PKG_VERSION"));
         let expires = token::in_seconds(signature::SECONDS).min(credentials.expires);

@@ -8,23 +8,23 @@ use openssl::pkey::PKey;
 use openssl::sha::sha256;
 use openssl::sign::Signer;
 
-use super::credentials::Credentials;
+use super::credentials::AwsCredentials;
 use crate::clients::kafka::login::{TokenError, http};
 
 /// How long a signature is valid.
 pub(super) const SECONDS: u64 = 900;
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 
-pub(super) struct Request<'r> {
+pub(super) struct UnsignedRequest<'r> {
     pub(super) host: &'r str,
     pub(super) region: &'r str,
     pub(super) service: &'r str,
     pub(super) query: &'r [(&'r str, &'r str)],
 }
 
-impl Request<'_> {
+impl UnsignedRequest<'_> {
     /// Returns the complete query string, including the signature.
-    pub(super) fn signed(&self, credentials: &Credentials, now: Timestamp) -> Result<String, TokenError> {
+    pub(super) fn signed(&self, credentials: &AwsCredentials, now: Timestamp) -> Result<String, TokenError> {
         let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
         let scope = format!("{}/{}/{}/aws4_request", now.strftime("%Y%m%d"), self.region, self.service);
         let (credential, seconds) = (format!("{}/{scope}", credentials.id), SECONDS.to_string());
@@ -66,7 +66,7 @@ mod tests {
     /// uses.
     #[test]
     fn it_signs_as_amazon_does() {
-        let request = Request {
+        let request = UnsignedRequest {
             host: "kafka.eu-central-1.amazonaws.com",
             region: "eu-central-1",
             service: "kafka-cluster",
@@ -77,8 +77,12 @@ mod tests {
             (Some("a+b/c~d*e f=="), "1b20776604d1eaf1a82fb0416d6ae748aa08ba967ca20454ceb2275357e580d7"),
         ] {
             let session = session.map(str::to_owned);
-            let credentials =
-                Credentials { id: "ID".into(), secret: "se/cr+et".into(), session, expires: Timestamp::MAX };
+            let credentials = AwsCredentials {
+                id: "ID".into(),
+                secret: "se/cr+et".into(),
+                session,
+                expires: Timestamp::MAX,
+            };
             let query = request.signed(&credentials, "2026-01-02T03:04:05Z".parse().unwrap()).unwrap();
             assert_eq!(query.rsplit('=').next(), Some(expected));
         }

@@ -5,8 +5,8 @@
 use jiff::Timestamp;
 use ureq::http::Method;
 
-use super::credentials::Credentials;
-use super::signature::Request;
+use super::credentials::AwsCredentials;
+use super::signature::UnsignedRequest;
 use super::{MskLogin, variable};
 use crate::clients::kafka::login::http::{self, HttpRequest};
 use crate::clients::kafka::login::method::ROLE;
@@ -16,7 +16,7 @@ pub(super) const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 const VERSION: (&str, &str) = ("Version", "2011-06-15");
 
 /// Exchanges the token of a Kubernetes service account for credentials.
-pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<Credentials, TokenError> {
+pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<AwsCredentials, TokenError> {
     let role = variable("AWS_ROLE_ARN");
     let role =
         role.ok_or_else(|| TokenError::refused(format!("{WEB_IDENTITY} is set without AWS_ROLE_ARN")))?;
@@ -37,11 +37,11 @@ pub(super) fn by_web_identity(msk: &MskLogin, file: &str) -> Result<Credentials,
     .map_err(|error| error.with_hint("AWS_ROLE_ARN and the trust policy of that role"))
 }
 
-pub(super) fn assume(msk: &MskLogin, role: &str, own: &Credentials) -> Result<Credentials, TokenError> {
+pub(super) fn assume(msk: &MskLogin, role: &str, own: &AwsCredentials) -> Result<AwsCredentials, TokenError> {
     let endpoint = endpoint(msk);
     let host = endpoint.split('/').nth(2).unwrap_or_default();
     let query = [("Action", "AssumeRole"), ("RoleArn", role), ("RoleSessionName", &session_name()), VERSION];
-    let request = Request { host, region: &msk.region, service: "sts", query: &query };
+    let request = UnsignedRequest { host, region: &msk.region, service: "sts", query: &query };
     let url = format!("{}/?{}", endpoint.trim_end_matches('/'), request.signed(own, Timestamp::now())?);
     ask(&HttpRequest { url: &url, ca: msk.ca.as_deref(), ..HttpRequest::default() })
         .map_err(|error| error.with_hint(&format!("{ROLE} and the trust policy of that role")))
@@ -60,7 +60,7 @@ fn endpoint(msk: &MskLogin) -> String {
     })
 }
 
-fn ask(call: &HttpRequest<'_>) -> Result<Credentials, TokenError> {
+fn ask(call: &HttpRequest<'_>) -> Result<AwsCredentials, TokenError> {
     let mut code = None;
     let answer = call.send(|body| {
         code = element(body, "Code");
@@ -71,7 +71,7 @@ fn ask(call: &HttpRequest<'_>) -> Result<Credentials, TokenError> {
         Some("Throttling" | "IDPCommunicationError") => TokenError::transient(error.why),
         _ => error,
     })?;
-    Credentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
+    AwsCredentials::temporary(|name| element(&answer, name), "SessionToken", http::place(call.url))
 }
 
 /// Returns the text of an XML element. The elements that we read hold only words, times and base64, so

@@ -5,22 +5,22 @@ use super::*;
 /// The result of writing a batch to a simulated server: the number of transactions, and the fate of each
 /// record.
 #[derive(Default)]
-struct Served {
+struct SimulationResult {
     transactions: usize,
     refused: usize,
     written: Vec<(i32, i64)>,
     aside: Vec<(i32, i64, Reason)>,
-    gone: Vec<(i32, Gone)>,
+    gone: Vec<(i32, GiveUpReason)>,
 }
 
 /// Writes the batch to its end. The server rejects each transaction that contains one of `bad`, without
 /// naming the record.
-fn serve(writer: &mut WriterState, mut effects: Vec<Effect>, bad: &[(i32, i64)]) -> Served {
-    let mut served = Served::default();
+fn serve(writer: &mut WriterState, mut effects: Vec<WriterEffect>, bad: &[(i32, i64)]) -> SimulationResult {
+    let mut served = SimulationResult::default();
     loop {
         served.gone.extend(gone(&effects));
         let run = effects.into_iter().find_map(|effect| match effect {
-            Effect::Run { parts, .. } => Some(parts),
+            WriterEffect::Run { parts, .. } => Some(parts),
             _ => None,
         });
         let Some(parts) = run else { return served };
@@ -28,20 +28,20 @@ fn serve(writer: &mut WriterState, mut effects: Vec<Effect>, bad: &[(i32, i64)])
         let held = |record: &crate::model::record::Record<'_>| (record.partition(), record.offset());
         if parts.iter().flat_map(Part::records).any(|record| bad.contains(&held(&record))) {
             served.refused += 1;
-            effects = writer.step(Event::BadSomewhere { description: description() });
+            effects = writer.step(WriterEvent::UnidentifiedBadRecord { description: description() });
             continue;
         }
         served.written.extend(parts.iter().flat_map(Part::records).map(|record| held(&record)));
         for (record, bad) in parts.iter().flat_map(Part::bad_records) {
             served.aside.push((record.partition(), record.offset(), bad.reason));
         }
-        effects = writer.step(Event::Committed);
+        effects = writer.step(WriterEvent::Committed);
     }
 }
 
-fn aside(effects: &[Effect]) -> Vec<(i32, i64)> {
+fn aside(effects: &[WriterEffect]) -> Vec<(i32, i64)> {
     let parts = effects.iter().filter_map(|effect| match effect {
-        Effect::Run { parts, .. } => Some(parts),
+        WriterEffect::Run { parts, .. } => Some(parts),
         _ => None,
     });
     let bad = parts.flatten().flat_map(Part::bad_records);
@@ -53,16 +53,16 @@ fn known_bad_records_are_set_aside_and_everything_else_runs_in_one_transaction()
     for policy in [OnBadRecord::DeadLetter, OnBadRecord::Skip] {
         let (mut writer, _) = gathered_with(policy, 2, 5);
         let records = vec![bad(1, 4), bad(1, 0), bad(0, 2)];
-        let effects = writer.step(Event::Bad { records: records.clone() });
-        assert_eq!(effects.first(), Some(&Effect::Reread), "the catalog is read once more");
+        let effects = writer.step(WriterEvent::Bad { records: records.clone() });
+        assert_eq!(effects.first(), Some(&WriterEffect::Reread), "the catalog is read once more");
         assert_eq!(aside(&effects), []);
-        let effects = writer.step(Event::Bad { records });
+        let effects = writer.step(WriterEvent::Bad { records });
         assert_eq!(runs(&effects), [[(0, 0, 5), (1, 0, 5)]]);
         assert_eq!(aside(&effects), [(0, 2), (1, 0), (1, 4)]);
-        let effects = writer.step(Event::Committed);
+        let effects = writer.step(WriterEvent::Committed);
         assert_eq!((stored(&effects), gone(&effects)), (vec![(0, 5), (1, 5)], vec![]));
         assert!(writer.is_idle());
-        assert_eq!(writer.take(&place(1), 5), Taken::From(5), "it flows on");
+        assert_eq!(writer.take(&place(1), 5), RecordAcceptance::From(5), "it flows on");
     }
 }
 
@@ -70,18 +70,18 @@ fn known_bad_records_are_set_aside_and_everything_else_runs_in_one_transaction()
 fn a_bad_record_that_cannot_be_kept_stops_its_partition_before_it_whatever_the_policy() {
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 2, 5);
     let records = vec![bad(1, 1), bad(1, 4), bad(1, 3)];
-    writer.step(Event::Bad { records: records.clone() });
-    writer.step(Event::Bad { records });
-    let unkept = || Event::Unkept { records: vec![bad(1, 4), bad(1, 3)] };
+    writer.step(WriterEvent::Bad { records: records.clone() });
+    writer.step(WriterEvent::Bad { records });
+    let unkept = || WriterEvent::DeadLetterTooLarge { records: vec![bad(1, 4), bad(1, 3)] };
     let effects = writer.step(unkept());
     assert_eq!(runs(&effects), [[(0, 0, 5), (1, 0, 5)]], "once more, on a new connection");
     let effects = writer.step(unkept());
     assert_eq!((runs(&effects), gone(&effects)), (vec![vec![(0, 0, 5), (1, 0, 3)]], vec![]));
     assert_eq!(aside(&effects), [(1, 1)], "what can be kept is");
-    let effects = writer.step(Event::Committed);
+    let effects = writer.step(WriterEvent::Committed);
     assert_eq!((stored(&effects), gone(&effects)), (vec![(0, 5), (1, 3)], vec![(1, stopped(1, 3))]));
-    assert_eq!(writer.take(&place(1), 5), Taken::Unwanted);
-    assert_eq!(writer.take(&place(0), 5), Taken::From(5), "others flow on");
+    assert_eq!(writer.take(&place(1), 5), RecordAcceptance::Unwanted);
+    assert_eq!(writer.take(&place(0), 5), RecordAcceptance::From(5), "others flow on");
 }
 
 #[test]
@@ -111,28 +111,28 @@ fn bad_records_that_only_the_server_finds_cost_about_their_number_times_the_batc
 
 #[test]
 fn no_failure_of_another_class_sets_a_record_aside() {
-    let failed = |class| Event::RolledBack { class };
+    let failed = |class| WriterEvent::RolledBack { class };
     let outages = [
         failed(Class::Transient),
         failed(Class::WrongServer),
         failed(Class::Timeout),
-        Event::Withdrawn,
-        Event::InDoubt,
+        WriterEvent::Withdrawn,
+        WriterEvent::InDoubt,
     ];
     for outage in outages {
         let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 8);
         // The search goes on until one record stands alone, and then the server is gone.
         let mut told = Vec::new();
         for _ in 0..4 {
-            told = writer.step(Event::BadSomewhere { description: description() });
+            told = writer.step(WriterEvent::UnidentifiedBadRecord { description: description() });
         }
         assert_eq!(runs(&told), [[(0, 0, 1)]]);
         let mut effects = writer.step(outage.clone());
-        if effects.iter().any(|effect| matches!(effect, Effect::Settle { .. })) {
-            effects = writer.step(Event::Settled { verdicts: vec![mine(0)] });
+        if effects.iter().any(|effect| matches!(effect, WriterEffect::Settle { .. })) {
+            effects = writer.step(WriterEvent::Settled { verdicts: vec![mine(0)] });
         }
-        if effects.iter().any(|effect| matches!(effect, Effect::BackOff { .. })) {
-            effects = writer.step(Event::BackedOff);
+        if effects.iter().any(|effect| matches!(effect, WriterEffect::BackOff { .. })) {
+            effects = writer.step(WriterEvent::BackedOff);
         }
         assert_eq!((runs(&effects), aside(&effects)), (vec![vec![(0, 0, 1)]], vec![]), "{outage:?}");
         let served = serve(&mut writer, effects, &[(0, 6)]);
@@ -145,10 +145,10 @@ fn a_sick_object_or_a_stale_catalog_takes_the_partition_out_and_sets_nothing_asi
     for class in [Class::SickObject, Class::StaleCatalog] {
         let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 8);
         for _ in 0..4 {
-            writer.step(Event::BadSomewhere { description: description() });
+            writer.step(WriterEvent::UnidentifiedBadRecord { description: description() });
         }
-        let effects = writer.step(Event::RolledBack { class });
-        assert_eq!((gone(&effects), runs(&effects)), (vec![(0, Gone::Sick)], vec![]));
+        let effects = writer.step(WriterEvent::RolledBack { class });
+        assert_eq!((gone(&effects), runs(&effects)), (vec![(0, GiveUpReason::TableFailed)], vec![]));
         assert!(writer.is_idle());
     }
 }
@@ -157,57 +157,61 @@ fn a_sick_object_or_a_stale_catalog_takes_the_partition_out_and_sets_nothing_asi
 fn a_part_without_anything_to_be_written_that_is_refused_is_sick() {
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 2);
     let records = vec![bad(0, 0), bad(0, 1)];
-    writer.step(Event::Bad { records: records.clone() });
-    let effects = writer.step(Event::Bad { records });
+    writer.step(WriterEvent::Bad { records: records.clone() });
+    let effects = writer.step(WriterEvent::Bad { records });
     assert_eq!(aside(&effects), [(0, 0), (0, 1)]);
     // Our own table rejects the write. The writer searches, but no record is to blame.
-    writer.step(Event::BadSomewhere { description: description() });
-    let effects = writer.step(Event::BadSomewhere { description: description() });
-    assert_eq!((gone(&effects), runs(&effects)), (vec![(0, Gone::Sick)], vec![]));
+    writer.step(WriterEvent::UnidentifiedBadRecord { description: description() });
+    let effects = writer.step(WriterEvent::UnidentifiedBadRecord { description: description() });
+    assert_eq!((gone(&effects), runs(&effects)), (vec![(0, GiveUpReason::TableFailed)], vec![]));
 }
 
 #[test]
 fn a_record_is_blamed_only_when_no_bad_one_runs_with_it() {
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 3);
     let records = vec![bad(0, 0), bad(0, 2)];
-    writer.step(Event::Bad { records: records.clone() });
-    writer.step(Event::Bad { records });
-    let search = || Event::BadSomewhere { description: description() };
+    writer.step(WriterEvent::Bad { records: records.clone() });
+    writer.step(WriterEvent::Bad { records });
+    let search = || WriterEvent::UnidentifiedBadRecord { description: description() };
     assert_eq!(runs(&writer.step(search())), [[(0, 0, 1)]], "the bad one before it goes first");
-    assert_eq!(runs(&writer.step(Event::Committed)), [[(0, 1, 3)]]);
+    assert_eq!(runs(&writer.step(WriterEvent::Committed)), [[(0, 1, 3)]]);
     assert_eq!(runs(&writer.step(search())), [[(0, 1, 2)]], "alone");
     let effects = writer.step(search());
     assert_eq!((runs(&effects), aside(&effects)), (vec![vec![(0, 1, 2)]], vec![(0, 1)]));
-    assert_eq!(runs(&writer.step(Event::Committed)), [[(0, 2, 3)]]);
-    assert_eq!(stored(&writer.step(Event::Committed)), [(0, 3)]);
+    assert_eq!(runs(&writer.step(WriterEvent::Committed)), [[(0, 2, 3)]]);
+    assert_eq!(stored(&writer.step(WriterEvent::Committed)), [(0, 3)]);
 }
 
 #[test]
 fn a_verdict_on_records_that_do_not_run_here_does_not_loop() {
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 2);
     let records = vec![bad(0, 1)];
-    writer.step(Event::Bad { records: records.clone() });
-    writer.step(Event::Bad { records: records.clone() });
-    let effects = writer.step(Event::Bad { records });
-    assert_eq!((gone(&effects), runs(&effects)), (vec![(0, Gone::Sick)], vec![]), "it is set aside already");
+    writer.step(WriterEvent::Bad { records: records.clone() });
+    writer.step(WriterEvent::Bad { records: records.clone() });
+    let effects = writer.step(WriterEvent::Bad { records });
+    assert_eq!(
+        (gone(&effects), runs(&effects)),
+        (vec![(0, GiveUpReason::TableFailed)], vec![]),
+        "it is set aside already"
+    );
 }
 
 #[test]
 fn an_orphan_waits_once_with_everything_that_was_read_and_is_set_aside_afterwards() {
     let orphan = |offset| BadRecord { reason: Reason::ForeignKey, ..bad(0, offset) };
-    let both = || Event::Bad { records: vec![orphan(4), bad(0, 1), orphan(2)] };
+    let both = || WriterEvent::Bad { records: vec![orphan(4), bad(0, 1), orphan(2)] };
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 5);
-    assert_eq!(writer.take(&place(0), 8), Taken::From(5), "read, and not in the batch");
+    assert_eq!(writer.take(&place(0), 8), RecordAcceptance::From(5), "read, and not in the batch");
     writer.step(both());
     let effects = writer.step(both());
     assert_eq!((runs(&effects), aside(&effects)), (vec![vec![(0, 0, 2)]], vec![(0, 1)]));
-    let effects = writer.step(Event::Committed);
-    assert_eq!(gone(&effects), [(0, Gone::Orphan { bad: orphan(2), read: 9 })]);
+    let effects = writer.step(WriterEvent::Committed);
+    assert_eq!(gone(&effects), [(0, GiveUpReason::MissingParentRow { bad: orphan(2), read: 9 })]);
 
     // The wait has ended, and the referenced rows are still missing.
     let again = ClaimNumber(9);
     let fence = fence(2);
-    writer.step(Event::HandedOver {
+    writer.step(WriterEvent::HandedOver {
         place: place(0),
         claim: again,
         fence,
@@ -216,25 +220,25 @@ fn an_orphan_waits_once_with_everything_that_was_read_and_is_set_aside_afterward
         waited: 9,
         dead_letter_until: 0,
     });
-    (2..5).for_each(|offset| assert_eq!(writer.take(&place(0), offset), Taken::From(offset)));
-    writer.step(Event::Gathered { parts: vec![part(0, 2, 5)] });
+    (2..5).for_each(|offset| assert_eq!(writer.take(&place(0), offset), RecordAcceptance::From(offset)));
+    writer.step(WriterEvent::Gathered { parts: vec![part(0, 2, 5)] });
     writer.step(both());
     let effects = writer.step(both());
     assert_eq!((runs(&effects), aside(&effects)), (vec![vec![(0, 2, 5)]], vec![(0, 2), (0, 4)]));
-    assert_eq!(stored(&writer.step(Event::Committed)), [(0, 5)]);
+    assert_eq!(stored(&writer.step(WriterEvent::Committed)), [(0, 5)]);
 }
 
 #[test]
 fn under_policy_stop_an_orphan_waits_by_itself_and_stops_its_partition_afterwards() {
     let orphan = BadRecord { reason: Reason::ForeignKey, ..bad(0, 2) };
-    let event = || Event::Bad { records: vec![orphan.clone()] };
+    let event = || WriterEvent::Bad { records: vec![orphan.clone()] };
     let (mut writer, _) = gathered(1, 5);
     writer.step(event());
     writer.step(event());
-    let effects = writer.step(Event::Committed);
-    assert_eq!(gone(&effects), [(0, Gone::Orphan { bad: orphan.clone(), read: 3 })]);
+    let effects = writer.step(WriterEvent::Committed);
+    assert_eq!(gone(&effects), [(0, GiveUpReason::MissingParentRow { bad: orphan.clone(), read: 3 })]);
     let (again, fence) = (ClaimNumber(9), fence(2));
-    writer.step(Event::HandedOver {
+    writer.step(WriterEvent::HandedOver {
         place: place(0),
         claim: again,
         fence,
@@ -243,11 +247,11 @@ fn under_policy_stop_an_orphan_waits_by_itself_and_stops_its_partition_afterward
         waited: 3,
         dead_letter_until: 0,
     });
-    (2..5).for_each(|offset| assert_eq!(writer.take(&place(0), offset), Taken::From(offset)));
-    writer.step(Event::Gathered { parts: vec![part(0, 2, 5)] });
+    (2..5).for_each(|offset| assert_eq!(writer.take(&place(0), offset), RecordAcceptance::From(offset)));
+    writer.step(WriterEvent::Gathered { parts: vec![part(0, 2, 5)] });
     writer.step(event());
     let effects = writer.step(event());
-    assert_eq!(gone(&effects), [(0, Gone::Stopped { bad: orphan.clone(), leader_epoch: Some(0) })]);
+    assert_eq!(gone(&effects), [(0, GiveUpReason::Stopped { bad: orphan.clone(), leader_epoch: Some(0) })]);
 }
 
 #[test]
@@ -256,16 +260,16 @@ fn a_refusal_that_a_partition_which_left_may_have_caused_blames_no_other() {
         // The table definitions have already been read again, and both partitions are in the running
         // transaction.
         let (mut writer, _) = gathered_with(policy, 2, 1);
-        writer.step(Event::Bad { records: vec![bad(0, 0)] });
-        writer.step(Event::Released { place: place(0), claim: claim(0), finish: false });
-        let effects = writer.step(Event::BadSomewhere { description: description() });
+        writer.step(WriterEvent::Bad { records: vec![bad(0, 0)] });
+        writer.step(WriterEvent::Released { place: place(0), claim: claim(0), finish: false });
+        let effects = writer.step(WriterEvent::UnidentifiedBadRecord { description: description() });
         assert_eq!(
             (runs(&effects), aside(&effects)),
             (vec![vec![(1, 0, 1)]], vec![]),
             "run again, by itself"
         );
         assert_eq!(gone(&effects), []);
-        assert_eq!(stored(&writer.step(Event::Committed)), [(1, 1)]);
+        assert_eq!(stored(&writer.step(WriterEvent::Committed)), [(1, 1)]);
     }
 }
 
@@ -287,19 +291,24 @@ mod reports {
         let mut set_aside = Vec::new();
         for nth in 0..batches {
             let (from, to) = (nth * each, (nth + 1) * each);
-            (from..to).for_each(|offset| assert_eq!(writer.take(&place(0), offset), Taken::From(offset)));
-            let mut effects = writer.step(Event::Gathered { parts: vec![part(0, from, to)] });
+            (from..to).for_each(|offset| {
+                assert_eq!(writer.take(&place(0), offset), RecordAcceptance::From(offset))
+            });
+            let mut effects = writer.step(WriterEvent::Gathered { parts: vec![part(0, from, to)] });
             let records: Vec<BadRecord> = (from..to)
                 .filter_map(|offset| Some(BadRecord { reason: is_bad(offset)?, ..bad(0, offset) }))
                 .collect();
             if !records.is_empty() {
-                writer.step(Event::Bad { records: records.clone() });
-                effects = writer.step(Event::Bad { records });
+                writer.step(WriterEvent::Bad { records: records.clone() });
+                effects = writer.step(WriterEvent::Bad { records });
             }
             set_aside.extend(aside(&effects).iter().map(|(_, offset)| *offset));
-            let landed = if runs(&effects).is_empty() { Vec::new() } else { writer.step(Event::Committed) };
+            let landed =
+                if runs(&effects).is_empty() { Vec::new() } else { writer.step(WriterEvent::Committed) };
             let told = [effects, landed].concat();
-            if let Some((_, Gone::Flooded { bad, records })) = gone(&told).into_iter().next() {
+            if let Some((_, GiveUpReason::TooManyBadRecords { bad, records })) =
+                gone(&told).into_iter().next()
+            {
                 let end = stored(&told).last().map_or(from, |(_, offset)| *offset);
                 assert_eq!(end, bad.offset, "everything before it is stored, and nothing else");
                 return (set_aside, Some((bad.offset, records)));

@@ -10,13 +10,13 @@ use super::*;
 /// The simulated system: the state machine, its loop's buffers, and a database that stores epoch, token and
 /// offset.
 #[derive(Default)]
-struct World {
+struct SimulatedWriter {
     writer: WriterState,
     claims: u64,
     epochs: i64,
-    rows: BTreeMap<i32, Row>,
+    rows: BTreeMap<i32, SimulatedRow>,
     held: BTreeMap<i32, ClaimNumber>,
-    gathering: BTreeMap<i32, SliceBuilder>,
+    batch_builder: BTreeMap<i32, SliceBuilder>,
     /// Next offset that the queue delivers, by partition.
     queue: BTreeMap<i32, i64>,
     running: Option<(Vec<Part>, Vec<Step>)>,
@@ -32,7 +32,7 @@ struct World {
 }
 
 #[derive(Clone, Copy, Default)]
-struct Row {
+struct SimulatedRow {
     epoch: i64,
     offset: i64,
 }
@@ -54,29 +54,33 @@ fn fault(policy: OnBadRecord, partition: i32, offset: i64) -> Option<Reason> {
     }
 }
 
-impl World {
+impl SimulatedWriter {
     fn new(policy: OnBadRecord) -> Self {
         let mut world = Self { writer: WriterState::new(policy), policy, ..Self::default() };
         (0..3).for_each(|partition| world.hand_over(partition));
         world
     }
 
-    fn step(&mut self, event: Event) {
+    fn step(&mut self, event: WriterEvent) {
         for effect in self.writer.step(event) {
             match effect {
-                Effect::Discard { place } => drop(self.gathering.remove(&place.partition)),
-                Effect::Run { parts, steps, .. } => {
+                WriterEffect::Discard { place } => drop(self.batch_builder.remove(&place.partition)),
+                WriterEffect::Run { parts, steps, .. } => {
                     assert!(self.running.is_none() && self.settling.is_none(), "one transaction at a time");
                     self.running = Some((parts, steps));
                     self.waiting = false;
                 }
-                Effect::Settle { steps } => {
+                WriterEffect::Settle { steps } => {
                     assert!(self.running.is_none(), "settled before anything runs");
                     self.settling = Some(steps);
                     self.waiting = false;
                 }
-                Effect::BackOff { .. } => self.waiting = true,
-                Effect::Report(Report::Gone { place, claim, why: Gone::Orphan { bad, read } }) => {
+                WriterEffect::BackOff { .. } => self.waiting = true,
+                WriterEffect::Report(WriterReport::Gone {
+                    place,
+                    claim,
+                    why: GiveUpReason::MissingParentRow { bad, read },
+                }) => {
                     let waited = self.waited.entry(place.partition).or_default();
                     assert!(bad.offset >= *waited, "{bad} waits twice");
                     *waited = read;
@@ -84,12 +88,12 @@ impl World {
                         self.held.remove(&place.partition);
                     }
                 }
-                Effect::Report(Report::Gone { place, claim, .. })
+                WriterEffect::Report(WriterReport::Gone { place, claim, .. })
                     if self.held.get(&place.partition) == Some(&claim) =>
                 {
                     self.held.remove(&place.partition);
                 }
-                Effect::Report(Report::Stored { place, offset, .. }) => {
+                WriterEffect::Report(WriterReport::Stored { place, offset, .. }) => {
                     let row = self.rows.entry(place.partition).or_default();
                     assert!(offset <= row.offset, "{place}: {offset} believed, {} stored", row.offset);
                 }
@@ -100,7 +104,7 @@ impl World {
 
     fn hand_over(&mut self, partition: i32) {
         if let Some(claim) = self.held.remove(&partition) {
-            self.step(Event::Released { place: place(partition), claim, finish: false });
+            self.step(WriterEvent::Released { place: place(partition), claim, finish: false });
         }
         self.claims += 1;
         self.epochs += 1;
@@ -110,7 +114,7 @@ impl World {
         self.queue.insert(partition, start);
         self.held.insert(partition, claim);
         let fence = fence(self.epochs);
-        self.step(Event::HandedOver {
+        self.step(WriterEvent::HandedOver {
             place: place(partition),
             claim,
             fence,
@@ -134,26 +138,26 @@ impl World {
             *offset += 1;
             let place = place(partition);
             if is_control(at) {
-                if let Taken::From(from) = self.writer.pass(&place, at + 1) {
+                if let RecordAcceptance::From(from) = self.writer.pass(&place, at + 1) {
                     let builder =
-                        self.gathering.entry(partition).or_insert_with(|| SliceBuilder::new(place, from));
+                        self.batch_builder.entry(partition).or_insert_with(|| SliceBuilder::new(place, from));
                     builder.pass_to(at + 1);
                 }
-            } else if let Taken::From(from) = self.writer.take(&place, at) {
+            } else if let RecordAcceptance::From(from) = self.writer.take(&place, at) {
                 let builder =
-                    self.gathering.entry(partition).or_insert_with(|| SliceBuilder::new(place, from));
+                    self.batch_builder.entry(partition).or_insert_with(|| SliceBuilder::new(place, from));
                 builder.push(at, None, None, None, Some(b"v"), []);
             }
         }
     }
 
     fn gather(&mut self) {
-        if self.writer.is_idle() && !self.gathering.is_empty() {
-            let parts = std::mem::take(&mut self.gathering)
+        if self.writer.is_idle() && !self.batch_builder.is_empty() {
+            let parts = std::mem::take(&mut self.batch_builder)
                 .into_values()
                 .map(|builder| Part::whole(Arc::new(builder.build())));
             let parts = parts.collect();
-            self.step(Event::Gathered { parts });
+            self.step(WriterEvent::Gathered { parts });
         }
     }
 
@@ -176,21 +180,21 @@ impl World {
             })
             .collect();
         match how % 8 {
-            1 => return self.step(Event::RolledBack { class: Class::Transient }),
-            2 => return self.step(Event::RolledBack { class: Class::SickObject }),
-            7 if how > 8 => return self.step(Event::RolledBack { class: Class::Timeout }),
-            3 => return self.step(Event::InDoubt),
-            4 => return self.step(Event::Withdrawn),
+            1 => return self.step(WriterEvent::RolledBack { class: Class::Transient }),
+            2 => return self.step(WriterEvent::RolledBack { class: Class::SickObject }),
+            7 if how > 8 => return self.step(WriterEvent::RolledBack { class: Class::Timeout }),
+            3 => return self.step(WriterEvent::InDoubt),
+            4 => return self.step(WriterEvent::Withdrawn),
             _ => {}
         }
         if matched.contains(&false) {
-            return self.step(Event::NotMine { matched });
+            return self.step(WriterEvent::NotMine { matched });
         }
         if let Some(first) = refused.first() {
             let event = if how.is_multiple_of(2) {
-                Event::BadSomewhere { description: describing(first.reason) }
+                WriterEvent::UnidentifiedBadRecord { description: describing(first.reason) }
             } else {
-                Event::Bad { records: refused }
+                WriterEvent::Bad { records: refused }
             };
             return self.step(event);
         }
@@ -211,7 +215,7 @@ impl World {
             }
             self.rows.entry(step.place.partition).or_default().offset = interval.to;
         }
-        self.step(if how % 8 == 5 { Event::InDoubt } else { Event::Committed });
+        self.step(if how % 8 == 5 { WriterEvent::InDoubt } else { WriterEvent::Committed });
     }
 
     fn settle(&mut self, fails: bool) {
@@ -234,15 +238,15 @@ impl World {
         // The write that resolves a commit may succeed while its response is lost. The retry writes the same
         // fence.
         if fails {
-            return self.step(Event::SettleFailed);
+            return self.step(WriterEvent::SettleFailed);
         }
         self.settle_fence = 0;
-        self.step(Event::Settled { verdicts });
+        self.step(WriterEvent::Settled { verdicts });
     }
 
     fn go_on(&mut self) {
         if std::mem::take(&mut self.waiting) {
-            self.step(Event::BackedOff);
+            self.step(WriterEvent::BackedOff);
         }
     }
 }
@@ -258,7 +262,7 @@ proptest! {
         policy in prop_oneof![Just(OnBadRecord::Stop), Just(OnBadRecord::DeadLetter), Just(OnBadRecord::Skip)],
         ops in prop::collection::vec((0u8..12, 0i32..3, 0u8..16), 1..120),
     ) {
-        let mut world = World::new(policy);
+        let mut world = SimulatedWriter::new(policy);
         for (op, partition, how) in ops {
             match op {
                 0..=3 => world.pop(partition, i64::from(how % 5) + 1),
@@ -268,10 +272,10 @@ proptest! {
                 9 => world.go_on(),
                 10 if how < 6 => world.fenced(partition),
                 10 => world.hand_over(partition),
-                _ if how < 3 => world.step(Event::Broken { place: place(partition), why: Break::Error }),
+                _ if how < 3 => world.step(WriterEvent::Broken { place: place(partition), why: ReadInterruption::Error }),
                 _ => {
                     if let Some(claim) = world.held.remove(&partition) {
-                        world.step(Event::Released { place: place(partition), claim, finish: how % 2 == 0 });
+                        world.step(WriterEvent::Released { place: place(partition), claim, finish: how % 2 == 0 });
                     }
                 }
             }

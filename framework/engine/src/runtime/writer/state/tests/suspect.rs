@@ -7,18 +7,18 @@ const POLICIES: [OnBadRecord; 3] = [OnBadRecord::Stop, OnBadRecord::DeadLetter, 
 
 /// What became of a batch.
 #[derive(Default)]
-struct Served {
+struct SimulationResult {
     committed: Vec<usize>,
     failed: usize,
     examinations: usize,
     written: Vec<(i32, i64)>,
     dead_letters: Vec<(i32, i64)>,
-    gone: Vec<(i32, Gone)>,
+    gone: Vec<(i32, GiveUpReason)>,
 }
 
-fn error(suspicion: Suspicion) -> Event {
+fn error(suspicion: Suspicion) -> WriterEvent {
     let description = describing(Reason::ServerData);
-    Event::Suspect(SuspectError { suspicion, code: "XX000".into(), description })
+    WriterEvent::Suspect(SuspectError { suspicion, code: "XX000".into(), description })
 }
 
 fn records(parts: &[Part]) -> Vec<(i32, i64)> {
@@ -30,43 +30,43 @@ fn records(parts: &[Part]) -> Vec<(i32, i64)> {
 fn serve(
     writer: &mut WriterState,
     parts: Vec<Part>,
-    failure: &Event,
+    failure: &WriterEvent,
     fails: impl Fn(&[(i32, i64)]) -> bool,
-) -> Served {
-    let mut served = Served::default();
-    let mut effects = writer.step(Event::Gathered { parts });
+) -> SimulationResult {
+    let mut served = SimulationResult::default();
+    let mut effects = writer.step(WriterEvent::Gathered { parts });
     loop {
         served.gone.extend(gone(&effects));
         let next = effects.into_iter().find_map(|effect| match effect {
-            Effect::BackOff { .. } => Some(Event::BackedOff),
-            Effect::Run { parts, .. } if fails(&records(&parts)) => {
+            WriterEffect::BackOff { .. } => Some(WriterEvent::BackedOff),
+            WriterEffect::Run { parts, .. } if fails(&records(&parts)) => {
                 served.failed += 1;
                 Some(failure.clone())
             }
-            Effect::Run { parts, .. } => {
+            WriterEffect::Run { parts, .. } => {
                 served.committed.push(parts.iter().map(Part::read).sum());
                 served.written.extend(records(&parts));
                 let bad = parts.iter().flat_map(Part::bad_records);
                 served.dead_letters.extend(bad.map(|(record, _)| (record.partition(), record.offset())));
-                Some(Event::Committed)
+                Some(WriterEvent::Committed)
             }
-            Effect::Examine { parts, queued, .. } => {
+            WriterEffect::Examine { parts, queued, .. } => {
                 served.examinations += 1;
                 let all = [records(&parts), records(&queued)].concat();
                 let evidence = match all.len() {
-                    1 => Some(Evidence::NoComparison),
-                    _ => all.iter().any(|record| !fails(&[*record])).then_some(Evidence::OthersPass),
+                    1 => Some(ControlEvidence::NoComparison),
+                    _ => all.iter().any(|record| !fails(&[*record])).then_some(ControlEvidence::OthersPass),
                 };
                 let failing = records(&parts).into_iter().filter(|record| fails(&[*record]));
                 let findings = failing.filter_map(|(partition, offset)| {
-                    Some(Finding {
+                    Some(ExaminationFinding {
                         place: place(partition),
                         offset,
                         code: "XX000".into(),
                         evidence: evidence?,
                     })
                 });
-                Some(Event::Examined { findings: findings.collect() })
+                Some(WriterEvent::Examined { findings: findings.collect() })
             }
             _ => None,
         });
@@ -81,7 +81,7 @@ fn with_failing(
     suspicion: Suspicion,
     (partitions, count): (i32, i64),
     failing: &[(i32, i64)],
-) -> Served {
+) -> SimulationResult {
     let mut writer = writer_with(policy, partitions, count);
     let parts = (0..partitions).map(|partition| part(partition, 0, count)).collect();
     let served =
@@ -95,9 +95,9 @@ fn with_failing(
 fn an_error_that_comes_once_only_repeats_the_transaction_on_a_new_connection() {
     let (mut writer, _) = gathered(1, 8);
     let effects = writer.step(error(Suspicion::Unexplained));
-    assert_eq!(effects, [Effect::Reopen, Effect::BackOff { attempts: 1 }]);
-    assert_eq!(runs(&writer.step(Event::BackedOff)), [[(0, 0, 8)]]);
-    assert_eq!(stored(&writer.step(Event::Committed)), [(0, 8)]);
+    assert_eq!(effects, [WriterEffect::Reopen, WriterEffect::BackOff { attempts: 1 }]);
+    assert_eq!(runs(&writer.step(WriterEvent::BackedOff)), [[(0, 0, 8)]]);
+    assert_eq!(stored(&writer.step(WriterEvent::Committed)), [(0, 8)]);
     assert_eq!(writer.size_limit(), None);
 }
 
@@ -116,7 +116,7 @@ fn skip_and_stop_both_stop_before_a_record_that_fails_alone() {
     for policy in [OnBadRecord::Skip, OnBadRecord::Stop] {
         let served = with_failing(policy, Suspicion::Unexplained, (2, 20), &[(0, 7)]);
         assert!(
-            matches!(&served.gone[..], [(0, Gone::Stopped { bad, .. })] if bad.offset == 7),
+            matches!(&served.gone[..], [(0, GiveUpReason::Stopped { bad, .. })] if bad.offset == 7),
             "{policy:?}"
         );
         assert_eq!((served.written.len(), served.dead_letters.len()), (27, 0));
@@ -128,7 +128,7 @@ fn no_record_is_blamed_when_every_record_fails() {
     let all: Vec<_> = (0..2).flat_map(|partition| (0..50).map(move |offset| (partition, offset))).collect();
     for policy in POLICIES {
         let served = with_failing(policy, Suspicion::Unexplained, (2, 50), &all);
-        assert_eq!(served.gone, [(0, Gone::Sick), (1, Gone::Sick)]);
+        assert_eq!(served.gone, [(0, GiveUpReason::TableFailed), (1, GiveUpReason::TableFailed)]);
         assert!(served.committed.is_empty() && served.failed < 20, "{} failed", served.failed);
     }
 }
@@ -137,7 +137,10 @@ fn no_record_is_blamed_when_every_record_fails() {
 fn a_failing_record_without_any_other_is_waited_for() {
     for policy in POLICIES {
         let served = with_failing(policy, Suspicion::Unexplained, (1, 1), &[(0, 0)]);
-        assert!(matches!(&served.gone[..], [(0, Gone::Waiting { bad })] if bad.offset == 0), "{policy:?}");
+        assert!(
+            matches!(&served.gone[..], [(0, GiveUpReason::Waiting { bad })] if bad.offset == 0),
+            "{policy:?}"
+        );
         assert!(served.committed.is_empty());
     }
 }
@@ -146,7 +149,10 @@ fn a_failing_record_without_any_other_is_waited_for() {
 fn a_row_without_a_partition_is_waited_for_under_every_policy() {
     for policy in POLICIES {
         let served = with_failing(policy, Suspicion::MissingObject, (2, 20), &[(0, 7), (0, 9)]);
-        assert!(matches!(&served.gone[..], [(0, Gone::Waiting { bad })] if bad.offset == 7), "{policy:?}");
+        assert!(
+            matches!(&served.gone[..], [(0, GiveUpReason::Waiting { bad })] if bad.offset == 7),
+            "{policy:?}"
+        );
         assert_eq!((served.written.len(), served.dead_letters.len(), served.examinations), (27, 0, 0));
     }
 }
@@ -155,19 +161,23 @@ fn a_row_without_a_partition_is_waited_for_under_every_policy() {
 fn a_finding_for_another_error_blames_no_record() {
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 1);
     writer.step(error(Suspicion::Unexplained));
-    writer.step(Event::BackedOff);
-    assert!(matches!(&writer.step(error(Suspicion::Unexplained))[..], [Effect::Examine { .. }]));
-    let finding =
-        Finding { place: place(0), offset: 0, code: "53400".into(), evidence: Evidence::OthersPass };
-    assert_eq!(runs(&writer.step(Event::Examined { findings: vec![finding] })), [[(0, 0, 1)]]);
-    assert_eq!(gone(&writer.step(error(Suspicion::Unexplained))), [(0, Gone::Sick)]);
+    writer.step(WriterEvent::BackedOff);
+    assert!(matches!(&writer.step(error(Suspicion::Unexplained))[..], [WriterEffect::Examine { .. }]));
+    let finding = ExaminationFinding {
+        place: place(0),
+        offset: 0,
+        code: "53400".into(),
+        evidence: ControlEvidence::OthersPass,
+    };
+    assert_eq!(runs(&writer.step(WriterEvent::Examined { findings: vec![finding] })), [[(0, 0, 1)]]);
+    assert_eq!(gone(&writer.step(error(Suspicion::Unexplained))), [(0, GiveUpReason::TableFailed)]);
 }
 
 #[test]
 fn a_retried_partition_is_not_searched_again() {
     let mut writer = WriterState::new(OnBadRecord::Skip);
     let (place, claim, fence) = (place(0), claim(0), fence(1));
-    writer.step(Event::HandedOver {
+    writer.step(WriterEvent::HandedOver {
         place,
         claim,
         fence,
@@ -182,7 +192,7 @@ fn a_retried_partition_is_not_searched_again() {
 
 #[test]
 fn a_smaller_size_is_kept_and_grows_back_slowly() {
-    for failure in [error(Suspicion::Unexplained), Event::RolledBack { class: Class::Timeout }] {
+    for failure in [error(Suspicion::Unexplained), WriterEvent::RolledBack { class: Class::Timeout }] {
         let mut writer = writer_with(OnBadRecord::Skip, 2, 0);
         let mut batches = (0..).map(|n: i64| (0..2).map(|p| part(p, n * 200, (n + 1) * 200)).collect());
         let mut next = |writer: &mut WriterState, most: usize| {

@@ -14,7 +14,7 @@ use crate::clients::kafka::{Ends, Holder, Monitor};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Store};
 use crate::runtime::supervisor::subscription::Subscription;
-use crate::runtime::supervisor::watch::{Looked, Observation};
+use crate::runtime::supervisor::watch::{Observation, SharedWatchList};
 
 const EVERY: Duration = Duration::from_secs(5);
 /// The timeout of one check. A check that hangs is abandoned, and the next one tries again.
@@ -24,7 +24,7 @@ const UNCLAIMED_AFTER: Duration = Duration::from_secs(10);
 
 /// A partition that is assigned to a foreign group member and has unread records.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Estranged {
+pub(crate) struct ForeignPartition {
     pub(crate) place: TopicPartition,
     /// The client id and host of the member, for use in messages.
     pub(crate) holder: Arc<str>,
@@ -33,22 +33,22 @@ pub(crate) struct Estranged {
 }
 
 /// The background task that looks for partitions held by foreign group members.
-pub(crate) struct Strangers<S> {
+pub(crate) struct ForeignMemberWatcher<S> {
     pub(crate) store: Arc<S>,
     pub(crate) monitor: Monitor,
     pub(crate) group: Arc<str>,
     /// Our own `client.id`, which every process with this configuration uses.
     pub(crate) client: String,
     pub(crate) subscription: Subscription,
-    pub(crate) looked: Looked,
-    pub(crate) seen: UnboundedSender<Observation>,
+    pub(crate) watch_list: SharedWatchList,
+    pub(crate) to_supervisor: UnboundedSender<Observation>,
 }
 
 /// The last seen fence and offset of each offset row, and since when they have been unchanged.
 #[derive(Debug, Default)]
-struct Still(HashMap<TopicPartition, (Fence, i64, Instant)>);
+struct UnchangedRows(HashMap<TopicPartition, (Fence, i64, Instant)>);
 
-impl Still {
+impl UnchangedRows {
     /// Records a row, and returns whether it has been neither claimed nor advanced for long enough.
     fn lasts(&mut self, place: &TopicPartition, fence: Fence, offset: i64, now: Instant) -> bool {
         let known = self.0.entry(place.clone()).or_insert((fence, offset, now));
@@ -59,20 +59,20 @@ impl Still {
     }
 }
 
-impl<S: Store> Strangers<S> {
+impl<S: Store> ForeignMemberWatcher<S> {
     /// Checks periodically, until the supervisor has ended.
     pub(crate) async fn watch(self) {
-        let mut still = Still::default();
-        while !self.seen.is_closed() {
+        let mut unchanged = UnchangedRows::default();
+        while !self.to_supervisor.is_closed() {
             tokio::time::sleep(EVERY).await;
-            if let Ok(Some(estranged)) = tokio::time::timeout(LOOK_MAX, self.look(&mut still)).await {
-                let _ = self.seen.send(Observation::Estranged(estranged));
+            if let Ok(Some(foreign)) = tokio::time::timeout(LOOK_MAX, self.look(&mut unchanged)).await {
+                let _ = self.to_supervisor.send(Observation::ForeignPartitions(foreign));
             }
         }
     }
 
     /// Returns the partitions that foreign members hold, or `None` if Kafka or the database did not answer.
-    async fn look(&self, still: &mut Still) -> Option<Vec<Estranged>> {
+    async fn look(&self, unchanged: &mut UnchangedRows) -> Option<Vec<ForeignPartition>> {
         let mut holders: HashMap<TopicPartition, Arc<str>> = HashMap::new();
         let mut first_of_sinks = None;
         for Holder { client, host, places } in self.monitor.holders(&self.group).await.ok()? {
@@ -85,25 +85,25 @@ impl<S: Store> Strangers<S> {
             }
         }
         // Only one of several processes reports these partitions, so that sums over the metrics are right.
-        if first_of_sinks.is_some_and(|first| !self.looked.get().places.contains_key(&first)) {
+        if first_of_sinks.is_some_and(|first| !self.watch_list.get().places.contains_key(&first)) {
             holders.clear();
         }
-        still.0.retain(|place, _| holders.contains_key(place));
+        unchanged.0.retain(|place, _| holders.contains_key(place));
         if holders.is_empty() {
             return Some(Vec::new());
         }
         let places: Vec<TopicPartition> = holders.keys().cloned().collect();
         let now = Instant::now();
         let mut rows = self.store.rows(&places).await.ok()?;
-        rows.retain(|row| still.lasts(&row.place, row.fence, row.offset, now));
+        rows.retain(|row| unchanged.lasts(&row.place, row.fence, row.offset, now));
         let places: Vec<TopicPartition> = rows.iter().map(|row| row.place.clone()).collect();
         let ends = self.monitor.ends(&places).await.ok()?;
-        let estranged = rows.into_iter().zip(ends).filter_map(|(row, ends)| {
+        let foreign = rows.into_iter().zip(ends).filter_map(|(row, ends)| {
             let ends = ends.ok().filter(|ends| ends.high_watermark > row.offset)?;
             let holder = holders.get(&row.place).cloned()?;
-            Some(Estranged { place: row.place, holder, stored: row.offset, ends })
+            Some(ForeignPartition { place: row.place, holder, stored: row.offset, ends })
         });
-        Some(estranged.collect())
+        Some(foreign.collect())
     }
 }
 
@@ -115,14 +115,14 @@ mod tests {
 
     #[test]
     fn a_row_that_is_claimed_or_moves_is_in_good_hands() {
-        let (mut still, began) = (Still::default(), Instant::now());
+        let (mut unchanged, began) = (UnchangedRows::default(), Instant::now());
         let place = TopicPartition::new("t", 0);
         let at = |seconds| began + Duration::from_secs(seconds);
         let fence = |epoch| Fence { epoch, token: Uuid::nil() };
-        assert!(!still.lasts(&place, fence(1), 5, at(0)));
-        assert!(still.lasts(&place, fence(1), 5, at(10)));
-        assert!(!still.lasts(&place, fence(2), 5, at(11)), "claimed");
-        assert!(!still.lasts(&place, fence(2), 6, at(20)), "moved");
-        assert!(still.lasts(&place, fence(2), 6, at(30)));
+        assert!(!unchanged.lasts(&place, fence(1), 5, at(0)));
+        assert!(unchanged.lasts(&place, fence(1), 5, at(10)));
+        assert!(!unchanged.lasts(&place, fence(2), 5, at(11)), "claimed");
+        assert!(!unchanged.lasts(&place, fence(2), 6, at(20)), "moved");
+        assert!(unchanged.lasts(&place, fence(2), 6, at(30)));
     }
 }

@@ -5,8 +5,8 @@ use super::*;
 use crate::clients::kafka::{ErrorCode, GroupProtocol, refusal};
 use crate::model::store::halts::REFUSED;
 use crate::model::store::operator_rules::waiting_at;
-use crate::runtime::supervisor::state::HaltState;
-use crate::runtime::writer::Break;
+use crate::runtime::supervisor::state::HaltCategory;
+use crate::runtime::writer::ReadInterruption;
 use crate::util::partition_log::log_partition;
 use crate::util::units::show_duration;
 
@@ -17,12 +17,12 @@ const LOGIN_LASTS: Duration = Duration::from_secs(45);
 impl<S: Store> Supervisor<S> {
     /// Starts the wait of a record whose foreign key refers to a missing row. Its partition leaves the writer
     /// in the meantime, so that the row can arrive.
-    fn orphaned(&mut self, bad: &BadRecord, read: i64) {
-        self.foreign_key_waits.met(&bad.place, bad.offset, read, Instant::now());
+    fn start_foreign_key_wait(&mut self, bad: &BadRecord, read: i64) {
+        self.foreign_key_waits.record_missing_row(&bad.place, bad.offset, read, Instant::now());
         let (message, wait) = (&bad.message, show_duration(self.settings.foreign_key_wait));
         let reason =
             format!("offset {}: {message}; waiting up to {wait} for the row that it refers to", bad.offset);
-        self.log_lines.sick(&bad.place, &reason, None, "");
+        self.status_logger.report_failure(&bad.place, &reason, None, "");
     }
 
     /// Reports a record that is retried. Its reason in the offsets table allows `skip`.
@@ -32,14 +32,14 @@ impl<S: Store> Supervisor<S> {
         let skip = format!("skip {name} {place} --expect {offset} --reason \"...\"");
         let skip = crate::util::command_hints::command(skip);
         let reason = format!("{}{message}. To leave the record out: {skip}", waiting_at(*offset));
-        self.live.stands(place.into(), Cause::Table, &format!("offset {offset}"), &reason, "");
+        self.live.raise_stall(place.into(), StallCause::Table, &format!("offset {offset}"), &reason, "");
     }
 
-    pub(super) fn gone(&mut self, place: &TopicPartition, why: &Gone) {
+    pub(super) fn on_partition_given_up(&mut self, place: &TopicPartition, why: &GiveUpReason) {
         let group = Arc::clone(&self.settings.group);
         let group = &group;
         match why {
-            Gone::NotMine => {
+            GiveUpReason::NotMine => {
                 emit::fenced(group, &place.topic);
                 log_partition!(
                     info,
@@ -48,18 +48,18 @@ impl<S: Store> Supervisor<S> {
                      still assigned to this process"
                 );
             }
-            Gone::Contended => {
+            GiveUpReason::Contended => {
                 log_partition!(
                     warn,
                     place,
                     "{place}: its offset row is locked by another transaction; other partitions continue"
                 )
             }
-            Gone::Rewound { found } | Gone::Odd { found } => {
+            GiveUpReason::Rewound { found } | GiveUpReason::UnexpectedOffset { found } => {
                 let expected = self.partitions.get(place).and_then(|partition| partition.stored);
                 self.rewound(place, expected, *found);
             }
-            Gone::Broken(Break::Truncated { .. }) => {
+            GiveUpReason::Broken(ReadInterruption::Truncated { .. }) => {
                 log_partition!(
                     warn,
                     place,
@@ -67,18 +67,20 @@ impl<S: Store> Supervisor<S> {
                 )
             }
             // This is logged when the partition stops.
-            Gone::Broken(Break::Missing { .. }) => emit::write_gap(group, &place.topic),
-            Gone::Broken(why) => {
+            GiveUpReason::Broken(ReadInterruption::Missing { .. }) => emit::write_gap(group, &place.topic),
+            GiveUpReason::Broken(why) => {
                 let what = format!("{why:?} on its queue");
                 let outlook = "; reading again from the stored offset";
-                self.live.stands(place.into(), Cause::Topic, &what, &what, outlook);
+                self.live.raise_stall(place.into(), StallCause::Topic, &what, &what, outlook);
             }
             // After a resume, the foreign key wait starts again.
-            Gone::Stopped { .. } | Gone::Flooded { .. } => self.foreign_key_waits.forget(place),
-            Gone::Orphan { bad, read } => self.orphaned(bad, *read),
-            Gone::Waiting { bad } => self.waits_at(bad),
+            GiveUpReason::Stopped { .. } | GiveUpReason::TooManyBadRecords { .. } => {
+                self.foreign_key_waits.forget(place)
+            }
+            GiveUpReason::MissingParentRow { bad, read } => self.start_foreign_key_wait(bad, *read),
+            GiveUpReason::Waiting { bad } => self.waits_at(bad),
             // The reason was already logged.
-            Gone::Sick => {}
+            GiveUpReason::TableFailed => {}
         }
     }
 
@@ -114,7 +116,7 @@ impl<S: Store> Supervisor<S> {
 
     /// Adds to a halt's reason the query that lists the rows of truncated records. The operator has to decide
     /// what to do with those rows.
-    fn with_rows(&self, place: &TopicPartition, halt: &Halt) -> Halt {
+    fn with_rows(&self, place: &TopicPartition, halt: &PartitionHalt) -> PartitionHalt {
         let Some(gone) = halt.gone else { return halt.clone() };
         let rows = match self.subscription.origin(&place.topic) {
             Some(origin) => format!("to list their rows: {}", origin.query(place, gone)),
@@ -122,30 +124,30 @@ impl<S: Store> Supervisor<S> {
                  partition and the offset"
                 .to_owned(),
         };
-        Halt { reason: format!("{}; {rows}", halt.reason), ..halt.clone() }
+        PartitionHalt { reason: format!("{}; {rows}", halt.reason), ..halt.clone() }
     }
 
-    pub(super) fn halted(&mut self, place: &TopicPartition, halt: &Halt) {
+    pub(super) fn halted(&mut self, place: &TopicPartition, halt: &PartitionHalt) {
         let halt = &self.with_rows(place, halt);
         let running = self.partitions.iter().filter(|(_, partition)| partition.state() == "running").count();
         let stored = self.partitions.get(place).and_then(|partition| partition.stored);
-        self.log_lines.halted(place, halt, stored, running, self.claimer.ranges.is_supported());
+        self.status_logger.halted(place, halt, stored, running, self.claimer.ranges.is_supported());
         self.log_awaited_schemas(place);
         // We must not write to the row of a refused partition, so its reason is stored as an event, as for
         // any row that cannot be claimed.
         let (cause, reason) = match halt.state {
-            HaltState::Paused => (None, String::new()),
-            HaltState::Refused => {
+            HaltCategory::Paused => (None, String::new()),
+            HaltCategory::Refused => {
                 let lead = halt.after_refusal(&self.settings.name, &place.topic);
-                (Some(Cause::Claim), format!("{REFUSED}{}. {lead}", halt.reason))
+                (Some(StallCause::Claim), format!("{REFUSED}{}. {lead}", halt.reason))
             }
-            HaltState::Stopped | HaltState::Flooded => {
+            HaltCategory::Stopped | HaltCategory::TooManyBadRecords => {
                 let status = crate::util::command_hints::command("status");
-                (Some(Cause::Stopped), format!("stopped: {}. See {status}", halt.reason))
+                (Some(StallCause::Stopped), format!("stopped: {}. See {status}", halt.reason))
             }
         };
         if let Some(cause) = cause {
-            self.live.standstills().stands(place.into(), cause, "", &reason, Instant::now());
+            self.live.stall_table().raise_stall(place.into(), cause, "", &reason, Instant::now());
         }
         let Some(fence) = self.partitions.get(place).and_then(|partition| partition.fence) else { return };
         let (store, place) = (Arc::clone(&self.store), place.clone());
@@ -194,21 +196,26 @@ impl<S: Store> Supervisor<S> {
              its coordinator does not answer; the join is retried after max.poll.interval.ms",
             self.settings.group
         );
-        self.live.standstills().hints(Scope::Sink, Cause::Group, &why, Instant::now());
+        self.live.stall_table().raise_delayed_stall(
+            StallScope::Sink,
+            StallCause::Group,
+            &why,
+            Instant::now(),
+        );
     }
 
     /// Records that this member has joined the group, and clears the group and login stalls.
-    pub(super) fn is_member(&mut self) {
-        (self.joined, self.given_up) = (true, false);
-        self.log_lines.joined();
-        for cause in [Cause::Group, Cause::Login] {
-            self.live.moves(&Scope::Sink, cause);
+    pub(super) fn on_joined(&mut self) {
+        (self.joined, self.was_evicted) = (true, false);
+        self.status_logger.joined();
+        for cause in [StallCause::Group, StallCause::Login] {
+            self.live.clear_stall(&StallScope::Sink, cause);
         }
     }
 
     /// Handles an error from librdkafka. Most are informational. Login and group errors are reported as
     /// stalls, because librdkafka retries them forever.
-    pub(super) fn client_says(&mut self, code: ErrorCode, reason: &str) {
+    pub(super) fn on_client_error(&mut self, code: ErrorCode, reason: &str) {
         if refusal::is_of_login(code, reason) {
             return self.login_refused(reason);
         }
@@ -217,25 +224,25 @@ impl<S: Store> Supervisor<S> {
             return tracing::debug!(?code, "librdkafka: {reason}");
         };
         if refusal::is_ours(code) {
-            self.keep_hold();
-            self.step(Event::ClientLost);
+            self.remember_fences();
+            self.step(PartitionEvent::ClientLost);
             self.joined = false;
-            self.over = Some(Over::Ended(Ended::Refused(Failure::fatal(why))));
+            self.session_end = Some(SessionEnd::Ended(Ended::Refused(Failure::fatal(why))));
             return;
         }
-        self.live.stands(Scope::Sink, Cause::Group, &format!("{code:?}"), &why, "");
+        self.live.raise_stall(StallScope::Sink, StallCause::Group, &format!("{code:?}"), &why, "");
     }
 
     /// Raises or clears a stall for all partitions of a writer. The writer has already logged the change.
-    pub(super) fn ill(&mut self, writer: usize, cause: Cause, reason: Option<&str>) {
-        let (mut standstills, now) = (self.live.standstills(), Instant::now());
+    pub(super) fn set_writer_stall(&mut self, writer: usize, cause: StallCause, reason: Option<&str>) {
+        let (mut stall_table, now) = (self.live.stall_table(), Instant::now());
         for (place, _) in self.partitions.iter().filter(|(_, partition)| partition.writer() == Some(writer)) {
             match reason {
                 Some(reason) => {
-                    standstills.stands(place.into(), cause, "", reason, now);
+                    stall_table.raise_stall(place.into(), cause, "", reason, now);
                 }
                 None => {
-                    standstills.moves(&place.into(), cause, now);
+                    stall_table.clear_stall(&place.into(), cause, now);
                 }
             }
         }
@@ -245,11 +252,18 @@ impl<S: Store> Supervisor<S> {
     /// new client.
     fn login_refused(&mut self, reason: &str) {
         let why = format!("Kafka refuses the login: {reason}");
-        self.live.standstills().stands_for(LOGIN_LASTS, Scope::Sink, Cause::Login, "", &why, Instant::now());
+        self.live.stall_table().raise_expiring_stall(
+            LOGIN_LASTS,
+            StallScope::Sink,
+            StallCause::Login,
+            "",
+            &why,
+            Instant::now(),
+        );
         // A token may have been revoked, or a certificate replaced.
         kafka::reload_secrets();
         match self.credentials.refused(self.settings.properties(), Instant::now()) {
-            Verdict::Renew => {
+            LoginFailureAction::RecreateClient => {
                 tracing::warn!(
                     "{}: Kafka refuses the login, and the secrets have changed: creating a new client \
                      ({reason})",
@@ -257,12 +271,14 @@ impl<S: Store> Supervisor<S> {
                 );
                 self.replace_client("login");
             }
-            Verdict::Say => tracing::warn!(
+            LoginFailureAction::Log => tracing::warn!(
                 "{}: Kafka refuses the login: {reason}; secrets from files are read again at each attempt",
                 self.settings.name
             ),
-            Verdict::Unreadable(error) => tracing::warn!("{}: {error}; trying again", self.settings.name),
-            Verdict::Silence => {}
+            LoginFailureAction::Unreadable(error) => {
+                tracing::warn!("{}: {error}; trying again", self.settings.name)
+            }
+            LoginFailureAction::Ignore => {}
         }
     }
 
@@ -270,21 +286,21 @@ impl<S: Store> Supervisor<S> {
         // A member that rejoins after an eviction, as after a coordinator hang, can be fenced by its own
         // earlier requests, so it gets a new client. If a second process really has the same id, that one is
         // fenced without having been evicted and ends, so one of the two remains.
-        let by_ourselves = std::mem::take(&mut self.given_up);
+        let by_ourselves = std::mem::take(&mut self.was_evicted);
         if *kind == FatalKind::FencedInstanceId && !by_ourselves {
-            self.keep_hold();
+            self.remember_fences();
         }
-        self.step(Event::ClientLost);
+        self.step(PartitionEvent::ClientLost);
         self.joined = false;
-        self.over = Some(match kind {
+        self.session_end = Some(match kind {
             FatalKind::FencedInstanceId if by_ourselves => {
                 tracing::warn!(
                     "while rejoining, this process was mistaken for another one with the same \
                      group.instance.id; creating a new client ({reason})"
                 );
-                Over::ClientLost
+                SessionEnd::ClientLost
             }
-            FatalKind::FencedInstanceId => Over::Ended(Ended::Fatal(Failure::fatal(format!(
+            FatalKind::FencedInstanceId => SessionEnd::Ended(Ended::Fatal(Failure::fatal(format!(
                 "two processes have the same group.instance.id, and the other one has fenced this one; give \
                  each process its own id ({reason})"
             )))),
@@ -293,20 +309,34 @@ impl<S: Store> Supervisor<S> {
                     "this group.instance.id stays reserved until the session of its previous holder expires \
                      ({reason})"
                 );
-                self.live.stands(Scope::Sink, Cause::Group, "released", &why, "; trying again");
-                Over::ClientLost
+                self.live.raise_stall(
+                    StallScope::Sink,
+                    StallCause::Group,
+                    "released",
+                    &why,
+                    "; trying again",
+                );
+                SessionEnd::ClientLost
             }
             // The cause has already been logged, with its fix.
-            FatalKind::Other(_) if self.live.standstills().is_told(&Scope::Sink, Cause::Group) => {
-                Over::ClientLost
+            FatalKind::Other(_)
+                if self.live.stall_table().is_logged(&StallScope::Sink, StallCause::Group) =>
+            {
+                SessionEnd::ClientLost
             }
             FatalKind::Other(name) => {
                 let why = format!("the Kafka client ended with {name}: {reason}");
-                self.live.stands(Scope::Sink, Cause::Group, name, &why, "; creating a new one");
-                Over::ClientLost
+                self.live.raise_stall(
+                    StallScope::Sink,
+                    StallCause::Group,
+                    name,
+                    &why,
+                    "; creating a new one",
+                );
+                SessionEnd::ClientLost
             }
         });
-        if matches!(self.over, Some(Over::ClientLost)) {
+        if matches!(self.session_end, Some(SessionEnd::ClientLost)) {
             emit::client_replaced(&self.settings.group, "died");
         }
     }

@@ -8,50 +8,50 @@ use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 use crate::model::store::halts::{HaltKind, NeededReset, TOO_MANY_BAD_RECORDS};
-use crate::runtime::writer::Gone;
+use crate::runtime::writer::GiveUpReason;
 use crate::util::command_hints;
 
 /// The state of an assigned partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Life {
+pub(crate) enum PartitionState {
     /// A claim is running, or will start after a back-off.
     Claiming,
     /// The writer has been sent the partition's start offset, and has not acknowledged it yet.
-    HandingOver { writer: usize, start: Start },
+    HandingOver { writer: usize, start: StartPosition },
     /// The consumer has been asked to assign the partition.
     Positioning { writer: usize },
     /// The partition's records are being read and written.
     Running { writer: usize },
     /// The writer has been asked to release the partition.
-    Releasing { writer: usize, then: Then },
+    Releasing { writer: usize, then: AfterRelease },
     /// The consumer has been asked to unassign the partition.
-    Unassigning { then: Then },
+    Unassigning { then: AfterRelease },
     /// The partition waits for an operator command or a restart.
-    Halted(Halt),
+    Halted(PartitionHalt),
     /// The writer has been asked to release the partition, because it was revoked or the sink is ending.
     Leaving { writer: usize },
 }
 
 /// The position that a claim found, at which reading starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Start {
+pub(crate) struct StartPosition {
     pub(crate) offset: i64,
     pub(crate) leader_epoch: Option<i32>,
 }
 
 /// What happens to a partition after its writer has released it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Then {
+pub(crate) enum AfterRelease {
     /// The partition is claimed again.
     Claim,
     /// The partition is halted.
-    Halt(Halt),
+    Halt(PartitionHalt),
 }
 
 /// Why a partition is halted. `reason` is a message for operators.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Halt {
-    pub(crate) state: HaltState,
+pub(crate) struct PartitionHalt {
+    pub(crate) state: HaltCategory,
     pub(crate) reason: String,
     /// Whether the record at the stored offset is bad, and can be skipped.
     pub(crate) bad_record: bool,
@@ -68,12 +68,12 @@ pub(crate) struct Halt {
     pub(crate) renamed: bool,
 }
 
-impl Halt {
+impl PartitionHalt {
     /// Creates a halt for an invalid position, which needs a reset.
     pub(crate) fn stopped(reason: impl Into<String>) -> Self {
         let reason = reason.into();
         Self {
-            state: HaltState::Stopped,
+            state: HaltCategory::Stopped,
             reason,
             bad_record: false,
             in_place: false,
@@ -95,7 +95,7 @@ impl Halt {
     }
 
     /// Creates a halt for a partition that has reached `bad_records_max`.
-    pub(crate) fn flooded(bad: &BadRecord, records: u64) -> Self {
+    pub(crate) fn too_many_bad_records(bad: &BadRecord, records: u64) -> Self {
         let reason = format!(
             "{TOO_MANY_BAD_RECORDS}: stopped after {records} bad records in a row for the same reason ({}); \
              the first unhandled one is at offset {}: {}. Fix the table, the configuration or the producer, \
@@ -104,7 +104,7 @@ impl Halt {
             bad.offset,
             bad.message
         );
-        Self { state: HaltState::Flooded, ..Self::in_place(reason) }
+        Self { state: HaltCategory::TooManyBadRecords, ..Self::in_place(reason) }
     }
 
     /// Creates a halt for a truncated log. `gone` starts where the log diverges, and ends at the stored
@@ -131,9 +131,9 @@ impl Halt {
     /// partition itself or an operator did.
     pub(crate) fn paused(reason: Option<String>) -> Self {
         let state = match HaltKind::of(Some("paused"), reason.as_deref()) {
-            Some(HaltKind::Paused) => HaltState::Paused,
+            Some(HaltKind::Paused) => HaltCategory::Paused,
             // The sink wrote these pauses itself, so they count as a fault and not as an operator's order.
-            _ => HaltState::Flooded,
+            _ => HaltCategory::TooManyBadRecords,
         };
         let reason = reason.filter(|reason| !reason.is_empty());
         Self { state, ..Self::in_place(reason.as_deref().unwrap_or("set in the offsets table")) }
@@ -143,7 +143,8 @@ impl Halt {
     pub(crate) fn needed_reset(&self) -> Option<NeededReset> {
         let moved =
             self.gone.map(|gone| NeededReset::Back(gone.from)).or(self.read_to.map(NeededReset::Forward));
-        (self.state == HaltState::Stopped && !self.in_place).then_some(moved.unwrap_or(NeededReset::Earliest))
+        (self.state == HaltCategory::Stopped && !self.in_place)
+            .then_some(moved.unwrap_or(NeededReset::Earliest))
     }
 
     /// Returns the reason to store in the row, which includes the kind of the halt.
@@ -158,11 +159,11 @@ impl Halt {
     /// each attempt would reject more records.
     pub(crate) fn noted(&self) -> Option<&'static str> {
         match self.state {
-            HaltState::Stopped if self.bad_record => Some("stopped"),
-            HaltState::Stopped => Some("stuck"),
-            HaltState::Flooded => Some("paused"),
-            HaltState::Refused => Some("refused"),
-            HaltState::Paused => None,
+            HaltCategory::Stopped if self.bad_record => Some("stopped"),
+            HaltCategory::Stopped => Some("stuck"),
+            HaltCategory::TooManyBadRecords => Some("paused"),
+            HaltCategory::Refused => Some("refused"),
+            HaltCategory::Paused => None,
         }
     }
 
@@ -186,17 +187,17 @@ impl Halt {
 
     /// Creates a halt for an offset row that has another identity.
     pub(crate) fn refused(reason: impl Into<String>) -> Self {
-        Self { state: HaltState::Refused, ..Self::stopped(reason) }
+        Self { state: HaltCategory::Refused, ..Self::stopped(reason) }
     }
 }
 
 /// The kind of a halt, which determines its log message and its state label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum HaltState {
+pub(crate) enum HaltCategory {
     /// The partition is at a bad record, or its position is invalid.
     Stopped,
     /// The partition has reached `bad_records_max`, and only an operator can resume it.
-    Flooded,
+    TooManyBadRecords,
     /// The row belongs to another sink, cluster or topic.
     Refused,
     /// An operator has paused the partition.
@@ -205,7 +206,7 @@ pub(crate) enum HaltState {
 
 /// An input to the partition state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Event {
+pub(crate) enum PartitionEvent {
     Assigned {
         places: Vec<TopicPartition>,
         tenure: Tenure,
@@ -220,13 +221,13 @@ pub(crate) enum Event {
         place: TopicPartition,
         claim: ClaimNumber,
         fence: Fence,
-        start: Start,
+        start: StartPosition,
     },
     /// The claim or the check of its position found a reason to halt.
     ClaimHalted {
         place: TopicPartition,
         claim: ClaimNumber,
-        halt: Halt,
+        halt: PartitionHalt,
     },
     HandedOver {
         place: TopicPartition,
@@ -260,7 +261,7 @@ pub(crate) enum Event {
     Gone {
         place: TopicPartition,
         claim: ClaimNumber,
-        why: Gone,
+        why: GiveUpReason,
     },
     /// A record of the partition bypassed its writer.
     Stray {
@@ -268,11 +269,11 @@ pub(crate) enum Event {
         offset: i64,
     },
     /// Somebody else has changed the offset row, so the partition must be claimed again.
-    OutsideWord(TopicPartition),
+    RowChangedExternally(TopicPartition),
     /// The partition must halt, for example because its topic was recreated or its position is invalid.
     Halt {
         place: TopicPartition,
-        halt: Halt,
+        halt: PartitionHalt,
     },
     /// Time has passed. The value is the time since the supervisor started.
     Tick(Duration),
@@ -284,7 +285,7 @@ pub(crate) enum Event {
 
 /// An action that the partition state machine asks the event loop to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub(crate) enum PartitionEffect {
     /// Claims the partition after a back-off that grows with `attempts`. There is no delay if it is 0.
     Claim {
         place: TopicPartition,
@@ -296,7 +297,7 @@ pub(crate) enum Effect {
         place: TopicPartition,
         claim: ClaimNumber,
         fence: Fence,
-        start: Start,
+        start: StartPosition,
         alone: bool,
     },
     Release {
@@ -310,12 +311,12 @@ pub(crate) enum Effect {
         place: TopicPartition,
         tenure: Tenure,
         claim: ClaimNumber,
-        start: Start,
+        start: StartPosition,
     },
     Unassign {
         place: TopicPartition,
     },
-    /// Starts the timer that sends [`Event::RevokeOverdue`].
+    /// Starts the timer that sends [`PartitionEvent::RevokeOverdue`].
     AwaitRevoke,
     AnswerRevoke {
         places: Vec<TopicPartition>,
@@ -323,7 +324,7 @@ pub(crate) enum Effect {
     /// Reports that the partition has halted. It is emitted once per halt.
     Halted {
         place: TopicPartition,
-        halt: Halt,
+        halt: PartitionHalt,
     },
     /// Ends the session, because every writer has released its partitions.
     Drained,
@@ -345,12 +346,16 @@ mod tests {
             table: None,
             column: None,
         };
-        let flooded = Halt::flooded(&bad, 20);
+        let flooded = PartitionHalt::too_many_bad_records(&bad, 20);
         assert_eq!(flooded.noted(), Some("paused"));
-        assert_eq!(Halt::paused(Some(flooded.reason.clone())), flooded, "told after a restart as before");
+        assert_eq!(
+            PartitionHalt::paused(Some(flooded.reason.clone())),
+            flooded,
+            "told after a restart as before"
+        );
         for reason in [Some("repairs".to_owned()), Some(String::new()), None] {
-            let halt = Halt::paused(reason);
-            assert_eq!((halt.state, halt.noted()), (HaltState::Paused, None), "{}", halt.reason);
+            let halt = PartitionHalt::paused(reason);
+            assert_eq!((halt.state, halt.noted()), (HaltCategory::Paused, None), "{}", halt.reason);
         }
     }
 }

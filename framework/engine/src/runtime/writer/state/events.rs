@@ -9,7 +9,7 @@ use crate::model::suspicion::Suspicion;
 
 /// The state of the transaction at the front of the writer's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) enum Phase {
+pub(crate) enum WriterPhase {
     /// There is no transaction, so the next batch may start.
     #[default]
     Idle,
@@ -25,7 +25,7 @@ pub(crate) enum Phase {
 
 /// An input to the writer's state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Event {
+pub(crate) enum WriterEvent {
     /// A claimed partition starts at its stored offset. This event is handled between two drains. Records
     /// below `waited` have already waited for the rows that their foreign keys refer to.
     HandedOver {
@@ -42,7 +42,7 @@ pub(crate) enum Event {
     /// withdrawn.
     Released { place: TopicPartition, claim: ClaimNumber, finish: bool },
     /// The queue delivered an error for this partition, or records are missing.
-    Broken { place: TopicPartition, why: Break },
+    Broken { place: TopicPartition, why: ReadInterruption },
     /// A batch is ready to become the next transaction. This is sent only while the writer is idle.
     Gathered { parts: Vec<Part> },
     /// The transaction is committed.
@@ -56,14 +56,14 @@ pub(crate) enum Event {
     Bad { records: Vec<BadRecord> },
     /// The transaction was rolled back because these bad records are too large to store as dead letters. The
     /// next transaction uses a new connection.
-    Unkept { records: Vec<BadRecord> },
+    DeadLetterTooLarge { records: Vec<BadRecord> },
     /// The transaction was rolled back because an unidentified record is bad. The description applies to that
     /// record once it is found.
-    BadSomewhere { description: BadDescription },
+    UnidentifiedBadRecord { description: DataErrorDescription },
     /// Rolled back with an error that a record may have caused, although its code does not say so.
     Suspect(SuspectError),
     /// The examination has ended. These records fail alone.
-    Examined { findings: Vec<Finding> },
+    Examined { findings: Vec<ExaminationFinding> },
     /// Rolled back for another reason.
     RolledBack { class: Class },
     /// Rolled back before COMMIT was sent, because a partition was taken away.
@@ -80,7 +80,7 @@ pub(crate) enum Event {
 
 /// Why a writer stopped accepting the records of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Break {
+pub(crate) enum ReadInterruption {
     /// The broker has no record at our offset. This error may belong to an earlier assignment.
     OutOfRange,
     /// The log was truncated, so the leader epoch of our offset no longer matches. `intact` is the offset up
@@ -94,7 +94,7 @@ pub(crate) enum Break {
 
 /// The server's description of a data error. It becomes a [`BadRecord`] once the record is identified.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct BadDescription {
+pub(crate) struct DataErrorDescription {
     pub(crate) reason: crate::model::error::Reason,
     pub(crate) message: String,
     pub(crate) sql_state: Option<String>,
@@ -108,21 +108,21 @@ pub(crate) struct SuspectError {
     pub(crate) suspicion: Suspicion,
     /// The error code, which distinguishes one error from another.
     pub(crate) code: String,
-    pub(crate) description: BadDescription,
+    pub(crate) description: DataErrorDescription,
 }
 
 /// A record that failed alone in an examination, with the error that has this code.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Finding {
+pub(crate) struct ExaminationFinding {
     pub(crate) place: TopicPartition,
     pub(crate) offset: i64,
     pub(crate) code: String,
-    pub(crate) evidence: Evidence,
+    pub(crate) evidence: ControlEvidence,
 }
 
 /// What other records have shown about a record that fails alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Evidence {
+pub(crate) enum ControlEvidence {
     /// The same statements accept another record, so this one is the cause.
     OthersPass,
     /// No other record uses the same statements yet.
@@ -131,7 +131,7 @@ pub(crate) enum Evidence {
 
 /// An action that the state machine asks the writer's loop to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub(crate) enum WriterEffect {
     /// Tell the supervisor that the partition has been taken over, and that no record of an earlier claim is
     /// accepted.
     AcknowledgeHandOver { place: TopicPartition, claim: ClaimNumber },
@@ -141,7 +141,7 @@ pub(crate) enum Effect {
     Discard { place: TopicPartition },
     /// Run a transaction for these parts. `suspected` means that some of their records were rejected before.
     Run { parts: Vec<Part>, steps: Vec<Step>, suspected: bool },
-    /// Find out which records of these parts fail alone, then [`Event::Examined`]. Nothing is committed.
+    /// Find out which records of these parts fail alone, then [`WriterEvent::Examined`]. Nothing is committed.
     /// The records of the `queued` parts can be used for comparison.
     Examine { parts: Vec<Part>, steps: Vec<Step>, queued: Vec<Part> },
     /// Open the sink again on a new connection before the next transaction.
@@ -151,19 +151,19 @@ pub(crate) enum Effect {
     Reread,
     /// Abandon the running transaction unless COMMIT has been sent.
     Withdraw,
-    /// Wait, then [`Event::BackedOff`].
+    /// Wait, then [`WriterEvent::BackedOff`].
     BackOff { attempts: u32 },
     /// Use a new session to find out whether these steps were committed.
     Settle { steps: Vec<Step> },
     /// Report the outcome of a commit that was in doubt.
-    Verdict(Verdict),
+    Verdict(SettleOutcome),
     /// Send this report to the supervisor.
-    Report(Report),
+    Report(WriterReport),
 }
 
 /// The outcome of a commit that was in doubt, as the stored offsets show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum SettleOutcome {
     /// The transaction committed, so all its rows are stored.
     Applied,
     /// The transaction did not commit, so its parts are written again.
@@ -174,7 +174,7 @@ pub(crate) enum Verdict {
     Rewound,
 }
 
-impl Verdict {
+impl SettleOutcome {
     /// Returns the label of this outcome in metrics.
     pub(crate) const fn label(self) -> &'static str {
         match self {
@@ -188,50 +188,50 @@ impl Verdict {
 
 /// A report from the writer's state machine to the supervisor.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Report {
+pub(crate) enum WriterReport {
     /// The stored offset has advanced.
     Stored { place: TopicPartition, claim: ClaimNumber, offset: i64, fence: Fence, records: usize },
     /// Resolving a commit wrote a new fence. Later reads of the offset row must be compared with this one.
     Refenced { place: TopicPartition, claim: ClaimNumber, fence: Fence },
     /// The writer has given up the partition. The supervisor decides what happens next.
-    Gone { place: TopicPartition, claim: ClaimNumber, why: Gone },
+    Gone { place: TopicPartition, claim: ClaimNumber, why: GiveUpReason },
     /// The sink must end.
     Fatal,
 }
 
 /// Why a writer gave a partition up.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Gone {
+pub(crate) enum GiveUpReason {
     /// The offset row belongs to another owner, or does not have the expected offset.
     NotMine,
     /// Its offset row is locked by another transaction.
     Contended,
     /// The partition's table is locked, missing or not permitted. Other partitions continue.
-    Sick,
+    TableFailed,
     /// While resolving a commit, the writer found a stored offset below one that had certainly been
     /// committed.
     Rewound { found: i64 },
     /// While resolving a commit, the writer found a stored offset that fits neither outcome of the
     /// transaction.
-    Odd { found: i64 },
+    UnexpectedOffset { found: i64 },
     /// The partition stops at a bad record that has this leader epoch. All earlier records are committed.
     Stopped { bad: BadRecord, leader_epoch: Option<i32> },
     /// So many bad records occurred in a row that they indicate an outage. Nothing from this record on is
     /// committed.
-    Flooded { bad: BadRecord, records: u64 },
+    TooManyBadRecords { bad: BadRecord, records: u64 },
     /// A record's foreign key refers to a row that does not exist yet. All earlier records are committed. The
     /// records below `read` share its wait.
-    Orphan { bad: BadRecord, read: i64 },
+    MissingParentRow { bad: BadRecord, read: i64 },
     /// This record cannot be written now but is not known to be bad. Everything before it is stored. It is
     /// retried until it can be written or an operator skips it.
     Waiting { bad: BadRecord },
     /// The queue delivered an error, or records are missing.
-    Broken(Break),
+    Broken(ReadInterruption),
 }
 
 /// Whether the writer accepts a record or an end-of-partition offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Taken {
+pub(crate) enum RecordAcceptance {
     /// It is accepted. A slice that begins with it starts at this offset.
     From(i64),
     /// It is rejected, because it is below the next expected offset. Offsets should never go backwards.

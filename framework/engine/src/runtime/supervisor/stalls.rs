@@ -16,23 +16,23 @@ use crate::model::record::TopicPartition;
 /// A problem counts as a lasting stall after this long.
 const LASTING: Duration = Duration::from_secs(3);
 /// The maximum number of different kinds that are logged for one stall.
-const NEWS_MAX: usize = 8;
+const LOGGED_KINDS_MAX: usize = 8;
 
-/// The kind of a [`Cause::Topic`] stall for a topic that does not exist.
+/// The kind of a [`StallCause::Topic`] stall for a topic that does not exist.
 pub(crate) const ABSENT: &str = "absent";
-/// The kind of a [`Cause::Topic`] stall for a topic that we may not read.
+/// The kind of a [`StallCause::Topic`] stall for a topic that we may not read.
 pub(crate) const REFUSED: &str = "refused";
 
 /// What a stall affects: the whole sink, a topic or a partition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Scope {
+pub(crate) enum StallScope {
     /// The sink as a whole.
     Sink,
     Topic(Arc<str>),
     Partition(TopicPartition),
 }
 
-impl Scope {
+impl StallScope {
     /// Returns the topic and the partition for the fields of a log line.
     pub(crate) fn log_fields(&self) -> (Option<&str>, Option<i32>) {
         match self {
@@ -43,7 +43,7 @@ impl Scope {
     }
 }
 
-impl fmt::Display for Scope {
+impl fmt::Display for StallScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sink => f.write_str("the sink"),
@@ -53,7 +53,7 @@ impl fmt::Display for Scope {
     }
 }
 
-impl From<&TopicPartition> for Scope {
+impl From<&TopicPartition> for StallScope {
     fn from(place: &TopicPartition) -> Self {
         Self::Partition(place.clone())
     }
@@ -61,7 +61,7 @@ impl From<&TopicPartition> for Scope {
 
 /// The cause of a stall. Each cause is raised and cleared by one part of the supervisor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Cause {
+pub(crate) enum StallCause {
     /// A relay is not publishing. This variant sorts first, so that an offset row shows the underlying cause
     /// instead if there is one.
     Outbox,
@@ -84,12 +84,12 @@ pub(crate) enum Cause {
     /// The partition has stopped and is waiting for an operator.
     Stopped,
     /// The partition is assigned to a group member that is not one of this sink's processes.
-    Stranger,
+    ForeignMember,
     /// The sink has ended by itself.
     Ended,
 }
 
-impl Cause {
+impl StallCause {
     pub(crate) const ALL: [Self; 12] = [
         Self::Kafka,
         Self::Login,
@@ -99,7 +99,7 @@ impl Cause {
         Self::Table,
         Self::Claim,
         Self::Stopped,
-        Self::Stranger,
+        Self::ForeignMember,
         Self::Ended,
         Self::Outbox,
         Self::Registry,
@@ -118,7 +118,7 @@ impl Cause {
             Self::Table => "table",
             Self::Claim => "claim",
             Self::Stopped => "stopped",
-            Self::Stranger => "stranger",
+            Self::ForeignMember => "stranger",
             Self::Ended => "ended",
         }
     }
@@ -126,21 +126,21 @@ impl Cause {
 
 /// One ongoing stall.
 #[derive(Clone, Debug)]
-struct Standing {
+struct Stall {
     /// The reason and the fix, for operators.
     reason: String,
     since: Instant,
     /// The kinds of this stall that have been logged.
-    told: Vec<String>,
+    logged_kinds: Vec<String>,
     /// Whether the stall is usually transient and has not been logged yet. It is logged once it has lasted.
-    unsaid: bool,
+    is_delayed: bool,
     /// When the stall expires unless it is raised again. This is for causes whose end is not reported.
     until: Option<Instant>,
 }
 
-impl Standing {
+impl Stall {
     fn new(since: Instant) -> Self {
-        Self { reason: String::new(), since, told: Vec::new(), unsaid: false, until: None }
+        Self { reason: String::new(), since, logged_kinds: Vec::new(), is_delayed: false, until: None }
     }
 
     fn lasts(&self, now: Instant) -> bool {
@@ -150,7 +150,7 @@ impl Standing {
 
 /// A change to the stall reason that the database shows for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Note {
+pub(crate) struct StallNote {
     pub(crate) place: TopicPartition,
     /// The reason, or `None` if the partition is making progress again.
     pub(crate) reason: Option<String>,
@@ -160,78 +160,90 @@ pub(crate) struct Note {
 
 /// All current stalls of a sink.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Standstills {
-    standing: BTreeMap<(Scope, Cause), Standing>,
+pub(crate) struct StallTable {
+    stalls: BTreeMap<(StallScope, StallCause), Stall>,
     /// The reasons that are stored in the database. They are kept for partitions that were revoked, because
     /// those may come back.
     noted: BTreeMap<TopicPartition, String>,
 }
 
-impl Standstills {
+impl StallTable {
     /// Raises a stall, and returns whether it should be logged. `kind` decides whether the stall has changed,
     /// because `reason` may contain numbers that change all the time.
-    pub(crate) fn stands(
+    pub(crate) fn raise_stall(
         &mut self,
-        scope: Scope,
-        cause: Cause,
+        scope: StallScope,
+        cause: StallCause,
         kind: &str,
         reason: &str,
         now: Instant,
     ) -> bool {
-        let standing = self.standing.entry((scope, cause)).or_insert_with(|| Standing::new(now));
-        reason.clone_into(&mut standing.reason);
-        (standing.unsaid, standing.until) = (false, None);
-        let news = standing.told.len() < NEWS_MAX && !standing.told.iter().any(|told| told == kind);
-        if news {
-            standing.told.push(kind.to_owned());
+        let stall = self.stalls.entry((scope, cause)).or_insert_with(|| Stall::new(now));
+        reason.clone_into(&mut stall.reason);
+        (stall.is_delayed, stall.until) = (false, None);
+        let is_new = stall.logged_kinds.len() < LOGGED_KINDS_MAX
+            && !stall.logged_kinds.iter().any(|logged| logged == kind);
+        if is_new {
+            stall.logged_kinds.push(kind.to_owned());
         }
-        news
+        is_new
     }
 
-    /// Raises a stall that is usually transient. It is not logged until [`unsaid`](Self::unsaid) returns it.
-    pub(crate) fn hints(&mut self, scope: Scope, cause: Cause, reason: &str, now: Instant) {
-        let fresh = || Standing { unsaid: true, ..Standing::new(now) };
-        let standing = self.standing.entry((scope, cause)).or_insert_with(fresh);
-        if standing.unsaid {
-            reason.clone_into(&mut standing.reason);
+    /// Raises a stall that is usually transient. It is not logged until [`take_due_warnings`](Self::take_due_warnings) returns it.
+    pub(crate) fn raise_delayed_stall(
+        &mut self,
+        scope: StallScope,
+        cause: StallCause,
+        reason: &str,
+        now: Instant,
+    ) {
+        let fresh = || Stall { is_delayed: true, ..Stall::new(now) };
+        let stall = self.stalls.entry((scope, cause)).or_insert_with(fresh);
+        if stall.is_delayed {
+            reason.clone_into(&mut stall.reason);
         }
     }
 
     /// Returns the delayed stalls that have now lasted long enough to be logged. Each is returned only once.
-    pub(crate) fn unsaid(&mut self, now: Instant) -> Vec<(Scope, String)> {
-        let due = self.standing.iter_mut().filter(|(_, standing)| standing.unsaid && standing.lasts(now));
-        due.map(|((scope, _), standing)| {
-            standing.unsaid = false;
-            (scope.clone(), standing.reason.clone())
+    pub(crate) fn take_due_warnings(&mut self, now: Instant) -> Vec<(StallScope, String)> {
+        let due = self.stalls.iter_mut().filter(|(_, stall)| stall.is_delayed && stall.lasts(now));
+        due.map(|((scope, _), stall)| {
+            stall.is_delayed = false;
+            (scope.clone(), stall.reason.clone())
         })
         .collect()
     }
 
     /// Raises a stall whose end is not reported. It expires unless it is raised again within `lasts`.
-    pub(crate) fn stands_for(
+    pub(crate) fn raise_expiring_stall(
         &mut self,
         lasts: Duration,
-        scope: Scope,
-        cause: Cause,
+        scope: StallScope,
+        cause: StallCause,
         kind: &str,
         reason: &str,
         now: Instant,
     ) -> bool {
-        let news = self.stands(scope.clone(), cause, kind, reason, now);
-        if let Some(standing) = self.standing.get_mut(&(scope, cause)) {
-            standing.until = Some(now + lasts);
+        let is_new = self.raise_stall(scope.clone(), cause, kind, reason, now);
+        if let Some(stall) = self.stalls.get_mut(&(scope, cause)) {
+            stall.until = Some(now + lasts);
         }
-        news
+        is_new
     }
 
     /// Clears a stall. Returns how long it lasted, if it existed and was logged.
-    pub(crate) fn moves(&mut self, scope: &Scope, cause: Cause, now: Instant) -> Option<Duration> {
+    pub(crate) fn clear_stall(
+        &mut self,
+        scope: &StallScope,
+        cause: StallCause,
+        now: Instant,
+    ) -> Option<Duration> {
         // Fast path: there are usually no stalls.
-        if self.standing.is_empty() {
+        if self.stalls.is_empty() {
             return None;
         }
-        let standing = self.standing.remove(&(scope.clone(), cause)).filter(|standing| !standing.unsaid)?;
-        Some(now.saturating_duration_since(standing.since))
+        let stall = self.stalls.remove(&(scope.clone(), cause)).filter(|stall| !stall.is_delayed)?;
+        Some(now.saturating_duration_since(stall.since))
     }
 
     /// Removes the stalls that have expired, and those of partitions that are no longer assigned here.
@@ -241,62 +253,64 @@ impl Standstills {
         is_here: impl Fn(&TopicPartition) -> bool,
         is_halted: impl Fn(&TopicPartition) -> bool,
     ) {
-        self.standing.retain(|(scope, cause), standing| {
+        self.stalls.retain(|(scope, cause), stall| {
             let gone = match (scope, cause) {
                 // This stall is about a partition that another member has, so it ends when the partition is
                 // assigned here.
-                (Scope::Partition(place), Cause::Stranger) => is_here(place),
-                (Scope::Partition(place), Cause::Stopped) => !is_halted(place),
-                (Scope::Partition(place), _) => !is_here(place),
+                (StallScope::Partition(place), StallCause::ForeignMember) => is_here(place),
+                (StallScope::Partition(place), StallCause::Stopped) => !is_halted(place),
+                (StallScope::Partition(place), _) => !is_here(place),
                 _ => false,
             };
-            !gone && standing.until.is_none_or(|until| until > now)
+            !gone && stall.until.is_none_or(|until| until > now)
         });
     }
 
     /// Returns whether this stall is raised, however briefly.
-    pub(crate) fn holds(&self, scope: &Scope, cause: Cause) -> bool {
-        self.standing.contains_key(&(scope.clone(), cause))
+    pub(crate) fn holds(&self, scope: &StallScope, cause: StallCause) -> bool {
+        self.stalls.contains_key(&(scope.clone(), cause))
     }
 
     /// Returns whether this stall was raised with a known reason, and not only as a [delayed
-    /// one](Self::hints).
-    pub(crate) fn is_told(&self, scope: &Scope, cause: Cause) -> bool {
-        self.standing.get(&(scope.clone(), cause)).is_some_and(|standing| !standing.told.is_empty())
+    /// one](Self::raise_delayed_stall).
+    pub(crate) fn is_logged(&self, scope: &StallScope, cause: StallCause) -> bool {
+        self.stalls.get(&(scope.clone(), cause)).is_some_and(|stall| !stall.logged_kinds.is_empty())
     }
 
     /// Returns whether a partition has a lasting stall, either its own or that of its topic or sink.
     pub(crate) fn lasts(&self, place: &TopicPartition, now: Instant) -> bool {
         self.lasting(now).any(|(scope, ..)| match scope {
-            Scope::Partition(standing) => standing == place,
-            Scope::Topic(topic) => *topic == place.topic,
-            Scope::Sink => true,
+            StallScope::Partition(stalled) => stalled == place,
+            StallScope::Topic(topic) => *topic == place.topic,
+            StallScope::Sink => true,
         })
     }
 
     /// Returns when the most recent lasting stall with this cause began.
-    pub(crate) fn since(&self, cause: Cause, now: Instant) -> Option<Instant> {
-        let of_it =
-            self.standing.iter().filter(|((_, found), standing)| *found == cause && standing.lasts(now));
-        of_it.map(|(_, standing)| standing.since).max()
+    pub(crate) fn since(&self, cause: StallCause, now: Instant) -> Option<Instant> {
+        let of_it = self.stalls.iter().filter(|((_, found), stall)| *found == cause && stall.lasts(now));
+        of_it.map(|(_, stall)| stall.since).max()
     }
 
     /// Returns the lasting stalls, starting with those of the whole sink.
-    pub(crate) fn lasting(&self, now: Instant) -> impl Iterator<Item = (&Scope, Cause, &str)> {
-        let lasting = self.standing.iter().filter(move |(_, standing)| standing.lasts(now));
-        lasting.map(|((scope, cause), standing)| (scope, *cause, standing.reason.as_str()))
+    pub(crate) fn lasting(&self, now: Instant) -> impl Iterator<Item = (&StallScope, StallCause, &str)> {
+        let lasting = self.stalls.iter().filter(move |(_, stall)| stall.lasts(now));
+        lasting.map(|((scope, cause), stall)| (scope, *cause, stall.reason.as_str()))
     }
 
     /// Returns the changes that bring the stall reasons in the database up to date. Stopped partitions are
     /// left out, because they have their own state there.
-    pub(crate) fn notes(&self, now: Instant) -> Vec<Note> {
+    pub(crate) fn notes(&self, now: Instant) -> Vec<StallNote> {
         let mut notes: BTreeMap<&TopicPartition, Option<(&str, bool)>> =
             self.noted.keys().map(|place| (place, None)).collect();
         for (scope, cause, reason) in self.lasting(now) {
-            if let Scope::Partition(place) = scope
-                && cause != Cause::Stopped
+            if let StallScope::Partition(place) = scope
+                && cause != StallCause::Stopped
             {
-                notes.insert(place, Some((reason, matches!(cause, Cause::Claim | Cause::Stranger))));
+                notes.insert(
+                    place,
+                    Some((reason, matches!(cause, StallCause::Claim | StallCause::ForeignMember))),
+                );
             }
         }
         let due = notes.into_iter().filter(|(place, say)| match (self.noted.get(*place), say) {
@@ -304,7 +318,7 @@ impl Standstills {
             (Some(_), Some((_, true))) => false,
             (noted, say) => noted.map(String::as_str) != say.map(|(reason, _)| reason),
         });
-        due.map(|(place, say)| Note {
+        due.map(|(place, say)| StallNote {
             place: place.clone(),
             reason: say.map(|(reason, _)| reason.to_owned()),
             unclaimed: say.is_some_and(|(_, unclaimed)| unclaimed),
@@ -337,72 +351,96 @@ mod tests {
 
     #[test]
     fn a_cause_is_news_once_and_again_when_it_changes() {
-        let mut table = Standstills::default();
-        let mut group = |kind, seconds| table.stands(Scope::Sink, Cause::Group, kind, kind, at(seconds));
+        let mut table = StallTable::default();
+        let mut group =
+            |kind, seconds| table.raise_stall(StallScope::Sink, StallCause::Group, kind, kind, at(seconds));
         assert!(group("no right", 0) && !group("no right", 1));
         assert!(group("full", 2) && !group("no right", 3), "one that changes to and fro says nothing new");
         assert_eq!(table.lasting(at(4)).map(|(.., reason)| reason).collect::<Vec<_>>(), ["no right"]);
-        assert_eq!(table.moves(&Scope::Sink, Cause::Group, at(9)), Some(Duration::from_secs(9)));
-        assert!(table.stands(Scope::Sink, Cause::Group, "full", "full", at(10)), "it begins anew");
+        assert_eq!(
+            table.clear_stall(&StallScope::Sink, StallCause::Group, at(9)),
+            Some(Duration::from_secs(9))
+        );
+        assert!(
+            table.raise_stall(StallScope::Sink, StallCause::Group, "full", "full", at(10)),
+            "it begins anew"
+        );
     }
 
     #[test]
     fn what_passes_is_no_standstill_and_what_is_over_is_gone() {
-        let mut table = Standstills::default();
-        table.stands((&place(0)).into(), Cause::Claim, "", "held", at(0));
-        table.stands((&place(1)).into(), Cause::Stopped, "", "bad", at(0));
-        table.stands((&place(2)).into(), Cause::Stranger, "", "elsewhere", at(0));
-        table.stands_for(Duration::from_secs(5), Scope::Sink, Cause::Login, "", "login", at(0));
+        let mut table = StallTable::default();
+        table.raise_stall((&place(0)).into(), StallCause::Claim, "", "held", at(0));
+        table.raise_stall((&place(1)).into(), StallCause::Stopped, "", "bad", at(0));
+        table.raise_stall((&place(2)).into(), StallCause::ForeignMember, "", "elsewhere", at(0));
+        table.raise_expiring_stall(
+            Duration::from_secs(5),
+            StallScope::Sink,
+            StallCause::Login,
+            "",
+            "login",
+            at(0),
+        );
         assert_eq!(table.lasting(at(2)).count(), 0);
         assert_eq!(table.lasting(at(3)).count(), 4);
         table.tidy(at(4), |place| place.partition != 2, |_| true);
-        assert!(table.holds(&Scope::Sink, Cause::Login));
+        assert!(table.holds(&StallScope::Sink, StallCause::Login));
         table.tidy(at(6), |place| place.partition == 1, |_| false);
-        let left: Vec<Cause> = table.lasting(at(6)).map(|(_, cause, _)| cause).collect();
-        assert_eq!(left, [Cause::Stranger], "others have it, and that stays true");
+        let left: Vec<StallCause> = table.lasting(at(6)).map(|(_, cause, _)| cause).collect();
+        assert_eq!(left, [StallCause::ForeignMember], "others have it, and that stays true");
         table.tidy(at(7), |_| true, |_| false);
         assert_eq!(table.lasting(at(7)).count(), 0, "it came back");
     }
 
     #[test]
     fn what_often_passes_is_told_when_it_has_lasted_and_once() {
-        let mut table = Standstills::default();
-        let scope = || Scope::Topic("t".into());
-        table.hints(scope(), Cause::Topic, "unknown", at(0));
-        assert_eq!((table.unsaid(at(2)), table.moves(&scope(), Cause::Topic, at(2))), (Vec::new(), None));
-        table.hints(scope(), Cause::Topic, "unknown", at(3));
-        assert_eq!(table.unsaid(at(6)), [(scope(), "unknown".to_owned())]);
-        table.hints(scope(), Cause::Topic, "unknown", at(7));
-        assert_eq!(table.unsaid(at(20)), []);
-        assert_eq!(table.moves(&scope(), Cause::Topic, at(20)), Some(Duration::from_secs(17)));
+        let mut table = StallTable::default();
+        let scope = || StallScope::Topic("t".into());
+        table.raise_delayed_stall(scope(), StallCause::Topic, "unknown", at(0));
+        assert_eq!(
+            (table.take_due_warnings(at(2)), table.clear_stall(&scope(), StallCause::Topic, at(2))),
+            (Vec::new(), None)
+        );
+        table.raise_delayed_stall(scope(), StallCause::Topic, "unknown", at(3));
+        assert_eq!(table.take_due_warnings(at(6)), [(scope(), "unknown".to_owned())]);
+        table.raise_delayed_stall(scope(), StallCause::Topic, "unknown", at(7));
+        assert_eq!(table.take_due_warnings(at(20)), []);
+        assert_eq!(table.clear_stall(&scope(), StallCause::Topic, at(20)), Some(Duration::from_secs(17)));
     }
 
     #[test]
     fn a_hint_does_not_pass_for_the_cause() {
-        let mut table = Standstills::default();
-        table.hints(Scope::Sink, Cause::Group, "not taken back", at(0));
-        assert_eq!(table.unsaid(at(5)).len(), 1);
-        assert!(!table.is_told(&Scope::Sink, Cause::Group));
-        assert!(table.stands(Scope::Sink, Cause::Group, "full", "full", at(6)));
-        assert!(table.is_told(&Scope::Sink, Cause::Group));
+        let mut table = StallTable::default();
+        table.raise_delayed_stall(StallScope::Sink, StallCause::Group, "not taken back", at(0));
+        assert_eq!(table.take_due_warnings(at(5)).len(), 1);
+        assert!(!table.is_logged(&StallScope::Sink, StallCause::Group));
+        assert!(table.raise_stall(StallScope::Sink, StallCause::Group, "full", "full", at(6)));
+        assert!(table.is_logged(&StallScope::Sink, StallCause::Group));
     }
 
     #[test]
     fn a_cause_without_an_end_does_not_lapse_with_the_one_before_it() {
-        let mut table = Standstills::default();
-        table.stands_for(Duration::from_secs(5), Scope::Sink, Cause::Login, "", "refused", at(0));
-        table.stands(Scope::Sink, Cause::Login, "token", "no token", at(1));
+        let mut table = StallTable::default();
+        table.raise_expiring_stall(
+            Duration::from_secs(5),
+            StallScope::Sink,
+            StallCause::Login,
+            "",
+            "refused",
+            at(0),
+        );
+        table.raise_stall(StallScope::Sink, StallCause::Login, "token", "no token", at(1));
         table.tidy(at(60), |_| true, |_| false);
         assert_eq!(table.lasting(at(60)).map(|(.., reason)| reason).collect::<Vec<_>>(), ["no token"]);
     }
 
     #[test]
     fn rows_are_told_once_what_holds_them_up_and_once_that_they_move() {
-        let mut table = Standstills::default();
-        table.stands((&place(0)).into(), Cause::Table, "", "no table", at(0));
-        table.stands((&place(1)).into(), Cause::Stopped, "", "has a state of its own", at(0));
+        let mut table = StallTable::default();
+        table.raise_stall((&place(0)).into(), StallCause::Table, "", "no table", at(0));
+        table.raise_stall((&place(1)).into(), StallCause::Stopped, "", "has a state of its own", at(0));
         assert_eq!(table.notes(at(1)), []);
-        let note = |reason: Option<&str>| Note {
+        let note = |reason: Option<&str>| StallNote {
             place: place(0),
             reason: reason.map(str::to_owned),
             unclaimed: false,
@@ -410,9 +448,9 @@ mod tests {
         assert_eq!(table.notes(at(3)), [note(Some("no table"))]);
         table.noted(&place(0), Some("no table".into()));
         assert_eq!(table.notes(at(4)), []);
-        table.stands((&place(0)).into(), Cause::Table, "", "no grant", at(5));
+        table.raise_stall((&place(0)).into(), StallCause::Table, "", "no grant", at(5));
         assert_eq!(table.notes(at(5)), [note(Some("no grant"))]);
-        table.moves(&(&place(0)).into(), Cause::Table, at(6));
+        table.clear_stall(&(&place(0)).into(), StallCause::Table, at(6));
         assert_eq!(table.notes(at(6)), [note(None)]);
         table.noted(&place(0), None);
         assert_eq!(table.notes(at(7)), []);

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::model::error::{Class, Failure};
 use crate::runtime::supervisor::claimer::AGAIN_AFTER;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::util::back_off::back_off;
 
 /// The timeout of one attempt. It is much longer than the server's own timeouts.
@@ -14,12 +14,12 @@ const ATTEMPT_MAX: Duration = Duration::from_secs(60);
 
 /// The system that a startup check waits for.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Peer {
+pub(crate) enum AwaitedService {
     Kafka,
     Database,
 }
 
-impl Peer {
+impl AwaitedService {
     const fn name(self) -> &'static str {
         match self {
             Self::Kafka => "Kafka",
@@ -30,15 +30,19 @@ impl Peer {
 
 /// Retries a startup check, and reports the wait in the sink's status. Without a status, it does not retry.
 #[derive(Clone, Copy)]
-pub(crate) struct Patience<'l> {
+pub(crate) struct StartupRetry<'l> {
     pub(crate) live: Option<&'l LiveSink>,
     pub(crate) until_end: bool,
 }
 
-impl Patience<'_> {
+impl StartupRetry<'_> {
     /// Repeats a check until it succeeds. An error that only a change of the configuration can fix is
     /// returned at once.
-    pub(crate) async fn wait<T, F>(self, whom: Peer, mut attempt: impl FnMut() -> F) -> Result<T, Failure>
+    pub(crate) async fn wait<T, F>(
+        self,
+        service: AwaitedService,
+        mut attempt: impl FnMut() -> F,
+    ) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Failure>>,
     {
@@ -53,39 +57,51 @@ impl Patience<'_> {
             let failure = match (answer, self.live) {
                 (Ok(answer), live) => {
                     if let Some(live) = live.filter(|_| attempts > 0) {
-                        for cause in [Cause::Kafka, Cause::Topic, Cause::Database, Cause::Table] {
-                            live.standstills().moves(&Scope::Sink, cause, Instant::now());
+                        for cause in
+                            [StallCause::Kafka, StallCause::Topic, StallCause::Database, StallCause::Table]
+                        {
+                            live.stall_table().clear_stall(&StallScope::Sink, cause, Instant::now());
                         }
                         tracing::info!(
                             "{} answers after {:.1} s",
-                            whom.name(),
+                            service.name(),
                             began.elapsed().as_secs_f64()
                         );
                     }
                     return Ok(answer);
                 }
                 (Err(failure), None) => return Err(failure),
-                (Err(failure), Some(live)) => match self.cause(whom, failure.class) {
+                (Err(failure), Some(live)) => match self.cause(service, failure.class) {
                     Some(cause) => (failure, live, cause),
                     None => return Err(failure),
                 },
             };
             let (failure, live, cause) = failure;
             attempts += 1;
-            let kind = format!("{whom:?} {:?} {:?}", failure.class, failure.sql_state);
-            live.stands(Scope::Sink, cause, &kind, &format!("waiting for {}: {failure}", whom.name()), "");
+            let kind = format!("{service:?} {:?} {:?}", failure.class, failure.sql_state);
+            live.raise_stall(
+                StallScope::Sink,
+                cause,
+                &kind,
+                &format!("waiting for {}: {failure}", service.name()),
+                "",
+            );
             tokio::time::sleep(back_off(AGAIN_AFTER, attempts)).await;
         }
     }
 
     /// Returns the stall cause to report while a failure is retried, or `None` if retrying cannot help.
-    fn cause(self, whom: Peer, class: Class) -> Option<Cause> {
-        match (class, whom) {
-            (Class::Transient | Class::Timeout | Class::WrongServer, Peer::Kafka) => Some(Cause::Kafka),
-            (Class::Transient | Class::Timeout | Class::WrongServer, Peer::Database) => Some(Cause::Database),
-            (Class::SickObject | Class::StaleCatalog, Peer::Kafka) => Some(Cause::Topic),
-            (Class::SickObject | Class::StaleCatalog, Peer::Database) if !self.until_end => {
-                Some(Cause::Table)
+    fn cause(self, service: AwaitedService, class: Class) -> Option<StallCause> {
+        match (class, service) {
+            (Class::Transient | Class::Timeout | Class::WrongServer, AwaitedService::Kafka) => {
+                Some(StallCause::Kafka)
+            }
+            (Class::Transient | Class::Timeout | Class::WrongServer, AwaitedService::Database) => {
+                Some(StallCause::Database)
+            }
+            (Class::SickObject | Class::StaleCatalog, AwaitedService::Kafka) => Some(StallCause::Topic),
+            (Class::SickObject | Class::StaleCatalog, AwaitedService::Database) if !self.until_end => {
+                Some(StallCause::Table)
             }
             _ => None,
         }

@@ -17,28 +17,28 @@ impl<S: Store> Supervisor<S> {
     }
 
     pub(super) fn stop_as(&mut self, ended: Ended) {
-        self.keep_hold();
-        self.stopping = Some(Stopping::Draining { until: Instant::now() + self.settings.drain });
-        self.step(Event::Shutdown);
+        self.remember_fences();
+        self.stopping = Some(StopPhase::Draining { until: Instant::now() + self.settings.drain });
+        self.step(PartitionEvent::Shutdown);
         // If no transaction was open, the sink has already drained.
-        if let Some(Over::Ended(over @ Ended::Stopped)) = &mut self.over {
-            *over = ended;
+        if let Some(SessionEnd::Ended(session_end @ Ended::Stopped)) = &mut self.session_end {
+            *session_end = ended;
         } else {
-            self.log_lines.ending = Some(ended);
+            self.status_logger.ending = Some(ended);
         }
     }
 
     pub(super) fn withdraw(&mut self) {
-        self.stopping = Some(Stopping::Withdrawing { until: Instant::now() + WITHDRAW_MAX });
-        self.step(Event::DrainOverdue);
+        self.stopping = Some(StopPhase::Withdrawing { until: Instant::now() + WITHDRAW_MAX });
+        self.step(PartitionEvent::DrainOverdue);
     }
 
     /// Ends the writers and then closes the client, because their queues must be gone before the client
     /// closes.
-    pub(super) async fn close(mut self, mut events: UnboundedReceiver<kafka::Event>) -> Over {
+    pub(super) async fn close(mut self, mut events: UnboundedReceiver<kafka::Event>) -> SessionEnd {
         self.watchers.iter().for_each(tokio::task::AbortHandle::abort);
         for writer in &self.writers {
-            let _ = writer.instructions.send(Instruction::End);
+            let _ = writer.instructions.send(WriterInstruction::End);
         }
         if self.store.seat().is_some() {
             // If the offsets are kept in Kafka, only a group member can store why a partition stopped.
@@ -57,23 +57,23 @@ impl<S: Store> Supervisor<S> {
             tracing::warn!("the Kafka client did not close in time and is abandoned");
         }
         self.finish_halts().await;
-        self.let_go().await;
+        self.store_release().await;
         self.live.set_joined(false);
-        self.live.rest();
+        self.live.clear_heartbeat();
         self.live.partitions().clear();
-        match self.over.take() {
-            Some(Over::Ended(Ended::Stopped)) => {
-                self.log_lines.ended();
-                Over::Ended(self.log_lines.ending.take().unwrap_or(Ended::Stopped))
+        match self.session_end.take() {
+            Some(SessionEnd::Ended(Ended::Stopped)) => {
+                self.status_logger.ended();
+                SessionEnd::Ended(self.status_logger.ending.take().unwrap_or(Ended::Stopped))
             }
-            Some(over) => over,
-            None => Over::ClientLost,
+            Some(session_end) => session_end,
+            None => SessionEnd::ClientLost,
         }
     }
 
     /// Remembers the fences of our rows before the shutdown removes their partitions. Halted partitions are
     /// left out, so that their rows keep their state.
-    pub(super) fn keep_hold(&mut self) {
+    pub(super) fn remember_fences(&mut self) {
         if !self.held.is_empty() {
             return;
         }
@@ -84,7 +84,7 @@ impl<S: Store> Supervisor<S> {
 
     /// Updates a remembered fence, because settling a transaction during the shutdown raises it. Before the
     /// shutdown, no fences are remembered and this does nothing.
-    pub(super) fn hold_by(&mut self, place: &TopicPartition, fence: Fence) {
+    pub(super) fn update_remembered_fence(&mut self, place: &TopicPartition, fence: Fence) {
         if let Some(held) = self.held.get_mut(place) {
             *held = fence;
         }
@@ -101,10 +101,10 @@ impl<S: Store> Supervisor<S> {
 
     /// Stores that the partitions were released. Call it after the writers have ended and the client has left
     /// the group.
-    pub(super) async fn let_go(&mut self) {
-        let why = match &self.over {
-            Some(Over::Ended(Ended::Stopped | Ended::Reached | Ended::Short(_))) => None,
-            Some(Over::Ended(Ended::Fatal(failure))) => Some(failure.to_string()),
+    pub(super) async fn store_release(&mut self) {
+        let why = match &self.session_end {
+            Some(SessionEnd::Ended(Ended::Stopped | Ended::Reached | Ended::Short(_))) => None,
+            Some(SessionEnd::Ended(Ended::Fatal(failure))) => Some(failure.to_string()),
             // The sink continues with another client, or has a COMMIT in doubt.
             _ => return,
         };

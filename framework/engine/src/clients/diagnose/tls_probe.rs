@@ -12,15 +12,15 @@ use openssl::error::ErrorStack;
 use openssl::ssl::{self, HandshakeError, SslConnector, SslFiletype, SslMethod, SslVerifyMode};
 use openssl::x509::X509VerifyResult;
 
-use super::{Files, Flaw};
+use super::{CertificateFlaw, TlsFiles};
 
-const PATIENCE: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait after the handshake for the server to reject the client's certificate.
 const REFUSAL: Duration = Duration::from_millis(700);
 
 /// How strictly the server's certificate is verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verify {
+pub enum TlsVerification {
     Nothing,
     Authority,
     AuthorityAndName,
@@ -28,27 +28,27 @@ pub enum Verify {
 
 /// The result of a TLS probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Met {
+pub enum TlsProbeResult {
     /// The handshake succeeded, and the server rejected nothing.
-    Fine,
+    Accepted,
     /// The server's certificate failed verification.
-    Unverified(Flaw),
+    Unverified(CertificateFlaw),
     /// The server rejected the client's certificate, or the lack of one.
     Refused,
     /// The server answered, but not with a TLS version that we support.
-    Disagreed,
+    ProtocolMismatch,
     /// The server could not be reached, or stopped answering.
-    Silent,
+    NoAnswer,
 }
 
 /// Opens a TCP connection with connect, read and write timeouts.
 pub fn reach(host: &str, port: u16) -> io::Result<TcpStream> {
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     for address in (host, port).to_socket_addrs()? {
-        match TcpStream::connect_timeout(&address, PATIENCE) {
+        match TcpStream::connect_timeout(&address, PROBE_TIMEOUT) {
             Ok(stream) => {
-                stream.set_read_timeout(Some(PATIENCE))?;
-                stream.set_write_timeout(Some(PATIENCE))?;
+                stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
+                stream.set_write_timeout(Some(PROBE_TIMEOUT))?;
                 return Ok(stream);
             }
             Err(error) => last = error,
@@ -59,14 +59,14 @@ pub fn reach(host: &str, port: u16) -> io::Result<TcpStream> {
 
 /// Sends a request over TLS and returns the first bytes of the response, or `None` if the handshake fails or
 /// nothing comes back. The server's certificate is not verified, so the request must not contain a secret.
-pub fn ask_unverified(stream: TcpStream, host: &str, question: &[u8]) -> Option<Vec<u8>> {
-    let mut stream = shake(stream, host, &Files::default(), Verify::Nothing).ok()?.ok()?;
-    ask(&mut stream, question)
+pub fn ask_unverified(stream: TcpStream, host: &str, request: &[u8]) -> Option<Vec<u8>> {
+    let mut stream = handshake(stream, host, &TlsFiles::default(), TlsVerification::Nothing).ok()?.ok()?;
+    ask(&mut stream, request)
 }
 
 /// Sends a request on a stream and returns the first bytes of the response.
-pub fn ask(stream: &mut (impl Read + Write), question: &[u8]) -> Option<Vec<u8>> {
-    stream.write_all(question).ok()?;
+pub fn ask(stream: &mut (impl Read + Write), request: &[u8]) -> Option<Vec<u8>> {
+    stream.write_all(request).ok()?;
     let mut answer = vec![0; 512];
     let length = stream.read(&mut answer).ok()?;
     answer.truncate(length);
@@ -74,39 +74,39 @@ pub fn ask(stream: &mut (impl Read + Write), question: &[u8]) -> Option<Vec<u8>>
 }
 
 /// Makes a TLS handshake on a connection whose server expects one next.
-pub fn meet(stream: TcpStream, host: &str, files: &Files, verify: Verify) -> Met {
-    match shake(stream, host, files, verify) {
+pub fn probe_tls(stream: TcpStream, host: &str, files: &TlsFiles, verify: TlsVerification) -> TlsProbeResult {
+    match handshake(stream, host, files, verify) {
         Ok(Ok(mut stream)) => {
             let _ = stream.get_ref().set_read_timeout(Some(REFUSAL));
             match stream.ssl_read(&mut [0]) {
-                Err(error) if refuses(error.ssl_error()) => Met::Refused,
-                _ => Met::Fine,
+                Err(error) if refuses(error.ssl_error()) => TlsProbeResult::Refused,
+                _ => TlsProbeResult::Accepted,
             }
         }
         Ok(Err(HandshakeError::Failure(failed))) => {
             let verdict = failed.ssl().verify_result();
-            if verdict != X509VerifyResult::OK && verify != Verify::Nothing {
-                Met::Unverified(flaw(verdict))
+            if verdict != X509VerifyResult::OK && verify != TlsVerification::Nothing {
+                TlsProbeResult::Unverified(flaw(verdict))
             } else if refuses(failed.error().ssl_error()) {
-                Met::Refused
+                TlsProbeResult::Refused
             } else if disagrees(failed.error().ssl_error()) {
-                Met::Disagreed
+                TlsProbeResult::ProtocolMismatch
             } else {
-                Met::Silent
+                TlsProbeResult::NoAnswer
             }
         }
-        Ok(Err(_)) | Err(_) => Met::Silent,
+        Ok(Err(_)) | Err(_) => TlsProbeResult::NoAnswer,
     }
 }
 
-fn shake(
+fn handshake(
     stream: TcpStream,
     host: &str,
-    files: &Files,
-    verify: Verify,
+    files: &TlsFiles,
+    verify: TlsVerification,
 ) -> Result<Result<ssl::SslStream<TcpStream>, HandshakeError<TcpStream>>, ErrorStack> {
     let mut builder = SslConnector::builder(SslMethod::tls_client())?;
-    if verify == Verify::Nothing {
+    if verify == TlsVerification::Nothing {
         builder.set_verify(SslVerifyMode::NONE);
     }
     if let Some(ca) = files.ca.as_ref().filter(|ca| ca.is_file()) {
@@ -117,7 +117,7 @@ fn shake(
         builder.set_private_key_file(key, SslFiletype::PEM)?;
     }
     let mut connection = builder.build().configure()?;
-    connection.set_verify_hostname(verify == Verify::AuthorityAndName);
+    connection.set_verify_hostname(verify == TlsVerification::AuthorityAndName);
     Ok(connection.connect(host, stream))
 }
 
@@ -140,12 +140,12 @@ pub fn refuses_a_certificate(reason: &str) -> bool {
         && ["certificate", "unknown ca", "access denied"].iter().any(|word| reason.contains(word))
 }
 
-fn flaw(verdict: X509VerifyResult) -> Flaw {
+fn flaw(verdict: X509VerifyResult) -> CertificateFlaw {
     // The numbers are the error codes in OpenSSL's x509_vfy.h.
     match verdict.as_raw() {
-        62..=64 => Flaw::WrongName,
-        10 => Flaw::Expired,
-        9 => Flaw::NotYetValid,
-        _ => Flaw::Stranger,
+        62..=64 => CertificateFlaw::WrongName,
+        10 => CertificateFlaw::Expired,
+        9 => CertificateFlaw::NotYetValid,
+        _ => CertificateFlaw::UnknownCa,
     }
 }

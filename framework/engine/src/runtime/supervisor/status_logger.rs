@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use crate::clients::kafka::Ends;
 use crate::config::SinkConfig;
 use crate::model::record::TopicPartition;
-use crate::runtime::supervisor::catch_up::CatchUp;
+use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::preflight::Checked;
 use crate::runtime::supervisor::sinks::Ended;
-use crate::runtime::supervisor::standstill::{Cause, Scope};
-use crate::runtime::supervisor::state::{Halt, HaltState, Partitions};
-use crate::runtime::supervisor::watchers::open_transactions::OpenTransactions;
+use crate::runtime::supervisor::stalls::{StallCause, StallScope};
+use crate::runtime::supervisor::state::{HaltCategory, PartitionHalt, PartitionMachine};
+use crate::runtime::supervisor::watchers::open_transactions::OpenTransactionTracker;
 use crate::util::command_hints;
 use crate::util::plural::counted;
 
@@ -23,7 +23,7 @@ const GROUP_SLOW: Duration = Duration::from_secs(2);
 const JOIN_OVERDUE: Duration = Duration::from_secs(12);
 
 /// Logs a sink's changes of state, and collects what the next line has to summarize.
-pub(crate) struct LogLines {
+pub(crate) struct StatusLogger {
     name: Arc<str>,
     group: Arc<str>,
     writers: usize,
@@ -33,13 +33,13 @@ pub(crate) struct LogLines {
     waited: bool,
     claimed: BTreeMap<TopicPartition, i64>,
     live: Arc<LiveSink>,
-    open_transactions: OpenTransactions,
-    catch_up: CatchUp,
+    open_transactions: OpenTransactionTracker,
+    catch_up: CatchUpTracker,
     /// The result that the sink returns once it has drained.
     pub(crate) ending: Option<Ended>,
 }
 
-impl LogLines {
+impl StatusLogger {
     pub(crate) fn new(settings: &SinkConfig, checked: &Checked, live: &Arc<LiveSink>) -> Self {
         let prefix = format!("{}: ", settings.name);
         let mut targets: Vec<&str> =
@@ -57,8 +57,8 @@ impl LogLines {
             waited: false,
             claimed: BTreeMap::new(),
             live: Arc::clone(live),
-            open_transactions: OpenTransactions::default(),
-            catch_up: CatchUp::new(),
+            open_transactions: OpenTransactionTracker::default(),
+            catch_up: CatchUpTracker::new(),
             ending: None,
         }
     }
@@ -79,7 +79,12 @@ impl LogLines {
                  coordinator is not answering. An unanswered join is retried after max.poll.interval.ms",
                 self.group
             );
-            self.live.standstills().hints(Scope::Sink, Cause::Group, &reason, Instant::now());
+            self.live.stall_table().raise_delayed_stall(
+                StallScope::Sink,
+                StallCause::Group,
+                &reason,
+                Instant::now(),
+            );
         }
         if !self.joined && !self.waited && self.started.elapsed() > GROUP_SLOW {
             self.waited = true;
@@ -94,14 +99,14 @@ impl LogLines {
     pub(crate) fn claimed(&mut self, place: &TopicPartition, offset: i64) {
         tracing::debug!("{place} claimed at offset {offset}");
         // A partition that is retried repeatedly is logged only the first time.
-        if !self.live.standstills().holds(&place.into(), Cause::Table) && !self.live.is_of_relay() {
+        if !self.live.stall_table().holds(&place.into(), StallCause::Table) && !self.live.is_of_relay() {
             self.claimed.insert(place.clone(), offset);
         }
     }
 
     /// Raises a stall for a partition that fails while others continue. It is logged at the start and when
     /// the error changes, but not for each attempt.
-    pub(crate) fn sick(
+    pub(crate) fn report_failure(
         &self,
         place: &TopicPartition,
         reason: &str,
@@ -111,21 +116,21 @@ impl LogLines {
         // Without a SQLSTATE, the text identifies the problem. A changed number alone does not make a new
         // one.
         let kind = sql_state.unwrap_or_else(|| reason.chars().filter(|c| !c.is_ascii_digit()).collect());
-        self.live.stands(place.into(), Cause::Table, &kind, reason, outlook);
+        self.live.raise_stall(place.into(), StallCause::Table, &kind, reason, outlook);
     }
 
     /// Clears a partition's stalls, because it has stored records or has caught up.
-    pub(crate) fn moves(&self, place: &TopicPartition) {
-        let scope = Scope::from(place);
-        self.live.moves(&scope, Cause::Table);
-        self.live.moves(&scope, Cause::Topic);
+    pub(crate) fn on_progress(&self, place: &TopicPartition) {
+        let scope = StallScope::from(place);
+        self.live.clear_stall(&scope, StallCause::Table);
+        self.live.clear_stall(&scope, StallCause::Topic);
         // The writer logs the recovery from these causes itself.
-        self.live.standstills().moves(&scope, Cause::Database, Instant::now());
-        self.live.standstills().moves(&scope, Cause::Registry, Instant::now());
+        self.live.stall_table().clear_stall(&scope, StallCause::Database, Instant::now());
+        self.live.stall_table().clear_stall(&scope, StallCause::Registry, Instant::now());
     }
 
     /// Logs one line for a burst of claims, once all of them have finished.
-    pub(crate) fn settled(&mut self, settled: bool, partitions: &Partitions) {
+    pub(crate) fn settled(&mut self, settled: bool, partitions: &PartitionMachine) {
         if !settled || self.claimed.is_empty() {
             return;
         }
@@ -146,7 +151,7 @@ impl LogLines {
     }
 
     pub(crate) fn stored(&mut self, place: &TopicPartition, records: usize) {
-        self.moves(place);
+        self.on_progress(place);
         self.live.has_stored(Instant::now());
         self.catch_up.stored(records, Instant::now());
         if !self.live.is_of_relay() {
@@ -204,7 +209,7 @@ impl LogLines {
     pub(crate) fn halted(
         &mut self,
         place: &TopicPartition,
-        halt: &Halt,
+        halt: &PartitionHalt,
         stored: Option<i64>,
         running: usize,
         can_dead_letter: bool,
@@ -224,7 +229,7 @@ impl LogLines {
         let or_dead_letter = or_dead_letter.unwrap_or_default();
         let (topic, partition) = (&*place.topic, place.partition);
         match halt.state {
-            HaltState::Refused => tracing::error!(
+            HaltCategory::Refused => tracing::error!(
                 topic,
                 partition,
                 offset = stored,
@@ -232,7 +237,7 @@ impl LogLines {
                 halt.reason,
                 halt.after_refusal(name, &place.topic)
             ),
-            HaltState::Paused => {
+            HaltCategory::Paused => {
                 tracing::warn!(
                     topic,
                     partition,
@@ -241,7 +246,7 @@ impl LogLines {
                     halt.reason
                 );
             }
-            HaltState::Stopped if halt.bad_record => {
+            HaltCategory::Stopped if halt.bad_record => {
                 let offset = stored.unwrap_or(0);
                 let to_skip = format_args!("skip {name} {place} --expect {offset} --reason \"...\"");
                 let to_skip = command_hints::command(to_skip);
@@ -255,7 +260,7 @@ impl LogLines {
                     halt.reason
                 );
             }
-            HaltState::Flooded => {
+            HaltCategory::TooManyBadRecords => {
                 tracing::error!(
                     topic,
                     partition,
@@ -264,7 +269,7 @@ impl LogLines {
                     halt.reason
                 );
             }
-            HaltState::Stopped if halt.in_place => {
+            HaltCategory::Stopped if halt.in_place => {
                 tracing::error!(
                     topic,
                     partition,
@@ -273,7 +278,7 @@ impl LogLines {
                     halt.reason
                 );
             }
-            HaltState::Stopped => {
+            HaltCategory::Stopped => {
                 let (purpose, options) = match halt.needed_reset().zip(stored) {
                     Some((needed, stored)) => (needed.purpose(), needed.options(stored)),
                     // Without a stored offset, only the rows in the table show how far it was read.

@@ -6,13 +6,13 @@
 
 use super::*;
 use crate::model::store::UNCLAIMED;
-use crate::runtime::supervisor::standstill::Note;
+use crate::runtime::supervisor::stalls::StallNote;
 
 /// The delay before the next attempt after a write has failed.
 const AGAIN_AFTER: Duration = Duration::from_secs(3);
 
 /// Where the reason for a stall is stored: in the offset row or as an event.
-enum Slip {
+enum StatusTarget {
     Row(ClaimNumber, Fence),
     Event(EventRow),
 }
@@ -24,62 +24,62 @@ impl<S: Store> Supervisor<S> {
         if is_busy || self.stopping.is_some() {
             return;
         }
-        let notes = self.live.standstills().notes(Instant::now());
-        let slips: Vec<(Note, Slip)> =
-            notes.into_iter().filter_map(|note| Some((note.clone(), self.slip(&note)?))).collect();
-        if !slips.is_empty() {
+        let notes = self.live.stall_table().notes(Instant::now());
+        let targets: Vec<(StallNote, StatusTarget)> =
+            notes.into_iter().filter_map(|note| Some((note.clone(), self.target(&note)?))).collect();
+        if !targets.is_empty() {
             let (store, seen) = (Arc::clone(&self.store), self.observations.clone());
-            self.noting = Some(tokio::spawn(take_notes(store, slips, seen)).abort_handle());
+            self.noting = Some(tokio::spawn(store_notes(store, targets, seen)).abort_handle());
         }
     }
 
     /// Returns where to store a stall reason. Returns `None` for a partition between two attempts, whose
     /// reason is stored during the next one.
-    fn slip(&self, note: &Note) -> Option<Slip> {
+    fn target(&self, note: &StallNote) -> Option<StatusTarget> {
         let partition = self.partitions.get(&note.place);
         if let Some(ours) = partition.filter(|partition| partition.writer().is_some())
             && let Some(fence) = ours.fence
         {
-            return Some(Slip::Row(ours.claim, fence));
+            return Some(StatusTarget::Row(ours.claim, fence));
         }
         let reason = note.reason.clone().filter(|_| note.unclaimed)?;
         let stored = partition.and_then(|partition| partition.stored);
         let place = note.place.clone();
         let event = EventRow { place, kind: UNCLAIMED, old_offset: stored, new_offset: stored, reason };
-        Some(Slip::Event(event))
+        Some(StatusTarget::Event(event))
     }
 
     /// Records that a reason was stored, unless a newer claim has rewritten the row and may have erased it.
     pub(super) fn noted(&self, place: &TopicPartition, claim: Option<ClaimNumber>, reason: Option<String>) {
         if claim.is_none_or(|claim| self.partitions.is_current(place, claim)) {
-            self.live.standstills().noted(place, reason);
+            self.live.stall_table().noted(place, reason);
         }
     }
 }
 
-async fn take_notes<S: Store>(
+async fn store_notes<S: Store>(
     store: Arc<S>,
-    slips: Vec<(Note, Slip)>,
+    targets: Vec<(StallNote, StatusTarget)>,
     observations: UnboundedSender<Observation>,
 ) {
     let mut refused = false;
-    for (Note { place, reason, .. }, slip) in slips {
+    for (StallNote { place, reason, .. }, target) in targets {
         let noting = async {
-            match &slip {
-                Slip::Row(_, fence) => {
+            match &target {
+                StatusTarget::Row(_, fence) => {
                     let state = if reason.is_some() { "blocked" } else { "running" };
                     store.note_state(&place, *fence, state, reason.as_deref(), None).await
                 }
-                Slip::Event(event) => store.record(event).await,
+                StatusTarget::Event(event) => store.record(event).await,
             }
         };
         let Ok(Ok(())) = tokio::time::timeout(NOTE_MAX, noting).await else {
             refused = true;
             continue;
         };
-        let claim = match slip {
-            Slip::Row(claim, _) => Some(claim),
-            Slip::Event(_) => None,
+        let claim = match target {
+            StatusTarget::Row(claim, _) => Some(claim),
+            StatusTarget::Event(_) => None,
         };
         let _ = observations.send(Observation::Noted(place, claim, reason));
     }

@@ -1,8 +1,8 @@
 //! Starts a supervisor session: the Kafka client, its writers and the background tasks.
 
 use super::*;
+use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::handover;
-use crate::runtime::supervisor::strangers::Strangers;
 
 impl<S: Store> Supervisor<S> {
     /// Starts the Kafka client, the writers and the background tasks.
@@ -18,15 +18,15 @@ impl<S: Store> Supervisor<S> {
         shutdown: Receiver<bool>,
     ) -> Result<Self, Failure> {
         let (events, kafka) = unbounded_channel();
-        let (brought_tx, brought) = unbounded_channel();
-        let (said_tx, said) = unbounded_channel();
+        let (claim_results_tx, claim_results) = unbounded_channel();
+        let (writer_messages_tx, writer_messages) = unbounded_channel();
         let (seen_tx, seen) = unbounded_channel();
         let partitions = checked.partitions.values().map(|count| usize::try_from(*count).unwrap_or(0)).sum();
         let subscription = checked.subscription.clone();
         let topics = subscription.topics();
         let no_topic_yet = topics.is_empty();
         let properties = settings.properties().map_err(Failure::fatal)?;
-        let credentials = Credentials::new(properties.clone());
+        let credentials = ClientCredentials::new(properties.clone());
         let consumer = settings.consumer(&topics, partitions, &properties);
         let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
         let (consumer, queues) =
@@ -40,9 +40,9 @@ impl<S: Store> Supervisor<S> {
             policy: settings.on_bad_record,
             bad_records_max: settings.bad_records_max,
             schemas: settings.schemas.clone(),
-            inbox: settings.dedupe.as_ref().map(|dedupe| writer::Inbox::new(dedupe, &settings.group)),
-            told: Arc::default(),
-            tells_ends: settings.until_end,
+            inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
+            bad_record_log: Arc::default(),
+            reports_ends: settings.until_end,
         };
         let mut writers = Vec::new();
         for (index, queue) in queues.into_iter().enumerate() {
@@ -53,7 +53,7 @@ impl<S: Store> Supervisor<S> {
                 store,
                 config,
                 writer_settings.clone(),
-                said_tx.clone(),
+                writer_messages_tx.clone(),
             )?);
         }
         live.set_topics(topics.len());
@@ -67,40 +67,40 @@ impl<S: Store> Supervisor<S> {
             topics: settings.selection()?,
             subscription: subscription.clone(),
             mirror: checked.handover.own.clone(),
-            begun: checked.begun.clone(),
-            unidentified: checked.unidentified.clone(),
-            waiting: Waiting::default(),
+            claimed_topics: checked.claimed_topics.clone(),
+            topics_without_id: checked.topics_without_id.clone(),
+            waiting: LockWaitPermits::default(),
             reading: tokio::sync::Mutex::default(),
-            ranges: Ranges::new(settings.dead_letter_ranges.clone()),
-            current: Current::default(),
+            ranges: DeadLetterRangeCache::new(settings.dead_letter_ranges.clone()),
+            current: CurrentClaims::default(),
             live: Arc::clone(live),
-            brought: brought_tx,
+            claim_results: claim_results_tx,
             call_max: settings.call_max(),
         });
-        let looked = Looked::default();
+        let watch_list = SharedWatchList::default();
         let watcher = watch(
             Arc::clone(store),
             checked.monitor.clone(),
-            looked.clone(),
+            watch_list.clone(),
             seen_tx.clone(),
             Arc::clone(live),
         );
-        let strangers = Strangers {
+        let foreign_members = ForeignMemberWatcher {
             store: Arc::clone(store),
             monitor: checked.monitor.clone(),
             group: Arc::clone(&settings.group),
             client: properties.get("client.id").cloned().unwrap_or_else(|| kafka::CLIENT_ID.to_owned()),
             subscription: subscription.clone(),
-            looked: looked.clone(),
-            seen: seen_tx.clone(),
+            watch_list: watch_list.clone(),
+            to_supervisor: seen_tx.clone(),
         };
         let mut watchers =
-            vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(strangers.watch()).abort_handle()];
-        let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), looked.clone());
+            vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(foreign_members.watch()).abort_handle()];
+        let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());
         watchers.push(tokio::spawn(SwapWatcher::new(settings, store).watch()).abort_handle());
         if let Some(dedupe) = &settings.dedupe {
-            let expiry = Expiry::new(dedupe, store, checked).watch(looked.clone());
+            let expiry = EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());
         }
         if checked.handover.old.is_some() || checked.handover.own.is_some() {
@@ -108,18 +108,18 @@ impl<S: Store> Supervisor<S> {
             watchers.push(tokio::spawn(rivals).abort_handle());
         }
         if !claimer.topics.patterns().is_empty() {
-            let arrivals = NewTopics::<S, K> {
+            let arrivals = NewTopicWatcher::<S, K> {
                 settings: settings.clone(),
                 topics: claimer.topics.clone(),
                 store: Arc::clone(store),
                 config: Arc::clone(config),
                 checked: Arc::clone(checked),
                 live: Arc::clone(live),
-                seen: seen_tx.clone(),
+                to_supervisor: seen_tx.clone(),
             };
             watchers.push(tokio::spawn(arrivals.watch()).abort_handle());
         }
-        let mut log_lines = LogLines::new(settings, checked, live);
+        let mut status_logger = StatusLogger::new(settings, checked, live);
         if no_topic_yet {
             tracing::info!(
                 "{}: no topic matches {} yet; a matching topic that is created later will be read from its \
@@ -127,39 +127,44 @@ impl<S: Store> Supervisor<S> {
                 settings.name,
                 settings.topics.join(", ")
             );
-            log_lines.joined();
+            status_logger.joined();
         }
         Ok(Self {
             store: Arc::clone(store),
             live: Arc::clone(live),
             shutdown,
-            inboxes: Some(Inboxes { kafka, writers: said, claims: brought, observations: seen }),
+            channels: Some(SupervisorChannels {
+                kafka,
+                writers: writer_messages,
+                claims: claim_results,
+                observations: seen,
+            }),
             observations: seen_tx,
             consumer,
             mirror,
-            partitions: Partitions::new(writers.len()),
+            partitions: PartitionMachine::new(writers.len()),
             writers,
             claimer,
-            looked,
+            watch_list,
             watchers,
             completing: None,
             subscription,
             no_topic_yet,
             active: HashSet::new(),
             topic_ids: HashMap::new(),
-            foreign_key_waits: ForeignKeyWaits::new(settings.foreign_key_wait),
-            outside_changes: OutsideChanges::default(),
+            foreign_key_waits: ForeignKeyWaitTracker::new(settings.foreign_key_wait),
+            outside_changes: ExternalChangeDetector::default(),
             awaited: HashMap::new(),
             revoke: None,
             search: None,
-            rebalance_stalls: RebalanceStalls::default(),
-            fetch_stalls: FetchStalls::of(&settings.kafka),
+            rebalance_stalls: RebalanceStallTimer::default(),
+            fetch_stalls: FetchStallDetector::from_properties(&settings.kafka),
             joined: no_topic_yet,
-            given_up: false,
+            was_evicted: false,
             stopping: None,
-            over: None,
+            session_end: None,
             held: HashMap::new(),
-            log_lines,
+            status_logger,
             began: Instant::now(),
             ends: checked.ends.clone(),
             left_out: checked.left_out.keys().cloned().collect(),

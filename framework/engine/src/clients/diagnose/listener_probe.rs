@@ -7,21 +7,22 @@ use crate::clients::diagnose;
 const API_VERSIONS: i16 = 18;
 const SASL_HANDSHAKE: i16 = 17;
 /// The correlation id of our requests. Only a Kafka broker repeats it in its response.
-const NUMBER: i32 = 0x6f6e_6365;
+const CORRELATION_ID: i32 = 0x6f6e_6365;
 /// The error code `UNSUPPORTED_SASL_MECHANISM`, which comes with the list of supported mechanisms.
 const UNSUPPORTED: i16 = 33;
 
 /// Returns whether a broker answers without TLS.
-pub(crate) fn in_plain(host: &str, port: u16) -> bool {
+pub(crate) fn answers_plaintext(host: &str, port: u16) -> bool {
     let Ok(mut stream) = diagnose::reach(host, port) else { return false };
-    diagnose::ask(&mut stream, &question(API_VERSIONS, &[])).is_some_and(|answer| body(&answer).is_some())
+    diagnose::ask(&mut stream, &request(API_VERSIONS, &[])).is_some_and(|answer| body(&answer).is_some())
 }
 
 /// Returns whether a listener completes a TLS handshake, or rejects it in a way that only a TLS server does.
-pub(crate) fn through_tls(host: &str, port: u16) -> bool {
+pub(crate) fn answers_tls(host: &str, port: u16) -> bool {
     let Ok(stream) = diagnose::reach(host, port) else { return false };
-    let met = diagnose::meet(stream, host, &diagnose::Files::default(), diagnose::Verify::Nothing);
-    matches!(met, diagnose::Met::Fine | diagnose::Met::Refused)
+    let probe_result =
+        diagnose::probe_tls(stream, host, &diagnose::TlsFiles::default(), diagnose::TlsVerification::Nothing);
+    matches!(probe_result, diagnose::TlsProbeResult::Accepted | diagnose::TlsProbeResult::Refused)
 }
 
 /// Returns the SASL mechanisms that a listener supports, or `None` if it has no SASL or does not answer.
@@ -30,22 +31,22 @@ pub(crate) fn mechanisms(host: &str, port: u16, with_tls: bool) -> Option<String
     let name = b"NONE-OF-YOURS";
     let mut asked = (name.len() as i16).to_be_bytes().to_vec();
     asked.extend(name);
-    let question = question(SASL_HANDSHAKE, &asked);
+    let request = request(SASL_HANDSHAKE, &asked);
     let mut stream = diagnose::reach(host, port).ok()?;
     let answer = if with_tls {
-        diagnose::ask_unverified(stream, host, &question)?
+        diagnose::ask_unverified(stream, host, &request)?
     } else {
-        diagnose::ask(&mut stream, &question)?
+        diagnose::ask(&mut stream, &request)?
     };
     listed(body(&answer)?)
 }
 
 /// Builds a framed Kafka request of version 0 without a client id.
-fn question(key: i16, body: &[u8]) -> Vec<u8> {
+fn request(key: i16, body: &[u8]) -> Vec<u8> {
     let mut request = Vec::new();
     request.extend(key.to_be_bytes());
     request.extend(0_i16.to_be_bytes());
-    request.extend(NUMBER.to_be_bytes());
+    request.extend(CORRELATION_ID.to_be_bytes());
     request.extend((-1_i16).to_be_bytes());
     request.extend(body);
     let mut framed = (request.len() as i32).to_be_bytes().to_vec();
@@ -56,7 +57,7 @@ fn question(key: i16, body: &[u8]) -> Vec<u8> {
 /// Returns the body of a response, after its length and correlation id.
 pub(crate) fn body(answer: &[u8]) -> Option<&[u8]> {
     let rest = answer.get(4..)?;
-    rest.strip_prefix(&NUMBER.to_be_bytes())
+    rest.strip_prefix(&CORRELATION_ID.to_be_bytes())
 }
 
 pub(crate) fn listed(body: &[u8]) -> Option<String> {
@@ -83,7 +84,7 @@ mod tests {
     #[test]
     fn a_list_of_mechanisms_is_read_and_anything_else_is_not() {
         let mut answer = vec![0, 0, 0, 0];
-        answer.extend(NUMBER.to_be_bytes());
+        answer.extend(CORRELATION_ID.to_be_bytes());
         answer.extend([0, 33, 0, 0, 0, 2, 0, 5]);
         answer.extend(b"PLAIN");
         answer.extend([0, 2]);
