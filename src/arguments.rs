@@ -192,15 +192,17 @@ pub(crate) enum Verb {
     ///
     /// A dead letter is a bad record that was saved in the table oncesink_dead_letters.
     ///
-    /// For a relay, list, show and replay work on the table oncesink_dead_events. Select its events by
-    /// position or by topic, after the name of the relay.
+    /// A relay saves the events that it cannot publish in the table oncesink_dead_events. The subcommands
+    /// `list`, `show` and `replay` also work on these events. To select events, give the name of the relay,
+    /// followed by positions or topics.
     #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
     DeadLetters(DeadLetters),
 
     /// Confirm a change of the dedupe option, and keep or delete the stored event IDs
     ///
-    /// A sink does not start if its stored event IDs were read from another header or field than the one
-    /// that dedupe names. Stop all processes of the sink before you run this command.
+    /// The `dedupe` option names the header or field that contains the event ID. A sink does not start if its
+    /// stored event IDs were read from a different header or field. Stop all processes of the sink before you
+    /// run this command.
     #[command(subcommand, after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
     Dedupe(Dedupe),
 
@@ -257,7 +259,7 @@ pub(crate) enum DeadLetters {
 
         /// Replay a dead letter even if a newer record with the same key was or may have been written. The
         /// dead letter then overwrites the newer data. For a relay, replay an event even if an earlier event
-        /// of its aggregate stays dead
+        /// of the same aggregate remains in oncesink_dead_events
         #[arg(long)]
         force: bool,
 
@@ -305,9 +307,9 @@ pub(crate) struct Discard {
 
     /// An explanation, which is recorded in the table oncesink_events
     ///
-    /// --reason <CODE> together with --why is the same as --code.
+    /// If you give the explanation with --why instead, --reason takes a reason code and has the same effect
+    /// as --code.
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
-    #[allow(rustdoc::invalid_html_tags)]
     pub(crate) reason: Option<String>,
 
     /// Another way to give the explanation
@@ -490,8 +492,9 @@ pub(crate) struct Reset {
     #[arg(required = true, value_name = "PLACE")]
     pub(crate) places: Vec<String>,
 
-    /// The new position: earliest, latest, an offset, or a time such as 2026-11-01T00:00:00Z. After renaming
-    /// a sink or its table, use stored to keep the current offsets. The default is the sink's start option
+    /// The new position: `earliest`, `latest`, an offset, or a time such as 2026-11-01T00:00:00Z. After
+    /// renaming a sink or its table, use the value `stored` to keep the current offsets. The default is the
+    /// sink's `start` option
     #[arg(long, value_name = "POSITION", value_parser = target)]
     pub(crate) to: Option<Target>,
 

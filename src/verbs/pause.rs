@@ -25,7 +25,7 @@ use crate::terminal::escaped;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Pause {
     /// The partitions to pause, as TOPIC/PARTITION or TOPIC. The default is the whole sink or relay. If there
-    /// are several, put its name first
+    /// are several sinks or relays, put the name of the sink or relay first
     #[arg(value_name = "PLACE")]
     places: Vec<String>,
 

@@ -24,8 +24,8 @@ pub(crate) struct Resume {
     #[arg(value_name = "PLACE")]
     places: Vec<String>,
 
-    /// Save the bad records that are in these partitions now as dead letters, whatever on_bad_record and
-    /// bad_records_max say. Good records are written as usual
+    /// Save bad records as dead letters, regardless of on_bad_record and bad_records_max. This applies only
+    /// to the records that the partitions already contain. Good records are written as usual
     #[arg(long)]
     dead_letter: bool,
 

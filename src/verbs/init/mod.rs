@@ -53,7 +53,8 @@ pub(crate) struct Init {
     offsets: bool,
 
     /// Also create the target tables and the offsets table. Without this flag, init does not connect to the
-    /// database. If the same command has already written the files, this runs the SQL file with your changes
+    /// database. If you repeat an earlier `init` command with this flag, it runs the existing SQL file,
+    /// including any changes that you have made to that file
     #[arg(long)]
     create: bool,
 }

@@ -33,8 +33,8 @@ pub(crate) struct Test {
     #[arg(long, value_name = "FILE")]
     records: PathBuf,
 
-    /// Read each line as a whole record: an object with the member value and, optionally, key, headers,
-    /// topic, partition, offset and timestamp
+    /// Read each line as a JSON object that describes a whole record. The member `value` is required. The
+    /// members `key`, `headers`, `topic`, `partition`, `offset` and `timestamp` are optional
     #[arg(long)]
     whole: bool,
 

@@ -198,9 +198,9 @@ pub const LIST: &[Metric] = &[
     counter(
         names::WRITE_GAPS,
         &["group", "topic"],
-        "Times that records which had been read were missing from the records to be written. Only a bug can \
-         cause such a gap, so this counter should stay 0. If a gap occurs, the partition stops before the \
-         gap.",
+        "Times that records were lost after they were read and before they reached a transaction. Only a bug \
+         can cause such a gap, so this counter should stay 0. If a gap occurs, the partition stops before \
+         the gap.",
     ),
     histogram(
         names::TRANSACTION_SECONDS,
