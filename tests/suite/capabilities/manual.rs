@@ -31,7 +31,9 @@ oncesink refuses to start with an unsupported mode or option. All
 "#;
 
 const OTHER_MODES: &str = "
-A mapping that has `newer` or a sum can omit `delete`. The modes
+Even where the table says that `delete` is required, you can omit it if the mapping sets the option
+[`newer`](../guides/upserts-and-deletes.md#ignoring-out-of-order-records) or
+[`add`](../guides/sums-and-custom-sql.md#keeping-running-totals). The modes
 [`replace` and `skip`](../guides/filtering-and-routing.md) work on every database.
 ";
 
@@ -40,7 +42,8 @@ const COLUMN_TYPES: &str = "
 
 A target table can have columns of an unsupported type, as long as no record has a value for them.
 In the lists below, \"As key\" shows whether a column of that type can be named in the `key` option.
-The target table always needs a unique index on exactly the key columns.
+If a mapping has key columns, the target table needs a unique index on exactly those columns, except
+in `replace` mode.
 
 The pages for [Postgres](../../connectors/postgres/README.md),
 [MySQL and MariaDB](../../connectors/mysql/README.md) and
