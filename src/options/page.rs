@@ -58,6 +58,9 @@ fn name(kind: &Type) -> String {
             Type::Section(title) => format!("list of [tables](#{})", anchor(title)),
             item => format!("list of {}s", name(item)),
         },
+        Type::Map(values) if matches!(values[..], [Type::Any]) => {
+            "table whose values can have any type".to_owned()
+        }
         Type::Map(values) => format!("table in which each value is a {}", alternatives(values)),
     }
 }
