@@ -51,7 +51,7 @@ pub(crate) enum DeadLettersCommand {
 
         /// Replay a dead letter even if a newer record with the same key was or may have been written. The
         /// dead letter then overwrites the newer data. For a relay, replay an event even if an earlier event
-        /// of its aggregate stays dead
+        /// of the same aggregate remains in oncesink_dead_events
         #[arg(long)]
         force: bool,
 
@@ -75,9 +75,9 @@ pub(crate) struct DiscardArgs {
 
     /// An explanation, which is recorded in the table oncesink_events
     ///
-    /// --reason <CODE> together with --why is the same as --code.
+    /// If you give the explanation with --why instead, --reason takes a reason code and has the same effect
+    /// as --code.
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
-    #[allow(rustdoc::invalid_html_tags)]
     pub(crate) reason: Option<String>,
 
     /// Another way to give the explanation

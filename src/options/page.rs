@@ -58,6 +58,9 @@ fn name(kind: &OptionValueType) -> String {
             OptionValueType::OptionSection(title) => format!("list of [tables](#{})", anchor(title)),
             item => format!("list of {}s", name(item)),
         },
+        OptionValueType::Map(values) if matches!(values[..], [OptionValueType::Any]) => {
+            "table whose values can have any type".to_owned()
+        }
         OptionValueType::Map(values) => format!("table in which each value is a {}", alternatives(values)),
     }
 }
