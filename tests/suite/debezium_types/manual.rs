@@ -86,7 +86,7 @@ fn case_notes(case: &Case) -> Vec<String> {
     for (database, target) in DATABASES.into_iter().zip(case.targets()) {
         let needs = [target.needs, target.with_schema].concat();
         let note = match target.rejected {
-            Some(advice) => format!("the record is bad; {advice}"),
+            Some(advice) => format!("oncesink rejects the record; {advice}"),
             None if !needs.is_empty() => format!("set {}", codes(&needs)),
             None if target.undetected => "a missing option is not detected".to_owned(),
             None => continue,
