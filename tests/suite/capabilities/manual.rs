@@ -31,7 +31,7 @@ oncesink refuses to start with an unsupported mode or option. All
 "#;
 
 const OTHER_MODES: &str = "
-Even where the table says that `delete` is required, you can omit it if the mapping sets the option
+In the modes `upsert` and `update`, you can omit `delete` if the mapping sets the option
 [`newer`](../guides/upserts-and-deletes.md#ignoring-out-of-order-records) or
 [`add`](../guides/sums-and-custom-sql.md#keeping-running-totals). The modes
 [`replace` and `skip`](../guides/filtering-and-routing.md) work on every database.
