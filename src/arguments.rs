@@ -202,15 +202,17 @@ pub(crate) enum CliCommand {
     ///
     /// A dead letter is a bad record that was saved in the table oncesink_dead_letters.
     ///
-    /// For a relay, list, show and replay work on the table oncesink_dead_events. Select its events by
-    /// position or by topic, after the name of the relay.
+    /// A relay saves the events that it cannot publish in the table oncesink_dead_events. The subcommands
+    /// `list`, `show` and `replay` also work on these events. To select events, give the name of the relay,
+    /// followed by positions or topics.
     #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
     DeadLetters(DeadLettersCommand),
 
     /// Confirm a change of the dedupe option, and keep or delete the stored event IDs
     ///
-    /// A sink does not start if its stored event IDs were read from another header or field than the one
-    /// that dedupe names. Stop all processes of the sink before you run this command.
+    /// The `dedupe` option names the header or field that contains the event ID. A sink does not start if its
+    /// stored event IDs were read from a different header or field. Stop all processes of the sink before you
+    /// run this command.
     #[command(subcommand, after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
     Dedupe(DedupeCommand),
 

@@ -38,8 +38,9 @@ pub(crate) struct ResetArgs {
     #[arg(required = true, value_name = "PLACE")]
     pub(crate) places: Vec<String>,
 
-    /// The new position: earliest, latest, an offset, or a time such as 2026-11-01T00:00:00Z. After renaming
-    /// a sink or its table, use stored to keep the current offsets. The default is the sink's start option
+    /// The new position: `earliest`, `latest`, an offset, or a time such as 2026-11-01T00:00:00Z. After
+    /// renaming a sink or its table, use the value `stored` to keep the current offsets. The default is the
+    /// sink's `start` option
     #[arg(long, value_name = "POSITION", value_parser = parse_position)]
     pub(crate) to: Option<ResetPosition>,
 

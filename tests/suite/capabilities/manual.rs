@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use oncesink::plan::Mode;
-use oncesink::plan::capability::{self, Choice, Class, Goes, Holds, Row, Target};
+use oncesink::plan::capability::{self, Choice, Class, OptionRule, Row, Support, Target};
 
 use crate::behaviour;
 
@@ -31,7 +31,9 @@ oncesink refuses to start with an unsupported mode or option. All
 "#;
 
 const OTHER_MODES: &str = "
-A mapping that has `newer` or a sum can omit `delete`. The modes
+In the modes `upsert` and `update`, you can omit `delete` if the mapping sets the option
+[`newer`](../guides/upserts-and-deletes.md#ignoring-out-of-order-records) or
+[`add`](../guides/sums-and-custom-sql.md#keeping-running-totals). The modes
 [`replace` and `skip`](../guides/filtering-and-routing.md) work on every database.
 ";
 
@@ -40,7 +42,8 @@ const COLUMN_TYPES: &str = "
 
 A target table can have columns of an unsupported type, as long as no record has a value for them.
 In the lists below, \"As key\" shows whether a column of that type can be named in the `key` option.
-The target table always needs a unique index on exactly the key columns.
+If a mapping has key columns, the target table needs a unique index on exactly those columns, except
+in `replace` mode.
 
 The pages for [Postgres](../../connectors/postgres/README.md),
 [MySQL and MariaDB](../../connectors/mysql/README.md) and
@@ -92,10 +95,12 @@ fn capitalized(text: &str) -> String {
 }
 
 /// Returns the explanation of a cell as a sentence, if it has one.
-fn note(holds: Holds) -> Option<String> {
+fn note(holds: Support) -> Option<String> {
     match holds {
-        Holds::Yes => None,
-        Holds::With(why) | Holds::No(why) | Holds::Absent(why) => Some(format!("{}.", capitalized(why))),
+        Support::Yes => None,
+        Support::With(why) | Support::No(why) | Support::Absent(why) => {
+            Some(format!("{}.", capitalized(why)))
+        }
     }
 }
 
@@ -121,11 +126,11 @@ fn comparison(text: &mut String, heading: &str, rows: &[(String, Row)]) {
     }
 }
 
-const fn requirement(goes: Goes) -> &'static str {
+const fn requirement(goes: OptionRule) -> &'static str {
     match goes {
-        Goes::Must => "Required",
-        Goes::May => "Optional",
-        Goes::Not => "Not allowed",
+        OptionRule::Must => "Required",
+        OptionRule::May => "Optional",
+        OptionRule::Not => "Not allowed",
     }
 }
 
@@ -137,8 +142,11 @@ fn modes(text: &mut String) {
     text.push_str("| Mode | `key` | `delete` | Tombstones can delete rows |\n|---|---|---|---|\n");
     for mode in Mode::ALL {
         let rules = capability::rules(*mode);
-        let cells =
-            [requirement(rules.key), requirement(rules.delete), yes_or_no(rules.tombstone != Goes::Not)];
+        let cells = [
+            requirement(rules.key),
+            requirement(rules.delete),
+            yes_or_no(rules.tombstone != OptionRule::Not),
+        ];
         let _ = writeln!(text, "| `{}` | {} |", mode.name(), cells.join(" | "));
     }
     text.push_str(OTHER_MODES);

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
 use super::changes::{Changes, RecordAt};
-use super::encode::{Planned, append_key};
-use super::equal_keys::Same;
-use super::fold::{Counted, Entry, Fold, Folded, Need};
+use super::encode::{EncodedBatch, append_key};
+use super::equal_keys::EqualKeys;
+use super::fold::{CountedRecord, FoldInput, FoldOutcome, KeyFolder, RowOp};
 use super::rows::{Groups, RowAt};
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
@@ -24,14 +24,14 @@ use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
-const DENSITY: usize = 2;
+const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
 
 /// The changes that the current stage has collected for one target.
-struct Work<'m, T> {
+struct TargetStage<'m, T> {
     mapping: &'m Mapping<T>,
     groups: Groups,
     /// `None` if the rows are not folded by key.
-    fold: Option<Fold>,
+    fold: Option<KeyFolder>,
     /// The order of the rows across groups. It is kept for `insert-ignore` if no key shows which rows
     /// conflict.
     order: Vec<RowAt>,
@@ -42,9 +42,9 @@ struct Work<'m, T> {
     has_deletes: bool,
 }
 
-impl<'m, T: Table> Work<'m, T> {
-    fn new(mapping: &'m Mapping<T>, room: usize) -> Self {
-        let (groups, fold) = (Groups::with_room(room), Fold::of(mapping));
+impl<'m, T: Table> TargetStage<'m, T> {
+    fn new(mapping: &'m Mapping<T>, capacity: usize) -> Self {
+        let (groups, fold) = (Groups::with_capacity(capacity), KeyFolder::new(mapping));
         Self {
             mapping,
             groups,
@@ -60,13 +60,13 @@ impl<'m, T: Table> Work<'m, T> {
     fn finish(self) -> Changes {
         let changes = match self.fold {
             Some(fold) => fold.finish(self.mapping, self.groups),
-            None => Changes::all(self.groups, self.order, self.sources),
+            None => Changes::from_all_rows(self.groups, self.order, self.sources),
         };
         Changes { truncate: self.truncate, merge: self.mapping.merge.clone(), ..changes }
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
-    fn spares(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
+    fn leaves_row_alone(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
         let is_comparable = self.mapping.key == mapping.key
             && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
         is_comparable
@@ -77,60 +77,60 @@ impl<'m, T: Table> Work<'m, T> {
 }
 
 /// Encodes the records of a batch and sorts their changes into stages.
-pub(crate) struct Stages<'m, T> {
+pub(crate) struct StageBuilder<'m, T> {
     /// The changes of the current stage, indexed by target.
-    open: Vec<Option<Work<'m, T>>>,
+    open: Vec<Option<TargetStage<'m, T>>>,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
     ordered: Option<&'m TopicRoutes<T>>,
     done: Vec<(usize, Changes)>,
-    same: &'m Same,
+    same: &'m EqualKeys,
     /// The number of bytes to reserve for the first target, which is usually the only one.
-    room: usize,
+    capacity: usize,
     /// The record counts of each batch part. `rows` has the number of rows that each part produced.
     counts: Vec<Counts>,
     rows: Vec<usize>,
     /// Whether any record had more than one step.
-    has_several: bool,
+    has_multi_step_record: bool,
     /// Whether a bad record has left some of its steps in the stage. Errors that those steps may have caused
     /// in other records are not reported.
-    is_spoilt: bool,
+    has_partial_record: bool,
     bad: Vec<BadRecord>,
     /// A buffer for the key of the current step.
     key: Vec<u8>,
 }
 
-impl<'m, T: Table> Stages<'m, T> {
-    pub(crate) fn new(targets: usize, batch: &Batch, same: &'m Same) -> Self {
+impl<'m, T: Table> StageBuilder<'m, T> {
+    pub(crate) fn new(targets: usize, batch: &Batch, same: &'m EqualKeys) -> Self {
         let parts = batch.parts().len();
         Self {
             open: (0..targets).map(|_| None).collect(),
             ordered: None,
             done: Vec::new(),
             same,
-            room: batch.bytes(),
+            capacity: batch.bytes(),
             counts: vec![Counts::default(); parts],
             rows: vec![0; parts],
-            has_several: false,
-            is_spoilt: false,
+            has_multi_step_record: false,
+            has_partial_record: false,
             bad: Vec::new(),
             key: Vec::new(),
         }
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
-    pub(crate) fn part(&mut self, topic: &'m TopicRoutes<T>, index: usize, part: &Part) {
+    pub(crate) fn encode_part(&mut self, topic: &'m TopicRoutes<T>, index: usize, part: &Part) {
         let ordered = Some(topic).filter(|topic| topic.mappings().nth(1).is_some());
         if ordered.map(std::ptr::from_ref) != self.ordered.map(std::ptr::from_ref) {
             self.end_stage();
             self.ordered = ordered;
         }
         let mut records = part.records();
-        while self.some(topic, index, &mut records) {}
+        while self.encode_chunk(topic, index, &mut records) {}
     }
 
     /// Encodes records until the arena of decoded text is full and should be freed. Returns whether records
     /// may remain.
-    fn some<'b>(
+    fn encode_chunk<'b>(
         &mut self,
         topic: &'m TopicRoutes<T>,
         index: usize,
@@ -143,19 +143,19 @@ impl<'m, T: Table> Stages<'m, T> {
             let mut steps = 0;
             let outcome = records.read(&record, |step, row| {
                 match step.action {
-                    _ if steps > 0 => self.has_several = true,
+                    _ if steps > 0 => self.has_multi_step_record = true,
                     RowAction::Delete | RowAction::Truncate => self.counts[index].deleted += 1,
                     _ => self.counts[index].records += 1,
                 }
                 self.rows[index] += usize::from(step.action == RowAction::Write);
-                self.step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
+                self.add_step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
                 steps += 1;
                 Ok(())
             });
             match outcome {
                 Ok(()) => self.counts[index].skipped += usize::from(steps == 0),
                 Err(bad) => {
-                    self.is_spoilt |= steps > 0;
+                    self.has_partial_record |= steps > 0;
                     self.bad.push(*bad);
                 }
             }
@@ -163,7 +163,7 @@ impl<'m, T: Table> Stages<'m, T> {
         true
     }
 
-    pub(crate) fn finish(mut self, batch: &Batch) -> Result<Planned, SinkError> {
+    pub(crate) fn finish(mut self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         if !self.bad.is_empty() {
             return Err(SinkError::Bad(self.bad));
         }
@@ -174,8 +174,8 @@ impl<'m, T: Table> Stages<'m, T> {
             written.add_rows(&part.topic_partition().topic, rows);
         }
         self.done.retain(|(_, changes)| !changes.is_empty());
-        self.done.iter_mut().for_each(|(_, changes)| changes.is_one_each &= !self.has_several);
-        Ok(Planned { targets: self.done, written })
+        self.done.iter_mut().for_each(|(_, changes)| changes.is_one_each &= !self.has_multi_step_record);
+        Ok(EncodedBatch { targets: self.done, written })
     }
 
     fn end_stage(&mut self) {
@@ -193,7 +193,7 @@ impl<'m, T: Table> Stages<'m, T> {
         self.done.append(&mut stage);
     }
 
-    fn step(
+    fn add_step(
         &mut self,
         topic: &'m TopicRoutes<T>,
         step: &RowStep<'_, '_, T>,
@@ -204,14 +204,18 @@ impl<'m, T: Table> Stages<'m, T> {
         let target = topic.targets[step.section];
         // A soft delete is an update of the row.
         let deletes = step.action != RowAction::Write && mapping.section.soft.is_none();
-        if self.must_wait(step, row, target, deletes)? {
+        if self.needs_new_stage(step, row, target, deletes)? {
             self.end_stage();
         }
         // The loop runs at most twice, because a new stage accepts any step.
         loop {
             let work = self.open[target].get_or_insert_with(|| {
                 let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
-                Work::new(mapping, std::mem::take(&mut self.room) * if is_binary { DENSITY } else { 1 })
+                TargetStage::new(
+                    mapping,
+                    std::mem::take(&mut self.capacity)
+                        * if is_binary { ROW_BYTES_PER_BINARY_BYTE } else { 1 },
+                )
             });
             *(if deletes { &mut work.has_deletes } else { &mut work.has_rows }) = true;
             if step.action == RowAction::Truncate {
@@ -235,10 +239,10 @@ impl<'m, T: Table> Stages<'m, T> {
             self.same.replace(target, key);
             let counted = step
                 .is_sole()
-                .then_some(Counted { part: from.part, deletes: step.action == RowAction::Delete });
-            let entry = Entry { key, from, counted, mapping, row };
+                .then_some(CountedRecord { part: from.part, deletes: step.action == RowAction::Delete });
+            let entry = FoldInput { key, from, counted, mapping, row };
             let folded = match at {
-                Some(at) => fold.put(&entry, at, need(step, row), &work.groups, &mut self.counts),
+                Some(at) => fold.put(&entry, at, row_op(step, row), &work.groups, &mut self.counts),
                 None => {
                     let cells = fold.delete_columns().iter().map(|column| row.encoded(step, *column));
                     let cells = cells.collect::<Result<Vec<_>, _>>()?;
@@ -246,8 +250,8 @@ impl<'m, T: Table> Stages<'m, T> {
                 }
             };
             match folded {
-                Folded::Apart => self.end_stage(),
-                Folded::Gone if !self.is_spoilt => {
+                FoldOutcome::NeedsNewStage => self.end_stage(),
+                FoldOutcome::RowDeleted if !self.has_partial_record => {
                     let message = format!(
                         "no row of {} has this key: it was deleted just before",
                         mapping.table.display()
@@ -259,14 +263,14 @@ impl<'m, T: Table> Stages<'m, T> {
                         None,
                     )));
                 }
-                Folded::In | Folded::Gone => return Ok(()),
+                FoldOutcome::Merged | FoldOutcome::RowDeleted => return Ok(()),
             }
         }
     }
 
     /// Returns whether a step needs a new stage, because the current stage would reorder it with a step that
     /// it depends on.
-    fn must_wait(
+    fn needs_new_stage(
         &self,
         step: &RowStep<'_, '_, T>,
         row: &RowBuilder<'_>,
@@ -290,7 +294,7 @@ impl<'m, T: Table> Stages<'m, T> {
         {
             let Some(Some(work)) = self.open.get(*other) else { continue };
             let matters = if Arc::ptr_eq(&work.mapping.table, &mapping.table) {
-                truncates || !work.spares(mapping, &row.key(step)?)
+                truncates || !work.leaves_row_alone(mapping, &row.key(step)?)
             } else {
                 // A custom statement may touch any row. A delete may touch the children of its row, unless
                 // the same record also clears those children.
@@ -317,7 +321,7 @@ fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut 
 }
 
 /// Returns what a step does if its row does not exist.
-fn need<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Need {
+fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> RowOp {
     let mapping = step.mapping;
     let is_whole = || {
         mapping
@@ -331,10 +335,10 @@ fn need<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Need {
         // A soft delete that arrives before its row inserts a row to hold its version, provided that it has
         // all required columns.
         RowAction::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => {
-            Need::Make
+            RowOp::Upsert
         }
-        RowAction::Delete => Need::IfThere,
-        _ if mapping.mode == Mode::Update || row.is_partial => Need::Must,
-        _ => Need::Make,
+        RowAction::Delete => RowOp::UpdateIfExists,
+        _ if mapping.mode == Mode::Update || row.is_partial => RowOp::Update,
+        _ => RowOp::Upsert,
     }
 }

@@ -34,7 +34,7 @@ impl<T: Table> Mappings<T> {
             for (index, column) in step.mapping.table.columns().iter().enumerate() {
                 row.encoded(step, index)?;
                 cells.extend(row.untyped_cell(step.mapping, index).map(|cell| {
-                    (column.name.clone(), shown(cell, &step.mapping.converters[index], row.arena))
+                    (column.name.clone(), format_cell(cell, &step.mapping.converters[index], row.arena))
                 }));
             }
             let stays = step.action == RowAction::Write || step.mapping.section.soft.is_some();
@@ -102,7 +102,7 @@ impl<T: Table> Mappings<T> {
 
 /// Formats a cell as JSON. A time whose unit comes from a schema or from `times` is shown as the resulting
 /// time.
-fn shown<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
+fn format_cell<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
     match (cell, converter.json_and_form(cell, arena)) {
         (Value::RawBytes(bytes), _) => format!("\\x{}", hex::encode(bytes)),
         (Value::NonFinite(value), _) => format!("\"{value:?}\""),

@@ -18,7 +18,7 @@ pub(crate) use self::debezium::is_hex;
 pub(crate) use self::document::convert_for_document;
 use crate::compat::capability::{Class, Target};
 use crate::compat::column::{Detail, NonFinite, Table, Takes};
-use crate::config::{Conversion, Times};
+use crate::config::{EpochUnitOption, ValueConversion};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::decode::document::Document;
@@ -35,8 +35,8 @@ pub(crate) struct ColumnConverter {
     pub(crate) class: Class,
     pub(crate) detail: Detail,
     pub(crate) form: Form,
-    pub(crate) conversion: Option<Conversion>,
-    pub(crate) times: Option<Times>,
+    pub(crate) conversion: Option<ValueConversion>,
+    pub(crate) times: Option<EpochUnitOption>,
     /// The option `non_finite = "null"`.
     pub(crate) nulls_non_finite: bool,
     /// The suffix of an instant that is written as text. MySQL rejects `Z`, and our sessions there use UTC.
@@ -91,7 +91,12 @@ impl<'b> ConversionContext<'_, 'b> {
 type Converted<'b> = Result<Value<'b>, Fault>;
 
 impl ColumnConverter {
-    pub(crate) fn new<T: Table>(table: &T, column: usize, form: Form, times: Option<Times>) -> Self {
+    pub(crate) fn new<T: Table>(
+        table: &T,
+        column: usize,
+        form: Form,
+        times: Option<EpochUnitOption>,
+    ) -> Self {
         let (detail, takes) = (table.detail(column), table.columns()[column].takes);
         let class = detail.element.or(table.target().and_then(|_| table.class(column)));
         let class = class.unwrap_or(match takes {
@@ -137,7 +142,7 @@ impl ColumnConverter {
     }
 
     /// Applies the column's option `as`.
-    pub(crate) fn read_as(&mut self, reading: Option<Reading>, conversion: Option<Conversion>) {
+    pub(crate) fn read_as(&mut self, reading: Option<Reading>, conversion: Option<ValueConversion>) {
         (self.form.reading, self.conversion) = (reading, conversion);
         self.is_idle &= conversion.is_none();
         self.takes_typed &= reading.is_none() && conversion.is_none();
@@ -244,7 +249,7 @@ impl ColumnConverter {
             Some(converted) => converted?,
             None => self.ordinary(value, schema, context)?,
         };
-        if self.conversion == Some(Conversion::Date) {
+        if self.conversion == Some(ValueConversion::Date) {
             self.day_only(converted, context.arena)
         } else {
             Ok(converted)
@@ -262,11 +267,11 @@ impl ColumnConverter {
     ) -> Converted<'b> {
         let (arena, is_debezium) = (context.arena, context.source.is_debezium());
         match (self.conversion, schema.map_or(&Encoding::Plain, |schema| &schema.encoding)) {
-            (Some(Conversion::Decimal(scale)), Encoding::Plain | Encoding::Bytes) => {
+            (Some(ValueConversion::Decimal(scale)), Encoding::Plain | Encoding::Bytes) => {
                 self.decode(value, &Encoding::Decimal(scale), arena)
             }
-            (Some(Conversion::Number), Encoding::Plain) => number_from_text(arena.json(value), arena),
-            (Some(Conversion::Unsigned), Encoding::Plain) => match value.as_i64() {
+            (Some(ValueConversion::Number), Encoding::Plain) => number_from_text(arena.json(value), arena),
+            (Some(ValueConversion::Unsigned), Encoding::Plain) => match value.as_i64() {
                 Some(signed) => Ok(Value::Uint(signed.cast_unsigned())),
                 None => number_from_text(arena.json(value), arena),
             },
@@ -307,7 +312,7 @@ impl ColumnConverter {
         // For a decimal, `Infinity` is also valid base64.
         let is_not_base64 = || {
             self.class == Class::Float
-                || self.conversion == Some(Conversion::Number)
+                || self.conversion == Some(ValueConversion::Number)
                 || schema.is_some_and(|schema| matches!(schema.encoding, Encoding::Plain | Encoding::Float32))
         };
         let found = match raw {

@@ -9,7 +9,7 @@ use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
 use crate::compat::column::{Table, Takes};
-use crate::config::{Place, Section};
+use crate::config::{FieldPath, Section};
 use crate::decode::document::Document;
 use crate::decode::error::RecordError;
 use crate::route::step::{RecordResult, RowStep};
@@ -26,8 +26,8 @@ impl Section {
     }
 
     fn takes_one_source_table(&self) -> bool {
-        self.when.fixed_places().any(|place| match place {
-            Place::Record(Path::Value(path)) => {
+        self.when.fixed_paths().any(|place| match place {
+            FieldPath::Record(Path::Value(path)) => {
                 let is_table = |name: &str| matches!(name, "table" | "collection");
                 match path.as_slice() {
                     [source, name] => source == "source" && is_table(name),
@@ -37,8 +37,8 @@ impl Section {
                     _ => false,
                 }
             }
-            Place::Record(Path::Key(path)) => *path == [SOURCE_TABLE],
-            Place::Record(Path::Header(name)) => name == "__table",
+            FieldPath::Record(Path::Key(path)) => *path == [SOURCE_TABLE],
+            FieldPath::Record(Path::Header(name)) => name == "__table",
             _ => false,
         })
     }

@@ -17,7 +17,7 @@ use crate::batch::merge::Merge;
 use crate::compat::capability::{self, Choice, Target};
 use crate::compat::column::{Column, Table, Takes};
 use crate::compat::table_config::{Delete, Mode, TableConfig, UnknownFields};
-use crate::config::{Place, Section, Way};
+use crate::config::{FieldPath, Section, WriteMode};
 use crate::decode::error::RecordError;
 use crate::value::{Fault, Form, Zone};
 
@@ -63,7 +63,7 @@ pub struct Mapping<T> {
     /// The slots of which only nested fields are read, each with these fields.
     pub(crate) projections: Vec<(usize, Projection)>,
     /// The columns whose configured field paths a record may lack, each with these paths.
-    pub(crate) places: Vec<(usize, Vec<Place>)>,
+    pub(crate) places: Vec<(usize, Vec<FieldPath>)>,
     /// Whether `unknown_fields` also applies to nested fields.
     pub(crate) checks_nested_fields: bool,
     /// The key columns that come from outside the row but have a field of their name in it, each with the
@@ -74,7 +74,7 @@ pub struct Mapping<T> {
     /// The name of the table, if that has not been created yet.
     pub(crate) absent: Option<crate::plan::TableName>,
     /// This is present if the mapping may create or extend its table.
-    pub(crate) declarer: Option<crate::inspect::dry::Declarer<T>>,
+    pub(crate) table_factory: Option<crate::inspect::dry::TableFactory<T>>,
 }
 
 /// What happens to a field that has no column.
@@ -130,7 +130,7 @@ impl<T: Table> Mapping<T> {
             capability::check(target, config.mode, &required_capabilities(config))?;
             key.iter().try_for_each(|index| check_key_column(&*table, target, *index))?;
         }
-        if !key.is_empty() && section.way != Way::Replace {
+        if !key.is_empty() && section.write_mode != WriteMode::Replace {
             table.check_key(&key)?;
         }
         table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
@@ -174,10 +174,11 @@ impl<T: Table> Mapping<T> {
             outer_keys: Vec::new(),
             projections: Vec::new(),
             places: Vec::new(),
-            checks_nested_fields: section.judges || config.unknown_fields != UnknownFields::Error,
+            checks_nested_fields: section.unknown_fields_is_set
+                || config.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),
             absent: None,
-            declarer: None,
+            table_factory: None,
             constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),
             table,
         };
@@ -190,7 +191,7 @@ impl<T: Table> Mapping<T> {
                 .flat_map(|key| &mapping.sources[*key])
                 .any(|source| mapping.is_in_before(source));
         mapping.flatten = RowFlattener::new(&mapping);
-        mapping.merge = Merge::of(&mapping)?;
+        mapping.merge = Merge::from_mapping(&mapping)?;
         mapping.identity = mapping.find_identity();
         Ok(mapping)
     }
@@ -215,7 +216,7 @@ impl<T: Table> Mapping<T> {
 
     /// Returns whether a record replaces all rows of its key.
     pub(crate) fn replaces(&self) -> bool {
-        self.section.way == Way::Replace
+        self.section.write_mode == WriteMode::Replace
     }
 
     /// Returns whether the mapping runs the statement of the option `sql`. Its table then stands for the

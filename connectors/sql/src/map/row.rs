@@ -15,7 +15,7 @@ use super::projection::{self, Unmapped, UnmappedFields};
 use super::row_fields::RowFields;
 use super::source::ColumnSource;
 use crate::batch::encode::append_key;
-use crate::batch::merge::Version;
+use crate::batch::merge::RowVersion;
 use crate::batch::rows::{Groups, RowAt};
 use crate::compat::capability;
 use crate::compat::column::{Table, Takes};
@@ -47,7 +47,7 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) cells: Vec<Option<Value<'b>>>,
     /// The source has left out a value that only the row in the table has.
     pub(crate) is_partial: bool,
-    pub(crate) version: Option<Version>,
+    pub(crate) version: Option<RowVersion>,
 }
 
 impl<'b> RowBuilder<'b> {
@@ -297,8 +297,9 @@ impl<'b> RowBuilder<'b> {
     fn read_version<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, column: usize) -> RecordResult {
         let (mapping, record) = (step.mapping, step.input.record);
         let cell = self.cells[column].filter(|cell| !cell.is_null());
-        let version =
-            cell.map(|cell| Version::from_value(cell, &mapping.converters[column], self.arena)).transpose();
+        let version = cell
+            .map(|cell| RowVersion::from_value(cell, &mapping.converters[column], self.arena))
+            .transpose();
         self.version = version.map_err(|fault| mapping.value_error(record, column, &fault))?;
         if step.action == RowAction::Write {
             let why = "determines which record is newer, but this record has no value for it";
@@ -308,7 +309,7 @@ impl<'b> RowBuilder<'b> {
             };
         }
         let is_from_before = mapping.sources[column].as_ref().is_some_and(ColumnSource::is_in_row);
-        if self.version.as_ref().is_none_or(|version| is_from_before && version.is_filler()) {
+        if self.version.as_ref().is_none_or(|version| is_from_before && version.is_placeholder()) {
             (self.version, self.cells[column]) = (None, None);
         }
         Ok(())
@@ -329,7 +330,7 @@ impl<'b> RowBuilder<'b> {
         let (mapping, record) = (step.mapping, step.input.record);
         let carried =
             self.cells.iter().enumerate().filter_map(|(column, cell)| cell.as_ref().map(|_| column));
-        let at = groups.of(self.cells.len(), carried);
+        let at = groups.index_for(self.cells.len(), carried);
         let group = groups.group_mut(at);
         group.begin_row();
         for nth in 0..group.columns.len() {

@@ -82,7 +82,7 @@ fn complete_error<'b, T: Table>(
 ) -> Box<BadRecord> {
     let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
-    step.with_room(row, bad)
+    step.with_widening_hint(row, bad)
 }
 
 /// Returns the total size of a record's value and the values of its headers.

@@ -6,7 +6,7 @@ use oncesink_engine::{BadRecord, Reason, Record, names};
 use super::topic::TopicRoutes;
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
-use crate::config::{Place, Truncate};
+use crate::config::{FieldPath, TruncateAction};
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
@@ -131,8 +131,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                 ));
             }
             ChangeEvent::Truncate => match mapping.section.truncate {
-                Some(Truncate::Apply) => Some((RowAction::Truncate, None)),
-                Some(Truncate::Skip) => None,
+                Some(TruncateAction::Apply) => Some((RowAction::Truncate, None)),
+                Some(TruncateAction::Skip) => None,
                 None => {
                     return Err(RecordError::new(
                         Reason::Rejected,
@@ -234,7 +234,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
 
     /// Returns whether a `when`, or a mapping whose rows are nested, reads this top-level field of the value.
     fn reads_outside_rows(&self, field: &str) -> bool {
-        let begins_with_field = |place: &Place| matches!(place, Place::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
+        let begins_with_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
         self.topic.conditions().any(begins_with_field)
             || self.mappings().any(|(_, mapping)| {
                 mapping.outer_projection.reads(field) || self.outer_keys(mapping).any(|name| name == field)
@@ -258,7 +258,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             self.outer_keys(mapping).for_each(|name| outer.add(&[name.to_owned()]));
         }
         for place in self.topic.conditions() {
-            if let Place::Record(Path::Value(names)) = place {
+            if let FieldPath::Record(Path::Value(names)) = place {
                 outer.add(names);
             }
         }

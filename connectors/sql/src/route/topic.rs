@@ -8,7 +8,7 @@ use oncesink_engine::{BadRecord, Reason, Record, names};
 
 use super::step::{RecordResult, RoutedValue, RowStep};
 use crate::compat::column::{Table, Takes};
-use crate::config::{Place, When};
+use crate::config::{FieldPath, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
@@ -24,7 +24,7 @@ use crate::map::source::ColumnSource;
 pub(crate) enum TableRoute<T> {
     Write(Box<Mapping<T>>),
     /// `mode = "skip"`. The records that match the condition do not reach any later mapping.
-    Skip(When),
+    Skip(RecordFilter),
 }
 
 impl<T> TableRoute<T> {
@@ -37,7 +37,7 @@ impl<T> TableRoute<T> {
     }
 
     #[inline]
-    fn when(&self) -> &When {
+    fn when(&self) -> &RecordFilter {
         match self {
             Self::Write(mapping) => &mapping.section.when,
             Self::Skip(when) => when,
@@ -60,12 +60,12 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns the field paths that any `when` tests.
-    pub(super) fn conditions(&self) -> impl Iterator<Item = &Place> {
+    pub(super) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
         self.sections.iter().flat_map(|section| section.when().places())
     }
 
     fn has_condition_on_key(&self) -> bool {
-        self.conditions().any(|place| matches!(place, Place::Record(Path::Key(_))))
+        self.conditions().any(|place| matches!(place, FieldPath::Record(Path::Key(_))))
     }
 
     /// Returns whether Kafka Connect envelopes are opened around values, and around keys. They stay closed

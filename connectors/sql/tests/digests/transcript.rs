@@ -6,18 +6,18 @@ use std::sync::Arc;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
 use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::{self, Declared, Declarer, Dry};
-use oncesink_sql::plan::{Cell, Chosen, Column, Keys, Planned, Table, Takes};
+use oncesink_sql::plan::dry::{self, DeclaredTable, OfflineConnector, TableFactory};
+use oncesink_sql::plan::{Cell, Column, EncodedBatch, Keys, SelectedRows, Table, Takes};
 use oncesink_sql::value::{Fault, Form};
 
 /// Each connector with the name of the SQL dialect in which its tables are declared.
-pub(crate) const CONNECTORS: [(&str, &dyn Dry); 4] = [
+pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [
     ("postgres", oncesink_postgres::DRY),
     ("mysql", oncesink_mysql::DRY),
     ("sqlite", oncesink_sqlite::DRY),
     (
         "postgres",
-        &Declarer { target: Target::Postgres, table: EchoTable::new, extended: EchoTable::extended },
+        &TableFactory { target: Target::Postgres, table: EchoTable::new, extended: EchoTable::extended },
     ),
 ];
 
@@ -37,17 +37,17 @@ impl TestRecord {
 
 /// The configuration, the tables and the schemas of one topic.
 pub(crate) struct TestSink<'t> {
-    connector: &'t dyn Dry,
+    connector: &'t dyn OfflineConnector,
     /// This is `None` if the options are invalid, as random ones can be.
     keys: Option<Keys>,
-    tables: Vec<Declared>,
+    tables: Vec<DeclaredTable>,
     topic: &'t str,
     schemas: &'t Schemas,
 }
 
 impl<'t> TestSink<'t> {
     pub(crate) fn new(
-        connector: &'t dyn Dry,
+        connector: &'t dyn OfflineConnector,
         options: &serde_json::Value,
         ddl: &str,
         topic: &'t str,
@@ -98,7 +98,7 @@ pub(crate) fn replay(
     topic: &str,
     schemas: &Schemas,
     records: &[TestRecord],
-    encode: impl Fn(&Batch) -> Result<Result<Planned, SinkError>, String>,
+    encode: impl Fn(&Batch) -> Result<Result<EncodedBatch, SinkError>, String>,
     out: &mut String,
 ) {
     let mut remaining: Vec<(i64, &TestRecord)> = (0..).zip(records).collect();
@@ -130,7 +130,7 @@ fn printable(bytes: Option<&[u8]>) -> String {
     }
 }
 
-fn write_plan(planned: &Planned, out: &mut String) {
+fn write_plan(planned: &EncodedBatch, out: &mut String) {
     let counts = planned.written.total();
     writeln!(out, "counts {:?}", [counts.records, counts.deleted, counts.collapsed, counts.skipped]).unwrap();
     for (target, changes) in &planned.targets {
@@ -144,7 +144,7 @@ fn write_plan(planned: &Planned, out: &mut String) {
     }
 }
 
-fn write_rows(action: &str, rows: Chosen<'_>, out: &mut String) {
+fn write_rows(action: &str, rows: SelectedRows<'_>, out: &mut String) {
     for nth in 0..rows.len() {
         out.push_str(action);
         for (column, cell) in rows.group.columns.iter().zip(rows.cells(nth)) {
@@ -167,7 +167,7 @@ struct EchoTable {
 }
 
 impl EchoTable {
-    fn new(declared: &Declared) -> Self {
+    fn new(declared: &DeclaredTable) -> Self {
         let takes = |name: &str| match name {
             "bytea" => Takes::Bytes,
             "json" | "jsonb" => Takes::Json,

@@ -14,7 +14,7 @@ use crate::value::{self, Form, Reading, Value, iso};
 
 /// One change that a record makes to a table.
 #[derive(Debug)]
-pub struct Effect {
+pub struct RowEffect {
     /// The name of the table, or `sql` for a custom statement.
     pub table: String,
     /// The action: the name of a write mode, `delete`, `soft-delete`, `truncate` or `run`.
@@ -26,14 +26,14 @@ pub struct Effect {
 }
 
 impl<T: Table> Mappings<T> {
-    pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<Effect>, SinkError> {
+    pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<RowEffect>, SinkError> {
         let mut effects = Vec::new();
         let arena = RecordArena::default();
         let outcome = RecordReader::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
             let mapping = step.mapping;
-            let mut effect = Effect {
+            let mut effect = RowEffect {
                 table: name(mapping, record),
-                verb: verb(mapping, step.action),
+                verb: action_name(mapping, step.action),
                 cells: Vec::new(),
                 adds: Vec::new(),
             };
@@ -41,11 +41,9 @@ impl<T: Table> Mappings<T> {
                 row.encoded(step, index)?;
                 let cells =
                     if mapping.merge.sums.contains(&index) { &mut effect.adds } else { &mut effect.cells };
-                cells.extend(
-                    row.cells[index].map(|cell| {
-                        (column.name.clone(), shown(cell, &mapping.converters[index], row.arena))
-                    }),
-                );
+                cells.extend(row.cells[index].map(|cell| {
+                    (column.name.clone(), format_cell(cell, &mapping.converters[index], row.arena))
+                }));
             }
             effects.push(effect);
             Ok(())
@@ -63,7 +61,7 @@ fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
     mapping.section.table(record.topic()).map_or_else(|_| mapping.table.display(), |name| name.display())
 }
 
-fn verb<T: Table>(mapping: &Mapping<T>, action: RowAction) -> &'static str {
+fn action_name<T: Table>(mapping: &Mapping<T>, action: RowAction) -> &'static str {
     match action {
         _ if mapping.is_statement() => "run",
         RowAction::Write => mapping.mode.name(),
@@ -91,8 +89,8 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     asked.chain(types).chain(parsed).collect()
 }
 
-fn shown<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
-    let one = |raw: &str, form: &Form| understood(raw, form, converter).unwrap_or_else(|| raw.to_owned());
+fn format_cell<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
+    let one = |raw: &str, form: &Form| interpret(raw, form, converter).unwrap_or_else(|| raw.to_owned());
     match (cell, converter.json_and_form(cell, arena)) {
         (_, Some((raw, form))) if converter.detail.element.is_some() => {
             let elements: Vec<String> =
@@ -111,7 +109,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 /// Returns the JSON of a value as its column interprets it, or `None` if the value can be shown unchanged.
-fn understood(raw: &str, form: &Form, converter: &ColumnConverter) -> Option<String> {
+fn interpret(raw: &str, form: &Form, converter: &ColumnConverter) -> Option<String> {
     let digits = converter.detail.digits;
     let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();
     let text = match converter.class {

@@ -3,11 +3,11 @@
 
 use oncesink_engine::Record;
 
-use super::{given, limits};
-use crate::config::Way;
+use super::{column_inputs, limits};
+use crate::config::WriteMode;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
-use crate::inspect::dry::Declarer;
+use crate::inspect::dry::TableFactory;
 use crate::plan::{Keys, Mapping, Mappings, Table, TableKeys, TableName};
 use crate::route::step::RowAction;
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
@@ -15,8 +15,8 @@ use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 const SAMPLED: &str =
     "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
 
-impl<T: Table> Declarer<T> {
-    /// See [`Dry::ddl`](crate::inspect::dry::Dry::ddl).
+impl<T: Table> TableFactory<T> {
+    /// See [`OfflineConnector::ddl`](crate::inspect::dry::OfflineConnector::ddl).
     pub(crate) fn sampled(
         self,
         keys: &Keys,
@@ -25,9 +25,9 @@ impl<T: Table> Declarer<T> {
     ) -> Result<Vec<(String, String)>, String> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
-            let taker = match section.way {
-                Way::Skip => Ok(TableRoute::Skip(section.when)),
-                _ => section.table(topic).and_then(|table| self.before(section, table)),
+            let taker = match section.write_mode {
+                WriteMode::Skip => Ok(TableRoute::Skip(section.when)),
+                _ => section.table(topic).and_then(|table| self.map_absent_table(section, table)),
             };
             takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
         }
@@ -55,8 +55,9 @@ impl<T: Table> Declarer<T> {
     ) -> Result<Option<String>, String> {
         let arena = RecordArena::default();
         let by_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium);
-        let (mut router, mut given, mut bad) = (RecordRouter::new(topic, &arena), given(mapping), None);
-        given.by_value = Some(&by_value);
+        let (mut router, mut inputs, mut bad) =
+            (RecordRouter::new(topic, &arena), column_inputs(mapping), None);
+        inputs.by_value = Some(&by_value);
         for record in records {
             let walked = router.route(record, &mut |step| {
                 if step.action == RowAction::Write && std::ptr::eq(step.mapping, mapping) {
@@ -64,20 +65,20 @@ impl<T: Table> Declarer<T> {
                     // be returned.
                     let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.object());
                     read.transpose().map_err(|error| error.into_bad_record(record))?;
-                    topic.gather(step, &mut given);
+                    topic.gather(step, &mut inputs);
                 }
                 Ok(())
             });
             bad = bad.or(walked.err());
         }
-        if given.rows.is_empty() {
+        if inputs.rows.is_empty() {
             return bad.map_or(Ok(None), |bad| Err(format!("no sampled record has a row; {bad}")));
         }
-        let layout = given.table()?;
+        let layout = inputs.table()?;
         let refusal = limits::refusal(&layout, Some(name), &[], self.target);
         let mut text: String =
             refusal.iter().map(|why| format!("-- This statement will not work: {why}.\n")).collect();
-        text.extend(given.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
+        text.extend(inputs.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
         Ok(Some(text + &layout.create(name, self.target)))
     }
 }

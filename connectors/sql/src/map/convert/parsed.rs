@@ -7,7 +7,7 @@ use oncesink_engine::Reason;
 
 use super::{ColumnConverter, ConversionContext, Converted, convert_for_document};
 use crate::compat::capability::Class;
-use crate::config::Conversion;
+use crate::config::ValueConversion;
 use crate::decode::schema::{Encoding, Schema};
 use crate::value::{self, Fault, Form, Reading, Value, unscaled};
 
@@ -27,12 +27,12 @@ impl ColumnConverter {
         let may_be_encoded = is_string && context.source.is_debezium();
         let ambiguous = |what| Err(Fault::new(Reason::WrongType, what));
         match (self.conversion, encoding) {
-            (Some(Conversion::Decimal(scale)), None | Some(Encoding::Plain | Encoding::Bytes))
+            (Some(ValueConversion::Decimal(scale)), None | Some(Encoding::Plain | Encoding::Bytes))
                 if is_string =>
             {
                 Ok(Value::Json(arena.keep(&unscaled::decimal(raw, scale)?)))
             }
-            (Some(Conversion::Number), None | Some(Encoding::Plain)) => Ok(Value::Json(raw)),
+            (Some(ValueConversion::Number), None | Some(Encoding::Plain)) => Ok(Value::Json(raw)),
             // With include.unknown.datatypes, Debezium sends the text of a value as bytes.
             (_, Some(Encoding::Bytes)) => {
                 Ok(Value::Formatted { json: raw, reading: Some(Reading::Base64), uses_zone: false })

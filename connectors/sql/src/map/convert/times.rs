@@ -8,7 +8,7 @@ use oncesink_engine::Reason;
 use super::{ColumnConverter, ConversionContext, Converted, SourceKind};
 use crate::compat::capability::Class;
 use crate::compat::column::NonFinite;
-use crate::config::{Conversion, Times};
+use crate::config::{EpochUnitOption, ValueConversion};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::SourceDatabase;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
@@ -225,8 +225,8 @@ impl ColumnConverter {
         context: ConversionContext<'_, 'b>,
     ) -> Converted<'b> {
         // Intervals are always microseconds, but MySQL's time follows time.precision.mode.
-        let is_nanos =
-            self.times == Some(Times::EpochNs) && context.source.database() == Some(SourceDatabase::Mysql);
+        let is_nanos = self.times == Some(EpochUnitOption::EpochNs)
+            && context.source.database() == Some(SourceDatabase::Mysql);
         let unit = if is_nanos { Unit::Nanoseconds } else { Unit::Microseconds };
         self.decode(value, &Encoding::Duration(unit), context.arena)
     }
@@ -323,14 +323,14 @@ impl ColumnConverter {
         // A larger number is not a date but a timestamp, such as an Oracle DATE.
         let is_days = self.class == Class::Date
             && source.is_debezium()
-            && self.conversion != Some(Conversion::Date)
+            && self.conversion != Some(ValueConversion::Date)
             && value::integer::<i32>(raw).is_ok();
         Ok(Some(match (self.times, source) {
             _ if is_days => Unit::Days,
-            (Some(Times::EpochS), _) => Unit::Seconds,
-            (Some(Times::EpochMs), _) => Unit::Milliseconds,
-            (Some(Times::EpochUs), _) => Unit::Microseconds,
-            (Some(Times::EpochNs), _) => Unit::Nanoseconds,
+            (Some(EpochUnitOption::EpochS), _) => Unit::Seconds,
+            (Some(EpochUnitOption::EpochMs), _) => Unit::Milliseconds,
+            (Some(EpochUnitOption::EpochUs), _) => Unit::Microseconds,
+            (Some(EpochUnitOption::EpochNs), _) => Unit::Nanoseconds,
             (_, SourceKind::Generic) => return Ok(None),
             (None, _) => {
                 return unknown(
@@ -368,7 +368,8 @@ impl ColumnConverter {
         if let Some(converted) = self.special_count(value, kind, false, context) {
             return converted;
         }
-        if self.times != Some(Times::Adaptive) || !self.has_shorter_unit(raw, unit, context.source) {
+        if self.times != Some(EpochUnitOption::Adaptive) || !self.has_shorter_unit(raw, unit, context.source)
+        {
             return self.time(value, kind, arena);
         }
         let shorter: Vec<String> =
@@ -408,8 +409,9 @@ impl ColumnConverter {
     /// Applies `as = "date"`, which drops the time of day from a timestamp. Without that option it does
     /// nothing.
     pub(crate) fn day_only<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Converted<'b> {
-        let time =
-            (self.conversion == Some(Conversion::Date)).then(|| self.json_and_form(value, arena)).flatten();
+        let time = (self.conversion == Some(ValueConversion::Date))
+            .then(|| self.json_and_form(value, arena))
+            .flatten();
         let Some((raw, form)) = time.filter(|(raw, form)| value::date(raw, form).is_err()) else {
             return Ok(value);
         };

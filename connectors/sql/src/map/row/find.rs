@@ -5,7 +5,7 @@ use oncesink_engine::{Reason, Record};
 use super::RowBuilder;
 use crate::compat::capability::Class;
 use crate::compat::column::{Table, Takes};
-use crate::config::Conversion;
+use crate::config::ValueConversion;
 use crate::decode::debezium::invalid_delete_mark;
 use crate::decode::error::RecordError;
 use crate::decode::json;
@@ -158,10 +158,12 @@ impl<'b> RowBuilder<'b> {
     ) -> Result<Value<'b>, RecordError> {
         let (converter, arena) = (&mapping.converters[column], self.arena);
         let value = match mapping.table.columns()[column].takes {
-            _ if converter.conversion == Some(Conversion::BigEndian) => match unscaled::big_endian(bytes) {
-                Ok(digits) => json::parse_value(arena.keep(&digits)),
-                Err(fault) => return Ok(arena.invalid(fault)),
-            },
+            _ if converter.conversion == Some(ValueConversion::BigEndian) => {
+                match unscaled::big_endian(bytes) {
+                    Ok(digits) => json::parse_value(arena.keep(&digits)),
+                    Err(fault) => return Ok(arena.invalid(fault)),
+                }
+            }
             Takes::Bytes => return Ok(Value::RawBytes(bytes)),
             Takes::Time if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() => {
                 json::parse_value(json::utf8(bytes)?)
