@@ -225,7 +225,7 @@ pub const fn written(class: Class) -> Row {
         Class::Untyped => row(
             Absent("use a jsonb column"),
             Absent("use a JSON column"),
-            With("`ANY` is supported only in STRICT tables. In other tables, it is a misleading type name"),
+            With("`ANY` is supported only in STRICT tables. Elsewhere, it has numeric affinity"),
         ),
         Class::Money => row(
             With("the value is a number, or a string in the format of the server's locale"),

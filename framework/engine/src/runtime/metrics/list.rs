@@ -193,8 +193,8 @@ pub const LIST: &[Metric] = &[
         &["group", "topic", "cause"],
         "Jumps between consecutively read offsets, by cause: missing (the offset belongs to a transaction \
          marker, or to an aborted or compacted record), below (a record was dropped because its offset was \
-         lower than the next expected offset), unwanted (a record was dropped because the writer does not \
-         hold its partition).",
+         lower than the next expected offset), unwanted (a record was dropped because the sink is not \
+         currently writing its partition).",
     ),
     counter(
         names::WRITE_GAPS,
@@ -209,7 +209,8 @@ pub const LIST: &[Metric] = &[
         Unit::Seconds,
         SECONDS,
         "Duration of a transaction by phase: advance (updating the stored offsets), write (writing the \
-         rows), guard (checking deferred constraints and that the transaction is still intact), commit.",
+         rows), guard (checking that the transaction is still intact and that deferred constraints are \
+         satisfied), commit.",
     ),
     histogram(names::BATCH_ROWS, &["group"], Unit::Count, ROWS, "Records in a transaction."),
     histogram(names::BATCH_BYTES, &["group"], Unit::Bytes, BYTES, "Bytes of the records in a transaction."),
