@@ -95,6 +95,7 @@ impl Registry {
             if let Err(error) = self.of(sink)?.check_keys(sink) {
                 lines.extend(error.lines());
             }
+            lines.extend(oncesink::plan::check_schema_files(&sink.schemas).err());
         }
         if lines.is_empty() { Ok(()) } else { Err(Failed::configuration(lines.join("\n"))) }
     }

@@ -11,13 +11,14 @@ use super::{OptionCatalog, OptionDescription, page, schema};
 const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --lib -- options::";
 
 /// The title of each section, and its place in a configuration file.
-const PLACES: [(&str, &str); 14] = [
+const PLACES: [(&str, &str); 15] = [
     ("Top level", ""),
     ("Kafka clients", "kafka"),
     ("Schema registry", "schema_registry"),
     ("HTTP server", "http"),
     ("Sink options", "sinks.example"),
     ("Batches", "sinks.example.batch"),
+    ("Schema files", "sinks.example.value_schema"),
     ("Targets", "sinks.example.target"),
     ("Table mappings", "sinks.example.table"),
     ("Renaming rules", "[sinks.example.table.rename_topic]"),
@@ -93,6 +94,11 @@ fn every_example_is_accepted() {
     let (options, folder) = (options(), tempfile::tempdir().unwrap());
     for file in ["ca.pem", "app.pem", "app.key", "token"] {
         std::fs::write(folder.path().join(file), "x").unwrap();
+    }
+    for (file, schema) in
+        [("order.avsc", "\"long\""), ("address.avsc", "\"long\""), ("order.proto", "message Order {}")]
+    {
+        std::fs::write(folder.path().join(file), schema).unwrap();
     }
     let mut errors = Vec::new();
     for (place, option) in placed(&options) {
@@ -186,6 +192,7 @@ fn the_sections_of_the_engine_have_exactly_the_described_options() {
         |place: &str| place != "kafka" && !place.contains(".table") && !place.ends_with(".target");
     for (title, place) in PLACES.into_iter().filter(|(_, place)| is_listed(place)) {
         let error = load(place, "zzzzzzzzzzzz = 1").unwrap_err();
+        let error = error.lines().find(|line| line.contains("zzzzzzzzzzzz")).expect(&error).to_owned();
         let (_, list) = error.split_once("expected one of: ").expect(&error);
         let accepted: BTreeSet<&str> = list.trim().split(", ").collect();
         let described = options.section(title).unwrap().options.iter().map(|option| option.name.as_str());

@@ -64,11 +64,7 @@ pub(crate) async fn run(
     );
     for row in 0..chosen.len() {
         for (column, cell) in chosen.cells(row).enumerate() {
-            let (sort, bytes) = match table.kind(column) {
-                Some(Kind::Any) => any::typed(cell.unwrap_or_default()),
-                Some(Kind::Bytes(_)) => ("BINARY".to_owned(), cell.unwrap_or_default()),
-                _ => ("CHAR".to_owned(), cell.unwrap_or_default()),
-            };
+            let (sort, bytes) = typed(table, column, cell);
             let _ = write!(set, ", @oncesink_{row}_{column} = CAST(? AS {sort})");
             values.push(Bound { wire: table.wires[column], cell: cell.and(Some(bytes)) });
         }
@@ -89,4 +85,13 @@ pub(crate) async fn run(
         .zip(chosen.sources)
         .filter(|(answer, _)| statement.needs_row && answer.rows_affected() == 0);
     plan::none_unmatched(batch, unmatched.flat_map(|(_, sources)| sources))
+}
+
+/// Returns the type to which a parameter is cast, and the bytes that are bound for it.
+pub(crate) fn typed<'c>(table: &Table, column: usize, cell: Option<&'c [u8]>) -> (String, &'c [u8]) {
+    match table.kind(column) {
+        Some(Kind::Any) => any::typed(cell.unwrap_or_default()),
+        Some(Kind::Bytes(_)) => ("BINARY".to_owned(), cell.unwrap_or_default()),
+        _ => ("CHAR".to_owned(), cell.unwrap_or_default()),
+    }
 }

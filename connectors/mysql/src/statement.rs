@@ -1,9 +1,9 @@
 //! Builds the SQL of statements for a given number of rows and set of columns.
 //!
-//! Invariant: SQL text contains only quoted catalog names and parameter placeholders. Existing rows are
-//! updated in place. REPLACE is not used because it deletes and inserts, and INSERT IGNORE is not used
-//! because it silently truncates values. The syntax must work on both MySQL 8 and MariaDB, so it uses
-//! `VALUES(column)` and neither row aliases nor RETURNING.
+//! Invariant: SQL text contains only quoted catalog names, parameter placeholders and the expressions from
+//! the configuration. Existing rows are updated in place. REPLACE is not used because it deletes and inserts,
+//! and INSERT IGNORE is not used because it silently truncates values. The syntax must work on both MySQL 8
+//! and MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
 use std::fmt::Write;
 
@@ -30,8 +30,20 @@ pub(crate) fn insert(
     columns: &[usize],
     rows: usize,
 ) -> String {
+    insert_values(table, mode, key, merge, columns, |sql| values(rows, columns.len(), sql))
+}
+
+/// Like [`insert`], but `append_values` writes the list of rows.
+pub(crate) fn insert_values(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    append_values: impl FnOnce(&mut String),
+) -> String {
     let mut sql = format!("INSERT INTO {} ({}) VALUES ", table.sql(), quote::list(table.names(columns)));
-    values(rows, columns.len(), &mut sql);
+    append_values(&mut sql);
     if mode == Mode::Insert {
         return sql;
     }
@@ -101,6 +113,17 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
 /// Returns an UPDATE of one row by key, or `None` if no column changes. Its parameters are the new values,
 /// then the key, and then the version.
 pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usize]) -> Option<String> {
+    update_values(table, key, merge, changed, |_| "?".to_owned())
+}
+
+/// Like [`update`], but `value` returns the SQL for each column that is not a sum.
+pub(crate) fn update_values(
+    table: &Table,
+    key: &[usize],
+    merge: &Merge,
+    changed: &[usize],
+    value: impl Fn(usize) -> String,
+) -> Option<String> {
     if changed.is_empty() {
         return None;
     }
@@ -108,7 +131,7 @@ pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usi
         name if merge.sums.contains(column) => {
             format!("{name} = COALESCE({name}, 0) + {}", place(table, *column))
         }
-        name => format!("{name} = ?"),
+        name => format!("{name} = {}", value(*column)),
     };
     let set: Vec<String> = changed.iter().map(set).collect();
     Some(format!(

@@ -5,6 +5,8 @@
 //! Rows are written in key order, so that transactions with the same keys wait for each other instead of
 //! deadlocking. This module keeps no state between batches.
 
+mod expression;
+
 use std::sync::Arc;
 
 use oncesink_engine::{Batch, Class, DataError, Failure, Reason, SinkError, Written};
@@ -105,6 +107,10 @@ impl Writer<'_> {
         let chosen: Vec<SelectedRows<'_>> =
             if runs.is_empty() { changes.groups().collect() } else { in_order.collect() };
         for chosen in chosen {
+            if changes.merge().has_expressions() {
+                self.insert_with_expressions(chosen).await?;
+                continue;
+            }
             let columns = &chosen.group.columns;
             let text = |rows| statement::insert(table, *mode, key, changes.merge(), columns, rows);
             self.each(chosen, columns, ROWS[0], "INSERT INTO", text).await?;
@@ -205,17 +211,22 @@ impl Writer<'_> {
     async fn update<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
         const VERB: &str = "UPDATE";
         let Work { table, key, .. } = self.work;
-        let changed: Vec<usize> =
-            chosen.group.columns.iter().copied().filter(|column| !key.contains(column)).collect();
         let merge = self.work.changes.merge();
+        let stored = merge.stored_columns(&chosen.group.columns);
+        let changed: Vec<usize> = stored.iter().copied().filter(|column| !key.contains(column)).collect();
         let version = merge.version_among(&changed);
-        let Some(sql) = statement::update(table, key, merge, &changed) else {
+        let Some(mut sql) = statement::update(table, key, merge, &changed) else {
             return self.look(chosen).await;
         };
-        let columns: Vec<usize> = changed.iter().chain(key).copied().chain(version).collect();
+        let columns: Vec<usize> =
+            merge.bound_columns(&changed).iter().chain(key).copied().chain(version).collect();
         let mut missing = Vec::new();
         for row in 0..chosen.len() {
             self.rows_of_next(chosen, row, &columns, 1)?;
+            if merge.has_expressions() {
+                let value = |column| expression::value(self.work, chosen, row, column);
+                sql = statement::update_values(table, key, merge, &changed, value).unwrap_or(sql);
+            }
             let arguments = self.arguments(chosen, &columns, row..row + 1, VERB)?;
             let done = sqlx::query_with(&sql, arguments).execute(self.tx.sql()).await;
             if done.map_err(|error| self.failed(VERB, error))?.rows_affected() == 0 {
@@ -317,13 +328,19 @@ impl Writer<'_> {
             .iter()
             .map(|column| self.work.table.wires.get(*column).copied().unwrap_or(Wire::Text))
             .collect();
-        let whole = columns == chosen.group.columns;
+        let merge = self.work.changes.merge();
+        let whole = columns == chosen.group.columns && !merge.has_expressions();
         for row in rows {
             let mut add = |(wire, cell)| arguments.add(Bound { wire, cell });
             let added = if whole {
                 wires.iter().copied().zip(chosen.cells(row)).try_for_each(&mut add)
             } else {
-                let cells = columns.iter().map(|column| cell(chosen, row, *column));
+                let cells = columns.iter().map(|column| match cell(chosen, row, *column) {
+                    cell @ Some(_) if merge.is_parameter(*column) => {
+                        Some(run::typed(&self.work.table, *column, cell).1)
+                    }
+                    cell => cell,
+                });
                 wires.iter().copied().zip(cells).try_for_each(&mut add)
             };
             added.map_err(|error| self.failed(verb, sqlx::Error::Encode(error)))?;

@@ -9,6 +9,7 @@ pub mod bookkeeping;
 mod compat;
 mod config;
 mod decode;
+mod expression;
 #[doc(hidden)]
 pub mod hosts;
 mod inspect;

@@ -37,5 +37,9 @@ pub use crate::config::router::{Replacement, Router};
 pub use crate::config::template::{TableName, expand};
 pub use crate::config::{Keys, Section, TableKeys};
 #[doc(hidden)]
+pub use crate::decode::schema_file::check_schema_files;
+#[doc(hidden)]
+pub use crate::expression::ColumnExpression;
+#[doc(hidden)]
 pub use crate::inspect::dry;
 pub use crate::map::mapping::Mapping;

@@ -18,6 +18,7 @@ use oncesink_engine::{
 
 use crate::compat::capability::Target;
 use crate::config::WriteMode;
+use crate::expression::ParsedExpression;
 use crate::inspect::dry::TableFactory;
 use crate::offsets::undo::{TracedTable, TracesRows};
 use crate::plan::{
@@ -307,17 +308,12 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                     sink.statements = Statements::Foreign;
                     let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
                     let statement = Statement::of(&sql.value, &section, D::TARGET).map_err(wrong)?;
-                    Arc::new(D::prepare(tx, statement).await.map_err(|error| match error {
-                        SinkError::Failed(failure)
-                            if !matches!(
-                                failure.class,
-                                Class::Transient | Class::Timeout | Class::WrongServer
-                            ) =>
-                        {
-                            wrong(format!("the database rejects the statement: {failure}")).into()
-                        }
-                        passing => passing,
-                    })?)
+                    Arc::new(
+                        Self::prepare(tx, statement, |failure| {
+                            wrong(format!("the database rejects the statement: {failure}"))
+                        })
+                        .await?,
+                    )
                 } else {
                     let table = section.table(topic).map_err(wrong)?;
                     if section.creates
@@ -328,7 +324,18 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
                     }
                     sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
                 };
-                sections.push(D::TABLE_FACTORY.map_table(section, table).map_err(wrong)?);
+                let mut expressions = Vec::new();
+                for expression in ParsedExpression::all(&section, &*table, D::TARGET).map_err(wrong)? {
+                    sink.statements = Statements::Foreign;
+                    let rejected = |failure: Failure| {
+                        wrong(expression.mistake(&format!("the database rejects the expression: {failure}")))
+                    };
+                    let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
+                    expressions.push((expression, parameters));
+                }
+                sections.push(
+                    D::TABLE_FACTORY.with_expressions(section, table, expressions.into()).map_err(wrong)?,
+                );
             }
         }
         // Restore the order of the topics, so that all writers write their tables in the same order.
@@ -337,6 +344,22 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
             sink.mappings.add_sections(topic, sections);
         }
         Ok(sink)
+    }
+
+    /// Prepares a statement from the configuration. `rejected` describes an error that a retry cannot fix.
+    async fn prepare(
+        tx: &mut D::Tx,
+        statement: Statement,
+        rejected: impl FnOnce(Failure) -> Failure,
+    ) -> Result<D::Table, SinkError> {
+        D::prepare(tx, statement).await.map_err(|error| match error {
+            SinkError::Failed(failure)
+                if !matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer) =>
+            {
+                rejected(failure).into()
+            }
+            passing => passing,
+        })
     }
 
     fn has_tables_of(&self, topic: &str) -> bool {

@@ -22,7 +22,7 @@ const VERBS: [&str; 8] = ["INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CAL
 #[derive(Clone, Debug)]
 pub struct Statement {
     /// The pieces of SQL text, each with the index of the parameter that follows it.
-    pieces: Vec<(String, Option<usize>)>,
+    pub(crate) pieces: Vec<(String, Option<usize>)>,
     /// The distinct parameters, in the order of their first occurrence.
     pub parameters: Vec<Parameter>,
     /// The first keyword of the statement, in upper case.
@@ -93,7 +93,7 @@ impl Statement {
         Ok(statement)
     }
 
-    fn parse(text: &str, target: Target) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str, target: Target) -> Result<Self, String> {
         let mut statement =
             Self { pieces: Vec::new(), parameters: Vec::new(), verb: String::new(), needs_row: false };
         let (mut rest, mut piece, mut has_ended) = (text, String::new(), false);

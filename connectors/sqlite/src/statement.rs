@@ -1,9 +1,10 @@
 //! Builds the SQL of statements for a given number of rows and set of columns.
 //!
-//! Invariant: SQL text contains only quoted catalog names, defaults from the catalog, and parameter
-//! placeholders. Existing rows are updated in place. REPLACE is not used because it deletes and inserts, and
-//! OR IGNORE is not used because it hides more than duplicate keys. Column names in expressions are
-//! qualified, because SQLite reads an unknown name in double quotes as a string.
+//! Invariant: SQL text contains only quoted catalog names, defaults from the catalog, parameter placeholders
+//! and the expressions from the configuration. Existing rows are updated in place. REPLACE is not used
+//! because it deletes and inserts, and OR IGNORE is not used because it hides more than duplicate keys.
+//! Column names in expressions are qualified, because SQLite reads an unknown name in double quotes as a
+//! string.
 
 use std::fmt::Write;
 
@@ -38,7 +39,13 @@ pub(crate) fn insert(
         ([], _) => default_row(table, &mut sql),
         (columns, _) => {
             let _ = write!(sql, " ({}) VALUES ", quote::list(table.names(columns)));
-            values(rows, columns.len(), None, &mut sql);
+            if merge.has_expressions() {
+                let row = columns.iter().map(|column| merge.value_sql(*column, |_| "?".to_owned()));
+                let row = format!("({})", row.collect::<Vec<_>>().join(", "));
+                sql.push_str(&vec![row; rows].join(", "));
+            } else {
+                values(rows, columns.len(), None, &mut sql);
+            }
         }
     }
     if mode != Mode::Insert {
@@ -170,10 +177,11 @@ pub(crate) fn update(
         let nth = columns.binary_search(&column).unwrap_or(usize::MAX - 1);
         format!("k.column{}", nth + 1)
     };
-    let set: Vec<String> = columns
+    let set: Vec<String> = merge
+        .stored_columns(columns)
         .iter()
         .filter(|column| !key.contains(column))
-        .map(|column| assignment(table, merge, *column, "t", &place(*column)))
+        .map(|column| assignment(table, merge, *column, "t", &merge.value_sql(*column, place)))
         .collect();
     if set.is_empty() {
         return None;

@@ -107,9 +107,9 @@ impl Writer<'_> {
         let chosen: Vec<SelectedRows<'_>> =
             if runs.is_empty() { changes.groups().collect() } else { in_order.collect() };
         for chosen in chosen {
-            let columns = &chosen.group.columns;
+            let columns = &merge.stored_columns(&chosen.group.columns);
             let text = |rows| Some(statement::insert(table, *mode, key, merge, columns, rows));
-            self.each(chosen, columns, "INSERT INTO", text).await?;
+            self.each(chosen, &merge.bound_columns(columns), "INSERT INTO", text).await?;
         }
         Ok(())
     }

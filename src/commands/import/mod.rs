@@ -6,6 +6,7 @@
 mod converters;
 mod database;
 mod draft;
+mod expressions;
 mod kafka;
 mod needless;
 mod read;
@@ -78,7 +79,7 @@ fn translate(settings: &mut Settings, brokers: Option<&str>, registry: &Registry
     let mut draft = Draft::default();
     kafka::translate(settings, &mut draft, brokers);
     database::translate(settings, &mut draft);
-    let chain = transforms::read(settings);
+    let chain = transforms::read(settings, draft.kind);
     tables::translate(settings, &mut draft, maker, &chain);
     rows::translate(settings, &mut draft, maker, chain);
     needless::judge(settings, maker);

@@ -3,6 +3,7 @@
 use super::Maker;
 use super::converters::{self, is_number, is_string};
 use super::draft::{self, Draft};
+use super::expressions::name_parameter;
 use super::settings::Settings;
 use super::transforms::{Chain, DeleteEvents, ROUTED, SOFT, path};
 
@@ -125,7 +126,10 @@ impl Rows<'_> {
             _ if self.by_key => Err("upsert and update need a key".to_owned()),
             _ => Ok("no key is needed"),
         };
-        if self.by_key && !fields.is_empty() {
+        if let Some(field) = self.chain.computed_fields().find(|field| self.by_key && fields.contains(field))
+        {
+            self.settings.refuse(fields_key, format!("the key column {field} cannot be masked or cast"));
+        } else if self.by_key && !fields.is_empty() {
             self.settings.take(fields_key, self.draft.rows.set("key", fields));
         }
         self.settings.take(fields_key, format!("see {mode_key}"));
@@ -297,9 +301,14 @@ impl Rows<'_> {
             }
             _ => [create, evolve].map(|key| self.settings.flag(key) == Some(true)),
         };
-        if self.has_text_values() {
+        let obstacle = if self.has_text_values() {
+            Some("strings have no schema")
+        } else {
+            self.chain.computed_fields().next().map(|_| "no schema gives the type of an expression")
+        };
+        if let Some(why) = obstacle {
             for key in [creates.then_some(create), adds.then_some(evolve)].into_iter().flatten() {
-                self.settings.replace(key, "create and alter tables yourself: strings have no schema");
+                self.settings.replace(key, format!("create and alter tables yourself: {why}"));
             }
         } else {
             let mut lines = Vec::from_iter(creates.then(|| self.draft.rows.set("create", true)));
@@ -327,6 +336,9 @@ impl Rows<'_> {
             self.draft.rows.set("exclude", Vec::from_iter(self.chain.gone));
         }
         for (name, mut column) in self.chain.columns {
+            if let Err(why) = name_parameter(&name, &mut column) {
+                self.settings.refuse("transforms", why);
+            }
             // Names the column without a place, which would keep a key column from the record's key.
             if column.is_empty() {
                 column.insert("optional".to_owned(), false.into());

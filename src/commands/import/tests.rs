@@ -32,7 +32,29 @@ fn what_has_no_like_is_refused_by_name() {
             "only UTF-8",
         ),
         ("primary.key.mode=record_key\nkey.converter=a.StringConverter", "exactly one column"),
-        ("transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=price:int32", "Cast$Value: this"),
+        (
+            "transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=price:string",
+            "a cast to string is not",
+        ),
+        ("transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=int32", "the whole value"),
+        ("transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=a-b:int32", "not a valid parameter"),
+        (
+            "transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=a:int8,a:int32",
+            "an earlier transform",
+        ),
+        (
+            "transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=id:int32\ninsert.mode=upsert\n\
+             primary.key.mode=record_value\nprimary.key.fields=id",
+            "key column id cannot be masked or cast",
+        ),
+        (
+            "transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=n:int32\nconnection.url=jdbc:sqlite:a",
+            "not supported on sqlite",
+        ),
+        (
+            "transforms=m\ntransforms.m.type=@MaskField$Value\ntransforms.m.fields=n\ntransforms.m.replacement=1.5",
+            "may truncate",
+        ),
         (
             "transforms=u\ntransforms.u.type=@Unwrap\ncollection.name.format=${source.table}",
             "drops all records",
@@ -86,6 +108,16 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
     let jaas = "consumer.override.sasl.jaas.config=a.ScramLoginModule required \\\r\n  username='app' password=\"hunter2\";";
     for (more, line) in [
         ("", "[sinks.orders_sink]\nstart = \"group:connect-Orders Sink\"\nmirror_offsets = true"),
+        (
+            "transforms=m,r\ntransforms.m.type=@MaskField$Value\ntransforms.m.fields=pin\n\
+             transforms.m.replacement=it's :x\ntransforms.r.type=@ReplaceField$Value\n\
+             transforms.r.renames=pin:code\nschema.evolution=basic",
+            r#"{ from = "row.pin", sql = "CASE WHEN :code::text IS NOT NULL THEN 'it''s :x' END" }"#,
+        ),
+        (
+            "transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=price:INT32",
+            r#"columns.price = { sql = "trunc(:price::numeric)::integer" }"#,
+        ),
         ("consumer.override.group.id : old", "start = \"group:old\""),
         ("consumer.override.group.id=oncesink-orders_sink", "group = \"oncesink-orders_sink-2\""),
         ("consumer.override.group.id=oncesink-orders_sink-2", "group = \"oncesink-orders_sink-3\""),

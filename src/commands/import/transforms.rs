@@ -28,6 +28,8 @@ pub(super) enum DeleteEvents {
 /// What the transforms come to.
 #[derive(Default)]
 pub(super) struct Chain {
+    /// The kind of the target, which determines the dialect of expressions.
+    pub(super) database: &'static str,
     pub(super) routers: Vec<Router>,
     /// Records are whole change events.
     pub(super) unwraps: bool,
@@ -91,8 +93,8 @@ impl Options<'_> {
 /// What stands for a transform, or why nothing does.
 pub(super) type Like = Result<&'static str, String>;
 
-pub(super) fn read(settings: &mut Settings) -> Chain {
-    let mut chain = Chain::default();
+pub(super) fn read(settings: &mut Settings, database: &'static str) -> Chain {
+    let mut chain = Chain { database, ..Chain::default() };
     let prefixes: Vec<String> =
         settings.list("transforms").iter().map(|name| format!("transforms.{name}.")).collect();
     for prefix in &prefixes {
@@ -178,6 +180,7 @@ impl Chain {
                 Ok("flatten")
             }
             "Cast$Value" => self.cast(options),
+            "MaskField$Value" => self.mask(options),
             _ => Err("this transform is not supported. You may be able to replace it with the options \
                  columns, when or sql, or with a custom connector"
                 .to_owned()),
@@ -206,20 +209,6 @@ impl Chain {
     fn route(&mut self, options: &mut Options<'_>) -> Like {
         self.routers.push(Router::new(&options.required("regex")?, &options.required("replacement")?)?);
         Ok("the names in table")
-    }
-
-    /// Only `__deleted` can be cast, because its two values fit a boolean column as they are.
-    fn cast(&self, options: &mut Options<'_>) -> Like {
-        let is_mark = |pair: &String| {
-            let column = pair.strip_suffix(":boolean").and_then(|field| self.columns.get(field));
-            column.is_some_and(|column| column.contains_key(SOFT))
-        };
-        if options.list("spec").iter().all(is_mark) {
-            return Ok("the column of __deleted can be boolean");
-        }
-        Err("this transform is not supported. oncesink converts each field to the type of its column, and \
-             rejects a record whose value does not fit"
-            .to_owned())
     }
 
     fn extract(&mut self, options: &mut Options<'_>) -> Like {
@@ -281,6 +270,9 @@ impl Chain {
             _ => "epoch-ms",
         };
         let field = options.required("field")?;
+        if self.computed_fields().any(|computed| *computed == field) {
+            return Err(format!("{field} is masked or cast by an earlier transform"));
+        }
         if self.has(&field) {
             self.columns.entry(field).or_default().insert("as".to_owned(), unit.into());
         }
@@ -292,7 +284,7 @@ impl Chain {
     }
 
     /// Whether a field of this name can have come this far.
-    fn has(&self, field: &str) -> bool {
+    pub(super) fn has(&self, field: &str) -> bool {
         self.columns.contains_key(field) || !(self.is_closed || self.gone.contains(field))
     }
 

@@ -78,6 +78,7 @@ pub(crate) fn run(
     let sink =
         place::sink(test.sink.as_deref(), &config).map_err(|failed| Failed::configuration(failed.message))?;
     let target = crate::offline::connector(sink)?.target();
+    oncesink::plan::check_schema_files(&sink.schemas).map_err(Failed::configuration)?;
     let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
     let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), target)
         .map_err(Failed::configuration)?;

@@ -13,8 +13,8 @@ use super::TestArgs;
 use crate::exit::Failed;
 use crate::json_file::JsonFileEntry;
 
-const WHOLE: &str = "with --whole, each line must be an object with the member value and, optionally, key, key_hex, \
-     headers (an object), topic, partition, offset and timestamp (milliseconds)";
+const WHOLE: &str = "with --whole, each line must be an object with the member value or value_hex and, \
+     optionally, key, key_hex, headers (an object), topic, partition, offset and timestamp (milliseconds)";
 
 /// One line of the `--records` file, in the format of `--whole`.
 #[derive(Default, Deserialize)]
@@ -29,6 +29,7 @@ struct RecordLine<'l> {
     key: Option<&'l RawValue>,
     key_hex: Option<&'l RawValue>,
     value: Option<&'l RawValue>,
+    value_hex: Option<&'l RawValue>,
     #[serde(default)]
     headers: BTreeMap<String, Option<&'l RawValue>>,
 }
@@ -76,14 +77,15 @@ impl RecordLine<'_> {
         let bytes = |json: &RawValue| {
             value::text(json.get()).ok().filter(|_| whole).unwrap_or(json.get().into()).as_bytes().to_vec()
         };
-        let key = match (self.key, self.key_hex) {
-            (key, None) => key.map(bytes),
-            (None, Some(hex)) => Some(
-                value::bytes(hex.get(), &Form { reading: Some(Reading::Hex), zone: None })
-                    .map_err(|fault| format!("key_hex is {}", fault.what))?,
-            ),
-            _ => return Err("key and key_hex cannot be used together".to_owned()),
+        let either = |name: &str, json: Option<&RawValue>, hex: Option<&RawValue>| match (json, hex) {
+            (json, None) => Ok(json.map(bytes)),
+            (None, Some(hex)) => value::bytes(hex.get(), &Form { reading: Some(Reading::Hex), zone: None })
+                .map(Some)
+                .map_err(|fault| format!("{name}_hex is {}", fault.what)),
+            _ => Err(format!("{name} and {name}_hex cannot be used together")),
         };
+        let key = either("key", self.key, self.key_hex)?;
+        let value = either("value", self.value, self.value_hex)?;
         let offset = self.offset.unwrap_or(nth);
         if !(0..i64::MAX).contains(&offset) {
             return Err("offset is out of range; Kafka offsets start at 0".to_owned());
@@ -91,14 +93,7 @@ impl RecordLine<'_> {
         let headers: Vec<_> = self.headers.iter().map(|(name, value)| (name, value.map(bytes))).collect();
         let headers = headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
         let mut slice = SliceBuilder::new(TopicPartition::new(topic, self.partition.into()), offset);
-        slice.push(
-            offset,
-            self.timestamp.or(Some(0)),
-            None,
-            key.as_deref(),
-            self.value.map(bytes).as_deref(),
-            headers,
-        );
+        slice.push(offset, self.timestamp.or(Some(0)), None, key.as_deref(), value.as_deref(), headers);
         Ok(Part::whole(Arc::new(slice.build())))
     }
 }

@@ -17,6 +17,8 @@ async fn every_configuration_of_the_documents_is_one() {
     let here = folder.path().display().to_string();
     let mut read = 0;
     for page in pages().into_iter().filter(|page| page.name != APART) {
+        // A configuration can name the schemas that its page shows.
+        let first_block = |language: &str| page.blocks(language).first().copied().unwrap_or_default();
         for block in page.blocks("toml") {
             // The pages of the connectors show a sink alone.
             let kafka =
@@ -30,6 +32,8 @@ async fn every_configuration_of_the_documents_is_one() {
             let file = block.replace("/run/secrets", &here).replace("/etc/oncesink", &here);
             let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink"))
                 .file("oncesink.toml", &format!("{kafka}{sink}{file}"))
+                .file("order.avsc", first_block("json"))
+                .file("order.proto", first_block("protobuf"))
                 .args(["config", "--resolved"]);
             let (code, lines) = launch.run(PATIENCE).await;
             assert_eq!(code, 0, "{}: {block}: {lines:?}", page.name);

@@ -103,6 +103,10 @@ impl plan::Table for Table {
         &self.columns
     }
 
+    fn columns_mut(&mut self) -> Option<&mut [plan::Column]> {
+        Some(&mut self.columns)
+    }
+
     fn target(&self) -> Option<Target> {
         Some(Target::Mysql)
     }

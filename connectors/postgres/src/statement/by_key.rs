@@ -6,7 +6,7 @@
 use oncesink_sql::plan::text_version::{self, Dialect};
 use oncesink_sql::plan::{Merge, Mode, SelectedRows, Takes, Target};
 
-use super::{Bound, Statement, array, stage};
+use super::{Bound, Statement, array, expression, stage};
 use crate::catalog::Table;
 use crate::quote;
 use crate::statement::insert::into;
@@ -85,16 +85,22 @@ pub(super) fn upsert(
 ) {
     let table = &*target.table;
     let columns = &chosen.group.columns;
-    let conflict = on_conflict(target, merge, columns);
-    if columns.is_empty() {
+    let stored = &*merge.stored_columns(columns);
+    let conflict = on_conflict(target, merge, stored);
+    if columns.is_empty() || stored.is_empty() {
         // Rows that consist only of defaults are rare, so each gets its own statement.
         for _ in chosen.rows {
-            let sql = format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
+            let sql = if stored.is_empty() {
+                format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql())
+            } else {
+                let select = expression::select(table, merge, columns, None);
+                format!("INSERT INTO {} {select}{conflict}", into(table, stored))
+            };
             statements.push(Statement::Bound(Bound::plain(sql)));
         }
         return;
     }
-    if chosen.len() > UNNEST_ROWS_MAX && table.may_stage {
+    if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) {
         let merge = |staged: &str| {
             let names = quote::list(table.names(columns));
             format!("INSERT INTO {} SELECT {names} FROM {staged} AS k{conflict}", into(table, columns))
@@ -102,11 +108,16 @@ pub(super) fn upsert(
         statements.push(stage::statement(table, chosen, nth, merge));
         return;
     }
-    let into = into(table, columns);
+    let into = into(table, stored);
     statements.extend(array::usual(table, chosen, columns).map(|source| {
-        let sql = format!("INSERT INTO {into} SELECT * FROM {} AS k{conflict}", source.from);
-        source.statement(sql)
+        let select = expression::select(table, merge, columns, Some(&source.from));
+        source.statement(format!("INSERT INTO {into} {select}{conflict}"))
     }));
+}
+
+/// The parameters of expressions are never staged, so that no table holds their values.
+fn may_stage(table: &Table, merge: &Merge) -> bool {
+    table.may_stage && !merge.has_expressions()
 }
 
 fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> String {
@@ -117,7 +128,9 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
     };
     let set = match target.mode {
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &target.key, merge, columns, "EXCLUDED"),
+        _ => assignments(table, &target.key, merge, columns, |column| {
+            format!("EXCLUDED.{}", quote::identifier(&table.columns[column].name))
+        }),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
@@ -152,7 +165,8 @@ pub(super) fn update(
 ) {
     let columns = &chosen.group.columns;
     let (table, key) = (&*target.table, &target.key);
-    let set = assignments(table, key, merge, columns, "k");
+    let stored = merge.stored_columns(columns);
+    let set = assignments(table, key, merge, &stored, |column| expression::value(table, merge, column));
     if set.is_empty() {
         return;
     }
@@ -165,11 +179,11 @@ pub(super) fn update(
             unless_older(table, merge, columns, "AND", "k")
         )
     };
-    if chosen.len() > UNNEST_ROWS_MAX && table.may_stage && !table.has_children {
+    if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) && !table.has_children {
         statements.push(stage::statement(table, chosen, nth, |staged| update(&format!("{staged} AS k"), "")));
         return;
     }
-    let names = quote::list(table.names(columns));
+    let names = expression::aliases(table, merge, columns);
     statements.extend(array::at_most(table, chosen, columns, joined_rows_max(target)).map(|source| {
         let sql = update(&format!("{} AS k ({names})", source.from), &key_filter(target, columns, &source));
         source.statement(sql)
@@ -177,13 +191,19 @@ pub(super) fn update(
 }
 
 /// Returns the SET assignments for the given columns, except for key and identity columns.
-fn assignments(table: &Table, key: &[usize], merge: &Merge, columns: &[usize], from: &str) -> Vec<String> {
+fn assignments(
+    table: &Table,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    new: impl Fn(usize) -> String,
+) -> Vec<String> {
     let set = |index: &usize| {
         let name = quote::identifier(&table.columns[*index].name);
         if merge.sums.contains(index) {
-            format!("{name} = COALESCE(t.{name}, 0) + {from}.{name}")
+            format!("{name} = COALESCE(t.{name}, 0) + {}", new(*index))
         } else {
-            format!("{name} = {from}.{name}")
+            format!("{name} = {}", new(*index))
         }
     };
     columns

@@ -1,11 +1,14 @@
 //! Builds the statements for plain inserts. It uses COPY for many rows and UNNEST for few. If the rows have
 //! many different sets of columns, it uses VALUES with DEFAULT.
 
+use std::collections::HashMap;
 use std::fmt::Write;
 
-use oncesink_sql::plan::{Changes, Group, SelectedRows};
+use oncesink_sql::plan::{Changes, ColumnExpression, Group, Merge, SelectedRows};
 
-use super::{Bound, Parameter, Prepared, Statement, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX, array};
+use super::{
+    Bound, Parameter, Prepared, Statement, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX, array, expression,
+};
 use crate::catalog::{Table, Type};
 use crate::quote;
 
@@ -21,14 +24,17 @@ const GROUPS_MAX: usize = 16;
 
 pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statement>) {
     let groups: Vec<SelectedRows<'_>> = changes.groups().collect();
+    let merge = changes.merge();
+    let may_copy = !table.row_security && !merge.has_expressions();
     if groups.len() > GROUPS_MAX {
-        return values(table, &groups, statements);
+        return values(table, merge, &groups, statements);
     }
     for chosen in groups {
         let columns = &chosen.group.columns;
-        if columns.is_empty() {
-            values(table, &[chosen], statements);
-        } else if chosen.len() > UNNEST_ROWS_MAX && !table.row_security && !has_cast(table, columns) {
+        let stored = merge.stored_columns(columns);
+        if columns.is_empty() || stored.is_empty() {
+            values(table, merge, &[chosen], statements);
+        } else if chosen.len() > UNNEST_ROWS_MAX && may_copy && !has_cast(table, columns) {
             let sql = format!(
                 "COPY {} ({}) FROM STDIN (FORMAT binary)",
                 table.sql(),
@@ -36,10 +42,10 @@ pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statem
             );
             statements.push(Statement::Copy { sql, bytes: copy_bytes(chosen) });
         } else {
-            let into = into(table, columns);
+            let into = into(table, &stored);
             statements.extend(array::usual(table, chosen, columns).map(|source| {
-                let sql = format!("INSERT INTO {into} SELECT * FROM {} AS k", source.from);
-                source.statement(sql)
+                let select = expression::select(table, merge, columns, Some(&source.from));
+                source.statement(format!("INSERT INTO {into} {select}"))
             }));
         }
     }
@@ -70,10 +76,10 @@ pub(super) fn copy_bytes(chosen: SelectedRows<'_>) -> Vec<u8> {
 }
 
 /// Adds INSERT statements with VALUES for rows with any columns, one group after another.
-fn values(table: &Table, groups: &[SelectedRows<'_>], statements: &mut Vec<Statement>) {
+fn values(table: &Table, merge: &Merge, groups: &[SelectedRows<'_>], statements: &mut Vec<Statement>) {
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
     let rows = groups.iter().flat_map(|chosen| chosen.rows.iter().map(|row| (chosen.group, *row)));
-    each_row(table, shapes, rows, "", statements);
+    each_row(table, merge, shapes, rows, "", statements);
 }
 
 /// Adds INSERT statements that keep the rows in the order of their records and end with `clause`.
@@ -85,19 +91,20 @@ pub(super) fn in_order(
 ) {
     let groups: Vec<SelectedRows<'_>> = changes.groups().collect();
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
-    each_row(table, shapes, changes.in_order(), clause, statements);
+    each_row(table, changes.merge(), shapes, changes.in_order(), clause, statements);
 }
 
 /// Adds INSERT statements that list every column that any row has. A row gets DEFAULT for the columns that it
 /// lacks.
 fn each_row<'c>(
     table: &Table,
+    merge: &Merge,
     shapes: impl Iterator<Item = &'c [usize]>,
     rows: impl Iterator<Item = (&'c Group, usize)>,
     clause: &'static str,
     statements: &mut Vec<Statement>,
 ) {
-    let mut columns: Vec<usize> = shapes.flatten().copied().collect();
+    let mut columns: Vec<usize> = shapes.flat_map(|shape| merge.stored_columns(shape).into_owned()).collect();
     columns.sort_unstable();
     columns.dedup();
     if columns.is_empty() {
@@ -110,7 +117,7 @@ fn each_row<'c>(
             let full = std::mem::replace(&mut chunk, Values::new(table, &columns));
             statements.push(full.finish(clause));
         }
-        chunk.row(table, &columns, group, row);
+        chunk.row(table, merge, &columns, group, row);
     }
     if chunk.rows > 0 {
         statements.push(chunk.finish(clause));
@@ -134,12 +141,16 @@ impl Values {
         self.rows == VALUES_ROWS_MAX || self.parameters.len() + next > VALUES_PARAMETERS_MAX
     }
 
-    fn row(&mut self, table: &Table, columns: &[usize], group: &Group, row: usize) {
+    fn row(&mut self, table: &Table, merge: &Merge, columns: &[usize], group: &Group, row: usize) {
         self.sql.push_str(if self.rows == 0 { "(" } else { ", (" });
         let mut carried = group.columns.iter().zip(group.cells(row)).peekable();
         for (nth, column) in columns.iter().enumerate() {
             if nth > 0 {
                 self.sql.push_str(", ");
+            }
+            if let Some(expression) = merge.expression(*column).filter(|one| one.applies_to(&group.columns)) {
+                self.expression(table, expression, group, row);
+                continue;
             }
             match (carried.next_if(|(index, _)| *index == column), table.sort(*column)) {
                 (Some((_, cell)), Some(sort)) => self.parameter(sort, cell),
@@ -148,6 +159,20 @@ impl Values {
         }
         self.sql.push(')');
         self.rows += 1;
+    }
+
+    /// Appends an expression, and binds each of its parameters once.
+    fn expression(&mut self, table: &Table, expression: &ColumnExpression, group: &Group, row: usize) {
+        let (start, mut placeholders) = (self.sql.len(), HashMap::new());
+        for (column, cell) in group.columns.iter().zip(group.cells(row)) {
+            if let Some(sort) = table.sort(*column).filter(|_| expression.parameters.contains(column)) {
+                self.parameter(sort, cell);
+                placeholders.insert(*column, format!("({})", self.sql.split_off(start)));
+            }
+        }
+        // A parameter of an unsupported type can only be NULL.
+        let placeholder = |column| placeholders.get(&column).map_or("NULL", String::as_str).to_owned();
+        self.sql.push_str(&expression.sql(placeholder));
     }
 
     fn parameter(&mut self, sort: &Type, value: Option<&[u8]>) {

@@ -1,12 +1,13 @@
 //! Turns encoded rows into statements. It uses binary COPY for many rows, UNNEST for few, and a staging table
 //! for many rows that are written by key.
 //!
-//! Invariants: SQL text contains only quoted table, column and type names, parameter numbers and OIDs.
-//! Existing rows are updated in place and never deleted and inserted again. Columns that no record sets
-//! therefore keep their values, and child rows are preserved.
+//! Invariants: SQL text contains only quoted table, column and type names, parameter numbers, OIDs and the
+//! expressions from the configuration. Existing rows are updated in place and never deleted and inserted
+//! again. Columns that no record sets therefore keep their values, and child rows are preserved.
 
 mod array;
 mod by_key;
+mod expression;
 mod insert;
 mod stage;
 

@@ -27,6 +27,8 @@ pub struct Merge {
     /// The version column. A stored row whose version is greater than that of the change is not modified.
     /// Text versions are compared as in [`text_version`].
     pub version: Option<usize>,
+    /// The columns that are computed by SQL expressions.
+    pub(crate) expressions: Vec<crate::expression::ColumnExpression>,
 }
 
 impl Merge {

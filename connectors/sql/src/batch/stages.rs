@@ -327,7 +327,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             .filter(|other| **other != target && (**other > target || deletes))
         {
             let Some(Some(work)) = self.open.get(*other) else { continue };
-            let matters = if Arc::ptr_eq(&work.mapping.table, &mapping.table) {
+            let matters = if Arc::ptr_eq(work.mapping.real_table(), mapping.real_table()) {
                 truncates || !work.leaves_row_alone(mapping, &row.key(step)?)
             } else {
                 // A custom statement may touch any row. A delete may touch the children of its row, unless

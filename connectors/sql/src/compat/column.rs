@@ -143,6 +143,13 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// Returns all columns, in the table's order.
     fn columns(&self) -> &[Column];
 
+    /// Returns the columns for modification. Only a connector that places the SQL expressions of columns in
+    /// its statements implements this. For all others, a mapping with an expression is rejected.
+    #[doc(hidden)]
+    fn columns_mut(&mut self) -> Option<&mut [Column]> {
+        None
+    }
+
     /// Returns the bundled database that the table is in, whose entries in [`super::capability`] then apply.
     /// Returns `None` for any other database.
     fn target(&self) -> Option<Target> {

@@ -27,6 +27,11 @@ pub(crate) struct ColumnOptions {
     pub(crate) add: bool,
     /// Whether a record that lacks the field gives NULL.
     pub(crate) optional: bool,
+    /// The SQL expression that computes the column. The other options then describe the parameter that has
+    /// the name of the column.
+    pub(crate) sql: Option<String>,
+    /// For the parameter of an expression, the name by which its field is found.
+    pub(crate) field: Option<String>,
 }
 
 /// The values of `as` that the mapping applies itself. The others are a [`Reading`], which the connector
@@ -51,6 +56,11 @@ impl ColumnOptions {
     /// Returns whether the options specify the source of the column's values.
     pub(crate) fn has_source(&self) -> bool {
         !self.from.is_empty() || self.constant.is_some()
+    }
+
+    /// Returns whether any option says where the value comes from or how it is read.
+    pub(crate) fn describes_value(&self) -> bool {
+        self.has_source() || self.reading.is_some() || self.conversion.is_some() || self.optional
     }
 
     fn read_as(&mut self, name: &str) -> Result<(), String> {
@@ -100,6 +110,7 @@ impl TryFrom<ColumnOptions> for ColumnConfig {
         const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
              add, join or optional";
         let from = match keys.from.as_slice() {
+            _ if keys.sql.is_some() => return Err(crate::expression::UNSUPPORTED),
             _ if keys.add || keys.optional || keys.join.is_some() || keys.conversion.is_some() => {
                 return Err(MORE);
             }
@@ -128,6 +139,7 @@ enum ColumnOptionName {
     Join,
     Add,
     Optional,
+    Sql,
 }
 
 #[derive(Deserialize)]
@@ -182,6 +194,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::Join => keys.join = Some(map.next_value()?),
                 ColumnOptionName::Add => keys.add = map.next_value()?,
                 ColumnOptionName::Optional => keys.optional = map.next_value()?,
+                ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
             }
         }
         match keys {
@@ -194,6 +207,10 @@ impl<'de> Visitor<'de> for ColumnVisitor {
             Some(keys) if keys.join.is_some() && (keys.reading.is_some() || keys.conversion.is_some()) => {
                 Err(de::Error::custom("join and as cannot be used together"))
             }
+            Some(keys) if keys.sql.is_some() && keys.add => Err(de::Error::custom(
+                "sql and add cannot be used together, because amounts are added up before they reach the \
+                 database; write the whole statement with the option sql of the table mapping",
+            )),
             Some(keys) => Ok(keys),
             None => Err(de::Error::invalid_length(0, &self)),
         }

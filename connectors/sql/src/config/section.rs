@@ -271,7 +271,17 @@ impl RawSection {
             self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
         let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
         let adds_columns = self.unknown_fields == Some(UnknownFieldsOption::Add);
+        let computes = self.columns.values().any(|column| column.value.sql.is_some());
         let conflicts = [
+            (
+                computes && sql,
+                "a parameter of a statement cannot have an expression; write the expression into the statement",
+            ),
+            (
+                computes && (self.create || adds_columns),
+                "create and unknown_fields = \"add\" cannot be used with sql in columns, because no schema \
+                 gives the type of an expression; create and alter the table yourself",
+            ),
             (
                 (self.create || adds_columns) && (sql || write_mode == WriteMode::Skip),
                 "create and unknown_fields = \"add\" need a table, so they cannot be used with sql or mode \

@@ -25,8 +25,8 @@ pub(super) fn refusal(bytes: &[u8]) -> Option<Refusal> {
         ),
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => "it begins like UTF-16. Let the producer write UTF-8",
         _ if bytes.iter().any(|byte| *byte < b' ' && !byte.is_ascii_whitespace()) => {
-            "it is binary and names no schema. Avro and Protobuf can only be read with a schema id, so let the \
-             producer use the serializer of a schema registry"
+            "it is binary and names no schema. To read Avro or Protobuf without a schema id, set \
+             value_schema to the file of its schema"
         }
         _ => return None,
     };

@@ -18,6 +18,7 @@ mod protobuf;
 pub(crate) mod registered;
 mod scan;
 pub(crate) mod schema;
+pub(crate) mod schema_file;
 pub(crate) mod shape;
 pub(crate) mod structured;
 pub(crate) mod text;

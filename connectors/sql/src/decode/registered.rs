@@ -33,10 +33,11 @@ pub(super) struct Prepared {
 
 impl Prepared {
     fn of(schema: &Registered) -> Self {
-        let compiled = match schema.language {
-            Language::Protobuf => super::protobuf::compile(schema),
-            Language::Json => super::json_schema::compile(schema),
-            Language::Avro => super::avro::compile(schema),
+        let compiled = match (schema.file(), schema.language) {
+            (Some(file), _) => super::schema_file::compile(schema, file),
+            (None, Language::Protobuf) => super::protobuf::compile(schema),
+            (None, Language::Json) => super::json_schema::compile(schema),
+            (None, Language::Avro) => super::avro::compile(schema),
         };
         Self { compiled, size: with_references(schema).iter().map(|schema| schema.text.len()).sum() }
     }

@@ -50,7 +50,7 @@ impl<T: Table> Mappings<T> {
 impl<T: Table> Mapping<T> {
     fn origin(&self) -> Option<Origin> {
         let column = |wanted: Source, number: bool| {
-            let sources = self.sources.iter().zip(self.table.columns());
+            let sources = self.sources.iter().zip(self.real_table().columns());
             let found =
                 sources.filter(|(source, _)| source.as_ref() == Some(&wanted)).map(|(_, column)| column);
             let mut found = found.filter(|column| !number || column.takes == Takes::Plain);

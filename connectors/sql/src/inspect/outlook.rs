@@ -54,8 +54,9 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
     let merge: String = sums
         .chain(mapping.merge.version.map(|column| format!(", newer by {}", columns[column].name)))
         .collect();
+    let computed: String = mapping.computed_columns().map(|name| format!(", computes {name}")).collect();
     match key.as_slice() {
-        [] => format!("mode {mode}, no key needed"),
-        key => format!("mode {mode}, key ({}){merge}", key.join(", ")),
+        [] => format!("mode {mode}, no key needed{computed}"),
+        key => format!("mode {mode}, key ({}){merge}{computed}", key.join(", ")),
     }
 }

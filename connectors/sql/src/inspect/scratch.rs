@@ -30,6 +30,8 @@ pub(crate) struct DestinationTable<T> {
     /// The keys of `mode = "replace"`, which several rows can share.
     pub(crate) replace_keys: BTreeSet<Vec<usize>>,
     pub(crate) sums: BTreeSet<usize>,
+    /// The columns that some mapping computes with an expression. They are not compared.
+    pub(crate) computed: BTreeSet<usize>,
     /// Records only add rows, so their order does not matter.
     pub(crate) only_inserts: bool,
     /// No record creates a row.
@@ -66,6 +68,7 @@ impl<T: Table> DestinationTable<T> {
             keys: keys(false),
             replace_keys: keys(true),
             sums: each().flat_map(|mapping| mapping.merge.sums.clone()).collect(),
+            computed: each().flat_map(|mapping| &mapping.merge.expressions).map(|one| one.column).collect(),
             only_inserts: each().all(|mapping| mapping.mode == Mode::Insert && !mapping.section.deletes()),
             only_updates: each().all(|mapping| mapping.mode == Mode::Update),
             ignores_conflicts: each().any(|mapping| mapping.mode == Mode::InsertIgnore),
@@ -156,7 +159,7 @@ impl<T: Table> Mappings<T> {
             }
         }
         let destination =
-            |all: &Vec<(&str, &Mapping<T>)>| DestinationTable::new(all, Arc::clone(&all[0].1.table));
+            |all: &Vec<(&str, &Mapping<T>)>| DestinationTable::new(all, Arc::clone(all[0].1.real_table()));
         by_table.values().map(destination).collect()
     }
 
@@ -208,20 +211,24 @@ fn redirect<T: Table>(
     topic: usize,
     scratch: &[(&DestinationTable<T>, Arc<T>)],
 ) -> Result<Taker<T>, String> {
-    let mut section = mapping.section.clone();
+    let mut section = mapping.written_section().clone();
     if let Some(name) = &mapping.absent {
         return table_factory.map_absent_table(section, name.clone());
     }
     let found = scratch.iter().find(|(destination, _)| destination.table.sql() == mapping.table.sql());
     let Some((destination, table)) = found.filter(|_| !mapping.is_statement()) else {
-        return table_factory.map_table(section, Arc::clone(&mapping.table));
+        return table_factory.recompile(mapping, section, Arc::clone(mapping.real_table()));
     };
     let from = |path| ColumnOptions { from: vec![FieldPath::Record(path)], ..ColumnOptions::default() };
     let topic = ColumnOptions { constant: Some(topic.to_string()), ..ColumnOptions::default() };
     for (name, value) in RECORD_COLUMNS.into_iter().zip([topic, from(Path::Partition), from(Path::Offset)]) {
         section.columns.insert(name.to_owned(), Located { value, at: None });
     }
-    let mut taker = table_factory.map_table(section, Arc::clone(table))?;
+    let mut taker = table_factory.recompile(mapping, section, Arc::clone(table))?;
+    // An expression can have side effects, and can give another result each time.
+    if let Taker::Write(mapping) = &mut taker {
+        mapping.merge.expressions.iter_mut().for_each(|expression| expression.is_evaluated = false);
+    }
     // The scratch table starts without the rows that these records update, so they have to create them.
     if let (Taker::Write(mapping), true) = (&mut taker, destination.only_updates) {
         mapping.mode = Mode::Upsert;

@@ -74,6 +74,8 @@ pub struct Mapping<T> {
     pub(crate) absent: Option<crate::plan::TableName>,
     /// Where it makes or extends its table.
     pub(crate) table_factory: Option<crate::inspect::dry::TableFactory<T>>,
+    /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
+    pub(crate) binding: Option<crate::expression::ExpressionBinding<T>>,
 }
 
 /// What becomes of a field without a column.
@@ -107,6 +109,9 @@ impl<T: Table> Mapping<T> {
     /// # Errors
     /// As [`Mapping::compile`].
     pub fn of(mut section: Section, table: Arc<T>) -> Result<Self, String> {
+        if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
+            return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
+        }
         let naming = section.naming;
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
@@ -178,6 +183,7 @@ impl<T: Table> Mapping<T> {
             twins: Vec::new(),
             absent: None,
             table_factory: None,
+            binding: None,
             guarded: (0..columns).filter(|index| guarded(&*table, *index)).collect(),
             table,
         };

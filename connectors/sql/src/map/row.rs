@@ -376,6 +376,7 @@ impl<'b> RowReader<'b> {
             return Ok(());
         }
         self.check_twins(step)?;
+        mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
         match self.lacking(mapping, record).next() {
             Some(bad) => Err(Box::new(bad)),
             None => Ok(()),

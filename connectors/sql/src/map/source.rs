@@ -127,8 +127,12 @@ impl<T: Table> Mapping<T> {
                 None if !is_key && is_excluded(&column.name) => continue,
                 // A field of its own name is known, whatever becomes of it. `key_from` is a word on the key columns, also where others are not found by name.
                 _ if by_name || named.is_some() || is_key => {
-                    let slot = self.slot_of(&column.name);
-                    if section.naming != FieldNaming::Exact || column.takes != Takes::Generated {
+                    // A parameter of an expression can read the same field as a column.
+                    let slot =
+                        self.slot_of(named.and_then(|keys| keys.field.as_ref()).unwrap_or(&column.name));
+                    if (section.naming != FieldNaming::Exact || column.takes != Takes::Generated)
+                        && !named_slots.contains(&slot)
+                    {
                         named_slots.push(slot);
                     }
                     Source::Field(slot)
@@ -154,6 +158,7 @@ impl<T: Table> Mapping<T> {
         // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key column
         // is filled from elsewhere, and a generated column by the database.
         if section.naming != FieldNaming::Exact {
+            named_slots.retain(|named| self.twins.iter().all(|(_, slot)| slot != named));
             named_slots.extend(self.twins.iter().map(|(_, slot)| *slot));
         }
         let is_marked_by_field =

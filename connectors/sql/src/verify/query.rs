@@ -17,7 +17,8 @@ pub(super) fn layout<T: Table>(evidence: &Evidence<'_, T>) -> Layout {
     let table = &*destination.table;
     let real = table.columns();
     let filled = evidence.filled_columns();
-    let written: Vec<usize> = usage.written.iter().copied().filter(|column| *column < real.len()).collect();
+    let is_compared = |column: &usize| *column < real.len() && !destination.computed.contains(column);
+    let written: Vec<usize> = usage.written.iter().copied().filter(is_compared).collect();
     let is_exact = |column: &usize| written.contains(column) && !filled.contains(column);
 
     let position = |name: &String| real.iter().position(|column| column.name == *name);
@@ -52,11 +53,16 @@ pub(super) fn layout<T: Table>(evidence: &Evidence<'_, T>) -> Layout {
     }
 }
 
-/// Returns the names of the columns that are not compared.
-pub(super) fn unwritten_columns<T: Table>(table: &T, layout: &Layout) -> Vec<String> {
-    let compared: BTreeSet<usize> = layout.columns.iter().map(|column| column.index).collect();
+/// Returns the names of the columns that are neither compared nor computed by an expression.
+pub(super) fn unwritten_columns<T: Table>(
+    table: &T,
+    layout: &Layout,
+    computed: &BTreeSet<usize>,
+) -> Vec<String> {
+    let mut written = computed.clone();
+    written.extend(layout.columns.iter().map(|column| column.index));
     let columns = table.columns().iter().enumerate();
-    columns.filter(|(index, _)| !compared.contains(index)).map(|(_, column)| column.name.clone()).collect()
+    columns.filter(|(index, _)| !written.contains(index)).map(|(_, column)| column.name.clone()).collect()
 }
 
 /// Returns the number of rows in the real table, and whether its checksum equals that of the scratch table.

@@ -225,7 +225,10 @@ impl<'r, D: Verifiable> Run<'r, D> {
         for destination in group {
             let created = self.create_table(tx, destination).await;
             let doing = format!("creating a temporary table like {}", destination.table.display());
-            let (table, facts) = created.map_err(|failure| failure.context(&doing))?;
+            let (table, mut facts) = created.map_err(|failure| failure.context(&doing))?;
+            // An expression can fail for a record, and so can a constraint or a unique index on its result.
+            facts.has_other_constraints |= !destination.computed.is_empty();
+            facts.has_other_unique_indexes |= !destination.computed.is_empty();
             tables.push((Arc::new(table), facts));
         }
         let ids_table = D::temporary(tx, &self.next_name());
@@ -263,6 +266,10 @@ impl<'r, D: Verifiable> Run<'r, D> {
             copies_checks: refuses,
             is_partial: destination.only_updates,
         };
+        // Constraints may refer to computed columns, which stay empty in the scratch table.
+        if !destination.computed.is_empty() {
+            (options.copies_unique_indexes, options.copies_checks) = (false, false);
+        }
         let table = || D::TABLE_FACTORY.with_record_columns(&destination.table);
         if options.copies_unique_indexes {
             D::execute(tx, "SAVEPOINT oncesink_create").await?;
@@ -394,7 +401,14 @@ impl<'r, D: Verifiable> Run<'r, D> {
         D::execute(tx, END_OF_READING).await?;
 
         let counts = comparison.counts;
-        let (examples, not_verified) = comparison.finish();
+        let (examples, mut not_verified) = comparison.finish();
+        for column in destination.computed.iter().map(|column| &real.columns()[*column].name) {
+            let message = format!(
+                "column {column} is computed by a SQL expression, which may have side effects. The expression \
+                 was not run, so this column was not compared"
+            );
+            not_verified.push(Limit::new("column_expression", message));
+        }
         let mut columns: Vec<_> = layout.columns.iter().collect();
         columns.sort_by_key(|column| column.index);
         Ok(TableReport {
@@ -403,7 +417,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
             rows,
             counts,
             columns: columns.into_iter().map(|column| column.name.clone()).collect(),
-            unwritten_columns: query::unwritten_columns(real, &layout),
+            unwritten_columns: query::unwritten_columns(real, &layout, &destination.computed),
             examples,
             not_verified,
         })

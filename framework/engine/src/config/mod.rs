@@ -26,6 +26,7 @@ mod registry;
 mod relay;
 mod resolved;
 mod rules;
+mod schema_files;
 mod section;
 mod settings;
 mod sink;
@@ -147,9 +148,10 @@ impl Config {
         };
         let kafka = kafka::read(SectionReader::new(section(kafka, "kafka"), &mut problems), known.kafka);
         let http = http::read(SectionReader::new(section(http, "http"), &mut problems));
+        let directory = Path::new(name).parent().unwrap_or(Path::new(""));
         let mut read = Vec::new();
         for (sink, node) in SectionReader::new(section(sinks, "sinks"), &mut problems).rest() {
-            read.extend(sink::read(&sink, node, known.kinds, &mut problems));
+            read.extend(sink::read(&sink, node, known.kinds, directory, &mut problems));
         }
         for (relay, node) in SectionReader::new(section(relays, "relays"), &mut problems).rest() {
             if read.iter().any(|sink| sink.name == relay) {
@@ -172,7 +174,7 @@ impl Config {
         if let Some(schemas) =
             registry.and_then(|node| registry::read(SectionReader::new(node, &mut problems)))
         {
-            read.iter_mut().for_each(|sink| sink.schemas = schemas.clone());
+            read.iter_mut().for_each(|sink| sink.schemas = sink.schemas.with_registry_of(&schemas));
         }
         rules::check(&read, &mut problems);
         loops::check(&read, &mut problems);

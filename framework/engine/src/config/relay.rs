@@ -81,7 +81,8 @@ pub(super) fn read(
     ];
     let keys =
         derived.into_iter().chain(shared.into_iter().flatten()).map(|(key, node)| (key.to_owned(), node));
-    let mut sink = sink::read(name, node(Value::Table(keys.collect())), kinds, problems)?;
+    let mut sink =
+        sink::read(name, node(Value::Table(keys.collect())), kinds, std::path::Path::new(""), problems)?;
     for (key, node) in &sink.target.own {
         problems
             .add(&node.at, format!("unknown option {key:?} in [{path}.source]{}", hint(key, &target::KEYS)));

@@ -52,6 +52,7 @@ impl SinkConfig {
             ("start", self.start_group.is_some()),
             ("mirror_offsets", self.mirror_offsets),
             ("[schema_registry]", self.schemas.has_registry()),
+            ("key_schema and value_schema", self.schemas.files().next().is_some()),
         ];
         keys.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
     }

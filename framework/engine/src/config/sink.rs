@@ -9,6 +9,7 @@ use super::de;
 use super::error::{ConfigError, ConfigProblems, Location, hint};
 use super::handover::handover_conflict;
 use super::relay::RelaySection;
+use super::schema_files::SchemaFileOptions;
 use super::section::{self, SectionReader};
 use super::target::{self, Kind, TargetSection};
 use super::tree::{ConfigNode, ConfigTable, Value};
@@ -142,6 +143,7 @@ pub(crate) fn read(
     name: &str,
     node: ConfigNode,
     kinds: &[Kind],
+    directory: &std::path::Path,
     problems: &mut ConfigProblems,
 ) -> Option<SinkSection> {
     if !is_name(name) {
@@ -179,6 +181,7 @@ pub(crate) fn read(
         .unwrap_or(FOREIGN_KEY_WAIT);
     let into_rows = section.optional("into_rows", |node| section::word(node, &["accept"])).is_some();
     let dedupe = dedupe(&mut section);
+    let schema_files = SchemaFileOptions::take(&mut section);
     let mut tables = ConfigTable::new();
     for key in ["table", "tables"] {
         if let Some(node) = section.take(key) {
@@ -217,6 +220,7 @@ pub(crate) fn read(
     if let Some((key, why)) = handover_conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
         problems.add(if key == "start" { &start_at } else { &mirror_at }, format!("{path}.{key}: {why}"));
     }
+    let schemas = Schemas::from_files(schema_files.read(directory, to_kafka, dedupe.as_ref(), problems));
     let target = target?;
     Some(SinkSection {
         name: name.to_owned(),
@@ -240,7 +244,7 @@ pub(crate) fn read(
         tables,
         places: OptionLocations { group: group_at, memory: memory_at, batch_bytes: bytes_at },
         relay: None,
-        schemas: Schemas::default(),
+        schemas,
     })
 }
 

@@ -58,7 +58,10 @@ pub(super) fn compile(schema: &Registered) -> Result<Box<dyn Compiled>, String> 
     let nodes: Arc<[Node]> = nodes.into();
     Ok(Box::new(match &nodes[top].shape {
         Shape::Union(branches) => Avro::Union(branches.iter().map(|top| Root::new(&nodes, *top)).collect()),
-        Shape::Scalar(Scalar::Bytes) => Avro::Bytes(Bare(Arc::clone(&nodes[top].schema))),
+        // Only the serializers of registries omit the length.
+        Shape::Scalar(Scalar::Bytes) if schema.file().is_none() => {
+            Avro::Bytes(Bare(Arc::clone(&nodes[top].schema)))
+        }
         _ => Avro::One(Root::new(&nodes, top)),
     }))
 }

@@ -6,6 +6,7 @@ mod bundled;
 mod fields;
 mod known;
 mod message;
+mod named;
 mod options;
 mod source;
 #[cfg(test)]
@@ -20,6 +21,7 @@ use oncesink_engine::schemas::Registered;
 use prost_reflect::MessageDescriptor;
 
 use self::message::Message;
+pub(super) use self::named::compile_message;
 use self::source::Source;
 use self::walk::Walk;
 use self::wire::Wire;

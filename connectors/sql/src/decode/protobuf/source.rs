@@ -42,6 +42,10 @@ impl Source {
         let files = Files { texts, notes: Rc::clone(&notes), missing: Rc::clone(&missing) };
         let lacks_reference = || {
             missing.borrow().first().map(|name| {
+                if schema.file().is_some() {
+                    let name = names::field(name);
+                    return format!("imports {name}, which was not found; add its directory to import_paths");
+                }
                 format!(
                     "lacks a reference: it imports {}; register the schema with a reference of that name",
                     names::field(name)

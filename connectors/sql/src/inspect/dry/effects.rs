@@ -78,6 +78,7 @@ fn action_name<T: Table>(mapping: &Mapping<T>, action: Action) -> &'static str {
 pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
     let asked = [
         (mapping.is_statement(), "what the statement in sql does, and the types of its parameters"),
+        (mapping.merge.has_expressions(), "what the expressions in columns compute from their parameters"),
         (mapping.mode == Mode::Update, "whether the row to update exists"),
         (mapping.merge.version.is_some(), "which record is newer"),
     ];

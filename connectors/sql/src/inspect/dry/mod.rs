@@ -22,6 +22,7 @@ pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 pub use super::make::limits::FEWER_COLUMNS;
 use crate::compat::capability::Target;
 use crate::config::WriteMode;
+use crate::expression::ParsedExpression;
 use crate::plan::{Keys, Mappings, Section, Table, TableKeys, TableName};
 use crate::route::topic::Taker;
 use crate::statement::Statement;
@@ -148,7 +149,14 @@ impl<T: Table> TableFactory<T> {
                 name => table_of(&name, tables)?,
             },
         };
-        self.map_table(section, Arc::new((self.table)(declared)))
+        let table = Arc::new((self.table)(declared));
+        let with_parameters = |expression: ParsedExpression| {
+            let declared =
+                DeclaredTable::from_statement(&expression.probe, &expression.probe_section, self.target);
+            (expression, (self.table)(&declared))
+        };
+        let expressions = ParsedExpression::all(&section, &*table, self.target)?;
+        self.with_expressions(section, table, expressions.into_iter().map(with_parameters).collect())
     }
 }
 

@@ -138,12 +138,12 @@ impl<T: Table> Mappings<T> {
     fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, String> {
         let again = |taker: &Taker<T>| match taker {
             Taker::Skip(when) => Ok(Taker::Skip(when.clone())),
-            Taker::Write(old) => match (old.section.clone(), &old.absent) {
+            Taker::Write(old) => match (old.written_section().clone(), &old.absent) {
                 (section, _) if !old.is_statement() && old.table.display() == new.display() => {
-                    table_factory.map_table(section, Arc::clone(new))
+                    table_factory.recompile(old, section, Arc::clone(new))
                 }
                 (section, Some(name)) => table_factory.map_absent_table(section, name.clone()),
-                (section, None) => table_factory.map_table(section, Arc::clone(&old.table)),
+                (section, None) => table_factory.recompile(old, section, Arc::clone(old.real_table())),
             },
         };
         let mut mappings = Self::default();

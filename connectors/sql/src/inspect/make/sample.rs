@@ -73,6 +73,11 @@ impl<T: Table> TableFactory<T> {
         if inputs.rows.is_empty() {
             return bad.map_or(Ok(None), |bad| Err(format!("no sampled record has a row; {bad}")));
         }
+        if let Some((column, _)) = mapping.section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
+            return Err(format!(
+                "no record gives the type of the expression in columns.{column}; create the table yourself"
+            ));
+        }
         let layout = inputs.table()?;
         let refusal = limits::refusal(&layout, Some(name), &[], self.target);
         let mut text: String =

@@ -59,6 +59,7 @@ pub(super) fn is_simple<T: Table>(mapping: &Mapping<T>) -> bool {
         && !mapping.replaces()
         && mapping.absent.is_none()
         && !mapping.is_statement()
+        && !mapping.has_joint_parameters()
         && mapping.merge.version.is_none()
         && mapping.merge.sums.is_empty()
         && mapping.parts_used.is_empty()

@@ -9,6 +9,7 @@ mod client;
 mod comments;
 mod contexts;
 mod fetch;
+mod files;
 mod http;
 mod missing;
 mod references;
@@ -29,8 +30,8 @@ pub use settings::RegistrySettings;
 
 use self::client::RegistryClient;
 use self::missing::MissingSchemas;
-use crate::model::schemas::{FetchedSchema, SchemaCache, SchemaKey, SchemaLookups, locked};
-pub use crate::model::schemas::{Framed, Id, Lack, Language, Registered, invalid};
+use crate::model::schemas::{FetchedSchema, SchemaCache, SchemaFiles, SchemaKey, SchemaLookups, locked};
+pub use crate::model::schemas::{Framed, Id, Lack, Language, Registered, SchemaFile, invalid};
 use crate::{Class, Failure, Part, Record};
 
 /// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
@@ -39,7 +40,7 @@ const BRIEF_WAIT: Duration = Duration::from_secs(5);
 
 /// The source and cache of the schemas for records. Clones share the cache. The default has no schemas.
 #[derive(Clone, Default)]
-pub struct Schemas(Arc<SchemaSource>);
+pub struct Schemas(Arc<SchemaSource>, Option<Arc<SchemaFiles>>);
 
 #[derive(Default)]
 struct SchemaSource {
@@ -57,7 +58,7 @@ impl Schemas {
     pub fn registry(settings: RegistrySettings) -> Result<Self, String> {
         settings.check()?;
         let cache = Arc::new(SchemaCache::for_registry());
-        Ok(Self(Arc::new(SchemaSource { cache, registry: Some(settings), ..SchemaSource::default() })))
+        Ok(Self(Arc::new(SchemaSource { cache, registry: Some(settings), ..SchemaSource::default() }), None))
     }
 
     /// Uses only the given schemas, without a registry.
@@ -68,13 +69,35 @@ impl Schemas {
                 .cache
                 .insert(SchemaKey { id, subject: None }, FetchedSchema { schema: schema.into(), rule: None });
         }
-        Self(Arc::new(source))
+        Self(Arc::new(source), None)
+    }
+
+    /// Uses the schema files of a sink, if it has any, and no registry.
+    pub(crate) fn from_files(files: Option<SchemaFiles>) -> Self {
+        Self(Arc::default(), files.map(Arc::new))
+    }
+
+    /// Returns the same schema files together with the registry of `other`, whose cache is shared.
+    pub(crate) fn with_registry_of(&self, other: &Self) -> Self {
+        Self(Arc::clone(&other.0), self.1.clone())
+    }
+
+    /// Returns the schemas from the options `key_schema` and `value_schema`.
+    pub fn files(&self) -> impl Iterator<Item = &Arc<Registered>> {
+        self.1.iter().flat_map(|files| files.key.iter().chain(&files.value))
+    }
+
+    fn serve_slice(&self, lookups: &SchemaLookups) {
+        lookups.serve(&self.0.cache);
+        if let Some(files) = &self.1 {
+            lookups.files.get_or_init(|| Arc::clone(files));
+        }
     }
 
     /// Makes this the source of schemas for the records of these parts, unless they already have one. It
     /// fetches nothing. See [`Schemas::answer`] for that.
     pub fn serve(&self, parts: &[Part]) {
-        parts.iter().for_each(|part| part.lookups().serve(&self.0.cache));
+        parts.iter().for_each(|part| self.serve_slice(part.lookups()));
     }
 
     /// Returns the result of `ask` once the records have the schemas that it looks up. It is called again
@@ -87,7 +110,7 @@ impl Schemas {
     pub async fn answer<T>(&self, records: &[Record<'_>], mut ask: impl FnMut() -> T) -> Result<T, Failure> {
         let mut slices: Vec<&SchemaLookups> = records.iter().map(|record| record.lookups).collect();
         slices.dedup_by(|one, other| std::ptr::eq(*one, *other));
-        slices.iter().for_each(|slice| slice.serve(&self.0.cache));
+        slices.iter().for_each(|slice| self.serve_slice(slice));
         loop {
             match self.poll_within(&slices, BRIEF_WAIT) {
                 FetchProgress::Done => {
@@ -105,7 +128,7 @@ impl Schemas {
     /// Returns a schema that has been fetched under this id. If several contexts of the registry use the id,
     /// it is any one of them; [`Record::schema`] returns the right one for a record.
     pub fn known(&self, id: Id) -> Option<Arc<Registered>> {
-        self.0.cache.known(id)
+        self.1.as_ref().and_then(|files| files.get(id).cloned()).or_else(|| self.0.cache.known(id))
     }
 
     /// How long a sink waits for a schema that the registry does not have. `None` without a registry.
@@ -135,6 +158,7 @@ impl PartialEq for Schemas {
     /// Two values for the same registry are equal, whichever schemas each has fetched.
     fn eq(&self, other: &Self) -> bool {
         self.0.registry == other.0.registry
+            && self.1 == other.1
             && (self.has_registry() || self.0.cache.all_known().keys().eq(other.0.cache.all_known().keys()))
     }
 }

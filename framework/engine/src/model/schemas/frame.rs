@@ -4,6 +4,7 @@ use std::fmt;
 
 use uuid::Uuid;
 
+use super::files::{KEY_FILE, VALUE_FILE};
 use crate::Record;
 
 const VALUE_HEADER: &str = "__value_schema_id";
@@ -20,7 +21,9 @@ pub enum Id {
 
 impl fmt::Display for Id {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        match *self {
+            KEY_FILE => f.write_str("file of key_schema"),
+            VALUE_FILE => f.write_str("file of value_schema"),
             Self::Number(number) => number.fmt(f),
             Self::Guid(guid) => guid.fmt(f),
         }
@@ -32,14 +35,15 @@ pub type Framed<'a> = (Id, &'a [u8]);
 
 impl<'a> Record<'a> {
     /// Returns the value's schema id and its payload without the id. Returns `None` for plain JSON, text and
-    /// tombstones.
+    /// tombstones. If the sink has the option `value_schema`, the payload is the whole value, and the id is
+    /// one that is reserved for that schema.
     ///
     /// # Errors
     ///
     /// Fails if the schema id header is malformed. Pass the message to [`invalid`](super::invalid).
     #[inline]
     pub fn framed_value(&self) -> Result<Option<Framed<'a>>, String> {
-        self.framed(self.value, VALUE_HEADER)
+        self.framed(self.value, VALUE_HEADER, VALUE_FILE)
     }
 
     /// Like [`Record::framed_value`], but for the key.
@@ -49,7 +53,7 @@ impl<'a> Record<'a> {
     /// Fails like [`Record::framed_value`].
     #[inline]
     pub fn framed_key(&self) -> Result<Option<Framed<'a>>, String> {
-        self.framed(self.key, KEY_HEADER)
+        self.framed(self.key, KEY_HEADER, KEY_FILE)
     }
 
     /// If the value's schema id is in a header, returns the bytes that follow the id there. Protobuf's
@@ -64,8 +68,23 @@ impl<'a> Record<'a> {
     }
 
     #[inline]
-    fn framed(&self, bytes: Option<&'a [u8]>, name: &str) -> Result<Option<Framed<'a>>, String> {
+    fn framed(&self, bytes: Option<&'a [u8]>, name: &str, file: Id) -> Result<Option<Framed<'a>>, String> {
         let Some(bytes) = bytes else { return Ok(None) };
+        if let Some(files) = self.lookups.files.get() {
+            match files.get(file) {
+                Some(_) if self.headers.last(name).is_some() => {
+                    return Err(format!(
+                        "the header {name} names a schema of a registry, but the sink uses the {file}"
+                    ));
+                }
+                Some(_) => return Ok(Some((file, bytes))),
+                // Without a registry, a leading zero byte is data.
+                None if !self.lookups.served.get().is_some_and(|(cache, _)| cache.has_registry) => {
+                    return Ok(None);
+                }
+                None => {}
+            }
+        }
         let Some(header) = self.headers.last(name) else { return Ok(number(bytes)) };
         match number_or_guid(header) {
             Some((id, _)) => Ok(Some((id, bytes))),

@@ -52,6 +52,8 @@ impl Lack {
 pub(crate) struct SchemaLookups {
     /// The source of the schemas, and a time by which all records of the slice had been read.
     pub(crate) served: OnceLock<(Arc<SchemaCache>, Instant)>,
+    /// The schema files of the sink, if it has any.
+    pub(crate) files: OnceLock<Arc<super::SchemaFiles>>,
     pub(crate) open: Mutex<UnresolvedSchemas>,
 }
 
@@ -71,6 +73,9 @@ impl SchemaLookups {
     }
 
     fn schema(&self, id: Id, subject: String) -> Result<Arc<Registered>, LackCause> {
+        if let Some(schema) = self.files.get().and_then(|files| files.get(id)) {
+            return Ok(Arc::clone(schema));
+        }
         let (schemas, _) = self.served.get().ok_or(LackCause::NoRegistry)?;
         if !schemas.has_registry {
             return schemas.known(id).ok_or(LackCause::NoRegistry);
@@ -96,10 +101,11 @@ pub(crate) fn are_unfetched(parts: &[Part]) -> bool {
 }
 
 impl Record<'_> {
-    /// Returns whether this record has a schema registry, or fixed schemas that replace one.
+    /// Returns whether this record has a schema registry, or fixed schemas or files that replace one.
     pub fn has_registry(&self) -> bool {
         let served = self.lookups.served.get();
         served.is_some_and(|(schemas, _)| schemas.has_registry || !schemas.all_known().is_empty())
+            || self.lookups.files.get().is_some()
     }
 
     /// Returns the schema that this record's value names, or its key if only the key names this id.

@@ -2,6 +2,7 @@
 //! `clients::schemas` fetches what the lookups of a slice have asked for, and puts it into the cache.
 
 mod cache;
+mod files;
 mod frame;
 mod lookups;
 mod registered;
@@ -10,6 +11,8 @@ use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use self::cache::{FetchedSchema, SchemaCache, SchemaKey};
+pub use self::files::SchemaFile;
+pub(crate) use self::files::SchemaFiles;
 pub use self::frame::{Framed, Id};
 pub use self::lookups::Lack;
 pub(crate) use self::lookups::{SchemaLookups, UnresolvedSchemas, are_unfetched};

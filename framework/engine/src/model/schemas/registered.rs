@@ -4,6 +4,8 @@ use std::any::Any;
 use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock};
 
+use super::SchemaFile;
+
 /// The language in which a schema is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Language {
@@ -34,6 +36,7 @@ pub struct Registered {
     /// The referenced schemas, each with the name that the text uses for it. There are no cycles, but one
     /// schema may be reachable in several ways.
     pub references: Vec<(String, Arc<Registered>)>,
+    file: Option<SchemaFile>,
     /// The compiled forms, as one `OnceLock<Arc<T>>` for each type `T`.
     compiled: Mutex<Vec<Arc<dyn Any + Send + Sync>>>,
 }
@@ -41,7 +44,16 @@ pub struct Registered {
 impl Registered {
     /// Creates a schema. The text is not parsed or validated.
     pub fn new(language: Language, text: impl Into<String>, references: Vec<(String, Arc<Self>)>) -> Self {
-        Self { language, text: text.into(), references, compiled: Mutex::default() }
+        Self { language, text: text.into(), references, file: None, compiled: Mutex::default() }
+    }
+
+    pub(crate) fn with_file(self, file: SchemaFile) -> Self {
+        Self { file: Some(file), ..self }
+    }
+
+    /// Returns the file of a schema that comes from the option `key_schema` or `value_schema`.
+    pub fn file(&self) -> Option<&SchemaFile> {
+        self.file.as_ref()
     }
 
     /// Returns the schema's compiled form of type `T`. `compile` runs only once per type, and the result is

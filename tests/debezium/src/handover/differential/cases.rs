@@ -50,6 +50,21 @@ const PATTERN: Case = Case { later_topics: &["@.public.Late"], ..USUAL };
 /// Unless it quotes names, the connector itself fails on MySQL when it adds a column with a capital letter.
 const MYSQL: Case = Case { kind: Kind::Mysql, new_field: Some("home_port"), ..USUAL };
 
+/// Masks a string and a number. The deleted rows that are kept have nulls, which must stay null.
+const MASKED: &str = "transforms=unwrap,text,number
+    transforms.unwrap.delete.tombstone.handling.mode=rewrite
+    transforms.text.type=~MaskField$Value
+    transforms.text.fields=secret,boatName
+    transforms.text.replacement=it's hidden
+    transforms.number.type=~MaskField$Value
+    transforms.number.fields=seen
+    transforms.number.replacement=-1";
+
+/// Casts the decimals 42.50 and -0.01, of which the first would be rounded up by a cast in SQL.
+const CAST: &str = "transforms=unwrap,cast
+    transforms.cast.type=~Cast$Value
+    transforms.cast.spec=price:int32,seen:int64";
+
 pub(crate) const CASES: &[Case] = &[
     Case { topics: &["@.public.Boats", "@.public.berths"], ..USUAL },
     Case { name: "pattern", settings: "topics.regex=@.*", ..PATTERN },
@@ -146,6 +161,10 @@ pub(crate) const CASES: &[Case] = &[
             transforms.cast.spec=isGone:boolean",
         ..USUAL
     },
+    Case { name: "masked", settings: MASKED, new_field: None, ..USUAL },
+    Case { name: "mysql_masked", settings: MASKED, new_field: None, ..MYSQL },
+    Case { name: "cast", settings: CAST, new_field: None, ..USUAL },
+    Case { name: "mysql_cast", settings: CAST, new_field: None, ..MYSQL },
     Case {
         name: "history_with_deletes",
         settings: "insert.mode=insert
