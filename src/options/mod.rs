@@ -70,6 +70,7 @@ enum OptionValueType {
     Scalar,
     Any,
     /// A table with the options of the section that has this title.
+    #[serde(rename = "section")]
     OptionSection(String),
     List(Box<OptionValueType>),
     /// A table whose keys the user chooses. Each value has one of these types.
