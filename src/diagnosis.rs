@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 use self::pauses::WidePause;
 use crate::commands::cluster::TopicNow;
 
-/// Everything that is known about a partition. `None` means that Kafka did not say.
+/// Everything that is known about a partition, as the input of [`diagnose`]. `None` means that Kafka did not
+/// report the value.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts<'f> {
     /// The name of the sink in suggested commands. It is left out if it is not known.
@@ -49,7 +50,7 @@ pub(crate) struct Facts<'f> {
 }
 
 impl<'f> Facts<'f> {
-    /// Nothing is known about the partition.
+    /// Returns the facts of a partition about which nothing is known yet.
     pub(crate) fn new(place: &'f TopicPartition) -> Self {
         Self {
             sink: None,
@@ -118,31 +119,31 @@ fn command_line(command: &str, sink: Option<&str>, target: impl fmt::Display, op
 
 const REASON: &str = "--reason \"...\"";
 
-/// The state to show.
+/// The state of a partition as `status` and the status page show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum State {
-    /// It needs an operator, because of a bad record or a stored offset that cannot be read from.
+    /// The partition needs an operator, because of a bad record or a stored offset that cannot be read from.
     Stopped,
     /// The stored offset belongs to another sink, table, topic or cluster.
     Refused,
-    /// No live process has it.
+    /// No live process owns the partition.
     #[serde(rename = "no process")]
     NoProcess,
-    /// Its process keeps retrying.
+    /// The partition's process keeps retrying after an error.
     Blocked,
-    /// It has a process and readable records, but nothing is committed.
+    /// The partition has a process and readable records, but nothing is committed.
     Stalled,
-    /// Its topic does not exist.
+    /// The partition's topic does not exist.
     #[serde(rename = "no topic")]
     NoTopic,
-    /// Kafka did not say whether it has a process.
+    /// Kafka did not report whether a process owns the partition.
     Unknown,
-    /// An operator paused it.
+    /// An operator paused the partition.
     Paused,
     /// The consumer group is assigning its partitions.
     Rebalancing,
-    /// It is assigned to a process that has not taken ownership of it yet.
+    /// The partition is assigned to a process that has not claimed it in the database yet.
     Claiming,
     Running,
 }
@@ -211,7 +212,7 @@ impl fmt::Display for Advice {
     }
 }
 
-/// What to show for a partition.
+/// The state, lag, reason and suggested commands that are shown for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Diagnosis {
     pub(crate) state: State,

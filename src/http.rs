@@ -25,13 +25,13 @@ use tokio::net::TcpListener;
 use self::first_zero::{FirstZero, SCRAPER};
 use crate::exit::Failed;
 
-/// The text format's version is part of its type.
+/// The content type of Prometheus's text format, which includes the format's version.
 const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// Histograms keep single observations until somebody folds them in.
+/// The interval between upkeep runs. The exporter buffers each histogram observation until such a run.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Installs the recorder of this process, with the bounds of every histogram in the list.
+/// Installs the metrics recorder of this process, with the bucket bounds of every histogram.
 pub(crate) fn recorder() -> Result<PrometheusHandle, Failed> {
     builder()
         .and_then(PrometheusBuilder::install_recorder)
@@ -49,21 +49,21 @@ fn builder() -> Result<PrometheusBuilder, BuildError> {
     Ok(builder)
 }
 
-/// How long a port may take to be free after its process was killed.
+/// How long to wait for a port that a killed process may still hold.
 const LEAVING: Duration = Duration::from_secs(1);
 
-/// A listener that holds its port.
+/// An HTTP server whose port is bound, but which does not serve requests yet.
 pub(crate) struct Bound {
     listener: TcpListener,
 }
 
 impl Bound {
-    /// Takes the port; a taken one is found before anything is consumed.
+    /// Binds the address of `http.listen`, so that a port in use is reported before any record is consumed.
     pub(crate) async fn bind(listen: SocketAddr) -> Result<Self, Failed> {
         Self::bind_option("http.listen", listen).await
     }
 
-    /// The same, for an address that another option sets.
+    /// Binds an address. `option` names the option or flag that set it, for the error message.
     pub(crate) async fn bind_option(option: &str, listen: SocketAddr) -> Result<Self, Failed> {
         let failed = |error: std::io::Error| {
             Failed::preflight(format!(
@@ -73,7 +73,7 @@ impl Bound {
         let began = Instant::now();
         let listener = loop {
             match TcpListener::bind(listen).await {
-                // Whoever was killed a moment ago may still be on its way out.
+                // A process that was killed a moment ago may not have released the port yet.
                 Err(error) if error.kind() == ErrorKind::AddrInUse && began.elapsed() < LEAVING => {
                     tokio::time::sleep(LEAVING / 20).await;
                 }
@@ -85,7 +85,7 @@ impl Bound {
         Ok(Self { listener })
     }
 
-    /// Serves until `stop`.
+    /// Serves the metrics, the health probes and the status page until `stop` completes.
     pub(crate) async fn serve(
         self,
         live: Arc<dyn Live>,
@@ -147,7 +147,8 @@ async fn readyz(State(sources): State<Sources>) -> impl IntoResponse {
     verdict(sources.live.ready(), &sources.live.standing())
 }
 
-/// What stands still beside others that move is told, and is no reason to hold up the rollout that may mend it.
+/// Builds the response to a health probe. Partitions that are stalled while others make progress are listed,
+/// but do not fail the probe, because that could block the rollout that fixes them.
 fn verdict(answer: Result<(), String>, standing: &[String]) -> (StatusCode, String) {
     match answer {
         Ok(()) => {

@@ -38,7 +38,7 @@ pub(crate) struct Resume {
     reason: Option<String>,
 }
 
-/// The end of a range, which is not part of it.
+/// The exclusive end of the range for `resume --dead-letter`, as an offset or a time.
 #[derive(Clone, Copy, Debug)]
 enum Until {
     Offset(i64),
@@ -117,7 +117,7 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
     Ok(Exit::Done)
 }
 
-/// What a command line resumes.
+/// The partitions that `resume` restarts, the pauses that it ends, and the partitions that it cannot help.
 #[derive(Debug, Default)]
 struct Plan {
     /// The partitions with their stored offsets.

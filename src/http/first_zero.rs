@@ -1,16 +1,18 @@
-//! Prometheus sees each series of dead letters at 0 first.
+//! Makes Prometheus see the value 0 at its first scrape of each dead letter series.
 //!
-//! `increase()` needs a sample before the rise, and the first batch of a backlog is committed long before the first scrape. The count follows with the next one.
+//! `increase()` needs a sample from before the rise, but the first batch of a backlog is committed long
+//! before the first scrape. The real count follows at the next scrape.
 
 use std::collections::HashSet;
 use std::sync::{Mutex, PoisonError};
 
 use oncesink::metrics::names::RECORDS_DEAD_LETTERED;
 
-/// Sent by Prometheus and by what scrapes as it does. A person with curl is told the count, and does not use up the 0.
+/// A header that Prometheus and compatible scrapers send. Other clients, such as curl, get the real count and
+/// do not use up the initial 0.
 pub(super) const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
 
-/// The series that were scraped.
+/// Reports each dead letter series as 0 at its first scrape. It holds the series that have been scraped.
 #[derive(Default)]
 pub(super) struct FirstZero(Mutex<HashSet<String>>);
 

@@ -1,8 +1,8 @@
 //! Converts the key and value converters. A setting of a converter passes only if it changes no row.
 
-use super::draft::Draft;
+use super::draft::ConfigDraft;
 use super::registry;
-use super::settings::Settings;
+use super::settings::ConnectorSettings;
 
 const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
 pub(super) const NULL_DEFAULT: &str = "replace.null.with.default";
@@ -31,7 +31,7 @@ pub(super) fn is_number(class: &str) -> bool {
 }
 
 /// `key` is `key.converter` or `value.converter`.
-pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, key: &str) {
+pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str) {
     let is_key = key == "key.converter";
     match settings.get(key).as_deref() {
         None => {
@@ -68,13 +68,13 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, key: &str) {
         }
     }
     let prefix = format!("{key}.");
-    for setting in settings.open(&prefix) {
+    for setting in settings.unhandled(&prefix) {
         option(settings, &setting, &setting[prefix.len()..]);
     }
 }
 
-/// An option that gets no verdict here is refused later as unknown.
-fn option(settings: &mut Settings, key: &str, name: &str) {
+/// An option that is not handled here is refused later as unknown.
+fn option(settings: &mut ConnectorSettings, key: &str, name: &str) {
     let Some(value) = settings.get(key) else { return };
     match name {
         NULL_DEFAULT => keep_nulls(settings, key),
@@ -98,7 +98,7 @@ fn option(settings: &mut Settings, key: &str, name: &str) {
 }
 
 /// Accepts `replace.null.with.default=false`, which converters, transforms and Confluent's sink have.
-pub(super) fn keep_nulls(settings: &mut Settings, key: &str) {
+pub(super) fn keep_nulls(settings: &mut ConnectorSettings, key: &str) {
     if settings.flag(key) == Some(true) {
         settings.refuse(
             key,

@@ -1,11 +1,12 @@
-//! The target from a JDBC URL. A parameter that is not known is refused: it may be the one that asks for TLS.
+//! Converts a JDBC URL into the sink's `target`. An unknown parameter is refused, because it might be the one
+//! that requires TLS.
 
 use std::collections::BTreeMap;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::draft::Draft;
-use super::settings::{Settings, is_reference};
+use super::draft::ConfigDraft;
+use super::settings::{ConnectorSettings, is_reference};
 
 const URL: &str = "connection.url";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
@@ -40,9 +41,9 @@ const TUNING: [&str; 24] = [
 const ONLY_MYSQL: [&str; 5] =
     ["connectionTimeZone", "requireSSL", "serverTimezone", "useSSL", "verifyServerCertificate"];
 
-type Parameters = BTreeMap<String, String>;
+type JdbcParameters = BTreeMap<String, String>;
 
-pub(super) fn translate(settings: &mut Settings, draft: &mut Draft) {
+pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft) {
     let user = settings.either("connection.username", "connection.user");
     if let Err(why) = target(settings, draft, user) {
         settings.refuse(URL, why);
@@ -52,7 +53,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft) {
     settings.take("connection.password", "password of the target");
 }
 
-fn target(settings: &mut Settings, draft: &mut Draft, user_key: &str) -> Result<(), String> {
+fn target(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, user_key: &str) -> Result<(), String> {
     let url = settings.get(URL).ok_or("is missing")?;
     let (address, query) = url.split_once('?').unwrap_or((&url, ""));
     let (kind, address) =
@@ -69,7 +70,7 @@ fn target(settings: &mut Settings, draft: &mut Draft, user_key: &str) -> Result<
             ),
         };
     let mut given = parameters(query)?;
-    // The drivers differ in which of the two wins.
+    // The JDBC drivers disagree on whether the URL or the separate setting takes precedence.
     let mut login = |name: &str, key| match (given.remove(name), settings.get(key)) {
         (Some(one), Some(other)) if one != other => {
             Err(format!("contains a {name} that differs from {key}; remove one of them"))
@@ -98,7 +99,7 @@ fn target(settings: &mut Settings, draft: &mut Draft, user_key: &str) -> Result<
     Ok(())
 }
 
-fn parameters(query: &str) -> Result<Parameters, String> {
+fn parameters(query: &str) -> Result<JdbcParameters, String> {
     let parameter = |pair: &str| {
         let (name, value) =
             pair.split_once('=').ok_or("has a parameter without =; & in a value is written %26")?;
@@ -107,7 +108,7 @@ fn parameters(query: &str) -> Result<Parameters, String> {
     query.split('&').filter(|pair| !pair.is_empty()).map(parameter).collect()
 }
 
-fn translated(kind: &str, mut given: Parameters) -> Result<Vec<(&'static str, String)>, String> {
+fn translated(kind: &str, mut given: JdbcParameters) -> Result<Vec<(&'static str, String)>, String> {
     let ours = match kind {
         "postgres" => postgres(&mut given),
         "mysql" => mysql(&mut given),
@@ -121,11 +122,11 @@ fn translated(kind: &str, mut given: Parameters) -> Result<Vec<(&'static str, St
     }
 }
 
-fn flag(given: &mut Parameters, name: &str) -> Option<bool> {
+fn flag(given: &mut JdbcParameters, name: &str) -> Option<bool> {
     given.remove(name).map(|value| !["false", "no"].contains(&value.to_lowercase().as_str()))
 }
 
-fn postgres(given: &mut Parameters) -> Vec<(&'static str, String)> {
+fn postgres(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
     given.retain(|name, _| !ONLY_MYSQL.contains(&name.as_str()));
     if flag(given, "ssl") == Some(true) {
         given.entry("sslmode".to_owned()).or_insert_with(|| "verify-full".to_owned());
@@ -135,7 +136,7 @@ fn postgres(given: &mut Parameters) -> Vec<(&'static str, String)> {
     names.filter_map(|(theirs, ours)| Some((ours, given.remove(theirs)?))).collect()
 }
 
-fn mysql(given: &mut Parameters) -> Vec<(&'static str, String)> {
+fn mysql(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
     given.retain(|name, value| {
         !matches!((name.as_str(), value.as_str()), ("serverTimezone" | "connectionTimeZone", "UTC"))
     });
@@ -147,7 +148,7 @@ fn mysql(given: &mut Parameters) -> Vec<(&'static str, String)> {
     };
     let mode = given.remove("sslMode");
     let mode = mode.as_deref().or(older).map(|mode| match mode {
-        // The words of MariaDB's driver.
+        // MariaDB's driver has its own names for these modes.
         "disable" => "DISABLED",
         "trust" => "REQUIRED",
         "verify-ca" => "VERIFY_CA",

@@ -1,15 +1,15 @@
-//! The file that is being made.
+//! The configuration file that `import` builds.
 
 use std::collections::BTreeMap;
 
 use toml::Value;
 
-/// The lines of a section, in the order in which they were set.
+/// The lines of a TOML section, in the order in which they were set.
 #[derive(Default)]
-pub(super) struct Lines(String);
+pub(super) struct TomlSectionLines(String);
 
-impl Lines {
-    /// Gives the line, for a verdict.
+impl TomlSectionLines {
+    /// Appends `key = value` to the section, and returns that line for the import report.
     pub(super) fn set(&mut self, key: &str, value: impl Into<Value>) -> String {
         let line = format!("{key} = {}", value.into());
         self.0 += &format!("{line}\n");
@@ -17,30 +17,31 @@ impl Lines {
     }
 }
 
+/// The sections of the configuration file that `import` is building.
 #[derive(Default)]
-pub(super) struct Draft {
+pub(super) struct ConfigDraft {
     pub(super) name: String,
     pub(super) kind: &'static str,
-    pub(super) kafka: Lines,
+    pub(super) kafka: TomlSectionLines,
     pub(super) registry: BTreeMap<String, String>,
-    pub(super) sink: Lines,
-    pub(super) target: Lines,
-    /// The table of each topic, or of all.
+    pub(super) sink: TomlSectionLines,
+    pub(super) target: TomlSectionLines,
+    /// The table name for each topic. A topic of `None` means all topics.
     pub(super) tables: Vec<(Option<String>, String)>,
-    /// What holds for every table.
-    pub(super) rows: Lines,
+    /// The mapping options that apply to every table.
+    pub(super) rows: TomlSectionLines,
     /// In a table of inserted change events, the column that says whether the event was a delete.
     pub(super) deleted_column: Option<String>,
 }
 
-impl Draft {
+impl ConfigDraft {
     pub(super) fn text(&self) -> String {
         let Self {
             name,
-            kafka: Lines(kafka),
-            sink: Lines(sink),
-            target: Lines(target),
-            rows: Lines(rows),
+            kafka: TomlSectionLines(kafka),
+            sink: TomlSectionLines(sink),
+            target: TomlSectionLines(target),
+            rows: TomlSectionLines(rows),
             ..
         } = self;
         let mut text = format!("[kafka]\n{kafka}");
@@ -72,7 +73,7 @@ impl Draft {
     }
 }
 
-/// A name as one key of TOML.
+/// Formats a name as a single TOML key, with quotes if it needs them.
 pub(super) fn key(name: &str) -> String {
     let is_bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     if is_bare { name.to_owned() } else { serde_json::Value::from(name).to_string() }

@@ -5,16 +5,16 @@
 
 use toml::Table;
 
-use super::transforms::{Chain, Like, Options, SOFT};
+use super::transforms::{SOFT, TransformChain, TransformEquivalent, TransformOptions};
 
 /// The option of a column that holds its expression.
 pub(super) const SQL: &str = "sql";
 /// Stands for the parameter in an expression until the column has its final name.
 const FIELD: &str = "\0";
 
-impl Chain {
+impl TransformChain {
     /// `MaskField` keeps null, and replaces any other value.
-    pub(super) fn mask(&mut self, options: &mut Options<'_>) -> Like {
+    pub(super) fn mask(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
         let fields = options.list("fields");
         let replacement = options.get("replacement").ok_or(
             "without replacement, the mask depends on the type of each field. Remove the transform, and mask \
@@ -30,8 +30,8 @@ impl Chain {
     }
 
     /// The two values of `__deleted` fit a boolean column as they are. Other casts need an expression.
-    pub(super) fn cast(&mut self, options: &mut Options<'_>) -> Like {
-        let mut like = "the column of __deleted can be boolean";
+    pub(super) fn cast(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
+        let mut equivalent = "the column of __deleted can be boolean";
         for pair in options.list("spec") {
             let (field, target) = pair.split_once(':').ok_or("a cast of the whole value is not supported")?;
             let (field, target) = (field.trim(), target.trim().to_ascii_lowercase());
@@ -46,10 +46,10 @@ impl Chain {
                     )
                 })?;
                 self.compute(field, &sql)?;
-                like = "sql in columns";
+                equivalent = "sql in columns";
             }
         }
-        Ok(like)
+        Ok(equivalent)
     }
 
     /// Returns the fields that have an expression.

@@ -1,13 +1,14 @@
-//! The way to the records: name and group, brokers and login, batches and errors.
+//! Converts the settings for consuming records: the name, the consumer group, the brokers, the login, the
+//! batch size and the error handling.
 
 use oncesink::config::{KafkaProperties, Librdkafka};
 use oncesink::kafka::FORCED_PROPERTIES;
 
-use super::draft::Draft;
-use super::settings::{OVERRIDE, Settings};
+use super::draft::ConfigDraft;
+use super::settings::{ConnectorSettings, OVERRIDE};
 use super::strimzi;
 
-/// How properties begin that tune Java's consumer or name it.
+/// The prefixes of properties that only tune or name the Java consumer.
 const TUNING: [&str; 13] = [
     "auto.",
     "client.dns.",
@@ -24,7 +25,7 @@ const TUNING: [&str; 13] = [
     "session.",
 ];
 
-pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, brokers: Option<&str>) {
+pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, brokers: Option<&str>) {
     group(settings, draft);
     let key = format!("{OVERRIDE}bootstrap.servers");
     match brokers.map(str::to_owned).or_else(|| settings.get(&key)) {
@@ -34,10 +35,10 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, brokers: Opt
             "is a setting of the worker: add --worker FILE or --brokers HOST:PORT",
         ),
     }
-    for key in settings.open(OVERRIDE) {
+    for key in settings.unhandled(OVERRIDE) {
         property(settings, draft, &key);
     }
-    match settings.word("errors.tolerance", &["none", "all"]) {
+    match settings.one_of("errors.tolerance", &["none", "all"]) {
         Some("all") => {
             let line = draft.sink.set("on_bad_record", "dead-letter");
             settings.replace("errors.tolerance", format!("{line}: bad records are kept in a table"));
@@ -51,7 +52,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, brokers: Opt
     }
 }
 
-fn group(settings: &mut Settings, draft: &mut Draft) {
+fn group(settings: &mut ConnectorSettings, draft: &mut ConfigDraft) {
     let Some(name) = settings.get("name") else {
         return settings.refuse("name", "is missing; it is needed to find the connector's offsets");
     };
@@ -63,7 +64,8 @@ fn group(settings: &mut Settings, draft: &mut Draft) {
     }
     let key = format!("{OVERRIDE}group.id");
     let group = settings.get(&key).unwrap_or_else(|| format!("connect-{name}"));
-    // The connector went on in our group once, and the offsets stored under that name are stale.
+    // The connector took over our consumer group earlier, so the offsets that are stored for that group are
+    // stale. Use a new group name.
     if let Some(behind) = group.strip_prefix(&format!("oncesink-{}", draft.name)) {
         let moves = behind.strip_prefix('-').and_then(|number| number.parse::<u32>().ok()).unwrap_or(1);
         draft.sink.set("group", format!("oncesink-{}-{}", draft.name, moves.saturating_add(1)));
@@ -74,7 +76,7 @@ fn group(settings: &mut Settings, draft: &mut Draft) {
     settings.take(&key, start);
 }
 
-fn property(settings: &mut Settings, draft: &mut Draft, key: &str) {
+fn property(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str) {
     let (name, value) = (key.trim_start_matches(OVERRIDE), settings.get(key).unwrap_or_default());
     let is_pem = settings.get(&format!("{OVERRIDE}ssl.truststore.type")).is_some_and(|kind| kind == "PEM");
     match name {
@@ -115,7 +117,7 @@ fn only_observes(class: &str) -> bool {
     [".MonitoringConsumerInterceptor", ".TracingConsumerInterceptor"].iter().any(|end| class.ends_with(end))
 }
 
-fn login(settings: &mut Settings, draft: &mut Draft, key: &str, jaas: &str) {
+fn login(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str, jaas: &str) {
     let option = |name: &str| {
         let pattern = regex::Regex::new(&format!(r#"\s{name}\s*=\s*(?:"([^"\\]*)"|'([^'\\]*)')"#)).ok()?;
         Some(pattern.captures(jaas)?.extract::<1>().1[0])

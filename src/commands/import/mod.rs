@@ -1,16 +1,17 @@
-//! `import`: our file from that of a JDBC sink of Kafka Connect.
+//! `import`: converts the configuration of a Kafka Connect JDBC sink into an oncesink configuration file.
 //!
-//! Invariant: every setting gets a verdict, and one that nobody knows is refused. With a refusal nothing is written: a file that lacks a transform would run, and
-//! write other rows. Must not: contact anybody, or print a secret.
+//! Invariant: every setting is reported as taken, replaced or refused, and an unknown setting is refused. If
+//! any setting is refused, nothing is written, because a file that lacks a transform would run but write
+//! different rows. This command must not contact any server or print a secret.
 
 mod converters;
 mod database;
 mod draft;
 mod expressions;
 mod kafka;
-mod needless;
 mod read;
 mod registry;
+mod remaining;
 mod rows;
 mod settings;
 mod strimzi;
@@ -28,9 +29,9 @@ use oncesink::command_hints::command;
 use oncesink::config::{Config, Known, Librdkafka};
 use serde_json::json;
 
-use self::draft::Draft;
-use self::read::Role;
-use self::settings::Settings;
+use self::draft::ConfigDraft;
+use self::read::ConnectFileRole;
+use self::settings::ConnectorSettings;
 use crate::arguments::ImportArgs;
 use crate::exit::{Exit, Failed};
 use crate::options::schema;
@@ -38,9 +39,9 @@ use crate::output::Output;
 use crate::registry::Registry;
 use crate::terminal::Terminal;
 
-/// Whose JDBC sink it is.
+/// The vendor of the JDBC sink connector that is imported.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Maker {
+enum ConnectorVendor {
     Debezium,
     Confluent,
     Aiven,
@@ -52,43 +53,47 @@ pub(crate) fn run(
     registry: &Registry,
     output: Output,
 ) -> Result<Exit, Failed> {
-    let mut settings = read::file(&import.connector, Role::Connector)?;
+    let mut settings = read::file(&import.connector, ConnectFileRole::Connector)?;
     if let Some(worker) = &import.worker {
-        settings.inherit(read::file(worker, Role::Worker)?);
+        settings.inherit(read::file(worker, ConnectFileRole::Worker)?);
     }
     let text = translate(&mut settings, import.brokers.as_deref(), registry)?;
     create(path, &format!("{}{text}", schema::DIRECTIVE))?;
     let schema =
         schema::write_beside(path).map(|schema| format!("wrote {} for your editor\n", schema.display()));
     let schema = schema.unwrap_or_default();
-    let verdicts = settings.verdicts();
-    let rows: Vec<_> = verdicts
+    let outcomes = settings.outcomes();
+    let rows: Vec<_> = outcomes
         .iter()
         .map(|one| vec![one.setting.clone(), one.verdict.to_owned(), one.says.clone()])
         .collect();
     let (file, migrate, check) = (path.display().to_string(), command("migrate"), command("check"));
     let next = format!("wrote {file}\n{schema}next: {migrate}\nthen: stop the connector\nthen: {check}");
     let lines = Terminal::stdout().table(&rows) + &next;
-    output.print(&json!({ "file": file, "settings": verdicts }), &lines)?;
+    output.print(&json!({ "file": file, "settings": outcomes }), &lines)?;
     Ok(Exit::Done)
 }
 
-/// The text of a file that this program reads.
-fn translate(settings: &mut Settings, brokers: Option<&str>, registry: &Registry) -> Result<String, Failed> {
-    let maker = maker(settings).ok_or_else(|| settings.refusals())?;
-    let mut draft = Draft::default();
+/// Converts the settings into the text of a configuration file, and validates that text.
+fn translate(
+    settings: &mut ConnectorSettings,
+    brokers: Option<&str>,
+    registry: &Registry,
+) -> Result<String, Failed> {
+    let vendor = vendor(settings).ok_or_else(|| settings.refusals())?;
+    let mut draft = ConfigDraft::default();
     kafka::translate(settings, &mut draft, brokers);
     database::translate(settings, &mut draft);
     let chain = transforms::read(settings, draft.kind);
-    tables::translate(settings, &mut draft, maker, &chain);
-    rows::translate(settings, &mut draft, maker, chain);
-    needless::judge(settings, maker);
+    tables::translate(settings, &mut draft, vendor, &chain);
+    rows::translate(settings, &mut draft, vendor, chain);
+    remaining::translate(settings, vendor);
     if settings.is_refused() {
         return Err(settings.refusals());
     }
     let text = draft.text();
     let known = Known { kafka: &Librdkafka, kinds: &registry.kinds() };
-    // Secrets need not be at hand where the file is made.
+    // The secrets need not be available on the machine that runs the import.
     let environment = settings.variables().map(|name| (name.to_owned(), "secret".to_owned())).collect();
     let config = Config::parse(&text, "the new file", &environment, &known).map_err(Failed::from);
     config.and_then(|config| registry.check(&config)).map_err(|failed| {
@@ -99,12 +104,12 @@ fn translate(settings: &mut Settings, brokers: Option<&str>, registry: &Registry
     Ok(text)
 }
 
-fn maker(settings: &mut Settings) -> Option<Maker> {
+fn vendor(settings: &mut ConnectorSettings) -> Option<ConnectorVendor> {
     const KEY: &str = "connector.class";
-    let (maker, whose) = match settings.get(KEY).as_deref() {
-        Some("io.debezium.connector.jdbc.JdbcSinkConnector") => (Maker::Debezium, "Debezium's"),
-        Some("io.confluent.connect.jdbc.JdbcSinkConnector") => (Maker::Confluent, "Confluent's"),
-        Some("io.aiven.connect.jdbc.JdbcSinkConnector") => (Maker::Aiven, "Aiven's"),
+    let (vendor, whose) = match settings.get(KEY).as_deref() {
+        Some("io.debezium.connector.jdbc.JdbcSinkConnector") => (ConnectorVendor::Debezium, "Debezium's"),
+        Some("io.confluent.connect.jdbc.JdbcSinkConnector") => (ConnectorVendor::Confluent, "Confluent's"),
+        Some("io.aiven.connect.jdbc.JdbcSinkConnector") => (ConnectorVendor::Aiven, "Aiven's"),
         None => {
             settings.refuse(
                 KEY,
@@ -119,10 +124,10 @@ fn maker(settings: &mut Settings) -> Option<Maker> {
         }
     };
     settings.replace(KEY, format!("oncesink, in place of {whose} JDBC sink"));
-    Some(maker)
+    Some(vendor)
 }
 
-/// For its owner alone, since it may hold passwords.
+/// Creates the configuration file. Only its owner can read it, because it may contain passwords.
 fn create(path: &Path, text: &str) -> Result<(), Failed> {
     let failed = |error: std::io::Error| match error.kind() {
         ErrorKind::AlreadyExists => {
@@ -133,7 +138,7 @@ fn create(path: &Path, text: &str) -> Result<(), Failed> {
     let mut file =
         std::fs::File::options().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
     file.write_all(text.as_bytes()).map_err(|error| {
-        // Half a file may be a valid one.
+        // Remove a partly written file, because it might be a valid configuration.
         let _ = std::fs::remove_file(path);
         failed(error)
     })

@@ -5,18 +5,18 @@ use std::path::Path;
 use oncesink::config::Config;
 use serde_json::Value;
 
-use super::settings::Settings;
+use super::settings::ConnectorSettings;
 use super::strimzi;
 use crate::exit::Failed;
 
 /// What a file configures. One YAML file can have both.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum ConnectFileRole {
     Connector,
     Worker,
 }
 
-pub(super) fn file(path: &Path, role: Role) -> Result<Settings, Failed> {
+pub(super) fn file(path: &Path, role: ConnectFileRole) -> Result<ConnectorSettings, Failed> {
     let name = path.display().to_string();
     if !path.exists() || path.is_dir() {
         return Err(Failed::configuration(format!("{name}: no such file")));
@@ -24,7 +24,7 @@ pub(super) fn file(path: &Path, role: Role) -> Result<Settings, Failed> {
     text(&Config::text(path)?, &name, role).map_err(Failed::configuration)
 }
 
-pub(super) fn text(text: &str, name: &str, role: Role) -> Result<Settings, String> {
+pub(super) fn text(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
     let text = text.trim_start_matches('\u{feff}');
     // JSON that was copied from a web page often has a Markdown fence or comment lines.
     let bare = without_lines(text, &["```", "//", "#"]);
@@ -43,8 +43,8 @@ fn without_lines(text: &str, beginnings: &[&str]) -> String {
     text.lines().flat_map(|line| [if is_left_out(line) { "" } else { line }, "\n"]).collect()
 }
 
-/// `{"name": .., "config": {..}}`, or the settings alone.
-fn json(text: &str, name: &str, role: Role) -> Result<Settings, String> {
+/// Reads JSON of the form `{"name": ..., "config": {...}}`, or an object that has only the settings.
+fn json(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
     let whole: Value =
         serde_json::from_str(text).map_err(|error| format!("{name}: this is not JSON: {error}"))?;
     if whole.get("apiVersion").is_some() {
@@ -54,7 +54,7 @@ fn json(text: &str, name: &str, role: Role) -> Result<Settings, String> {
     let config = config.ok_or_else(|| {
         format!("{name}: expected the JSON object of one connector, as returned by GET /connectors/NAME")
     })?;
-    let mut settings = Settings::new(name);
+    let mut settings = ConnectorSettings::new(name);
     let outer = whole.get("name").map(|value| ("name", value));
     for (key, value) in outer.into_iter().chain(config.iter().map(|(key, value)| (key.as_str(), value))) {
         match value {
@@ -67,8 +67,8 @@ fn json(text: &str, name: &str, role: Role) -> Result<Settings, String> {
     Ok(settings)
 }
 
-fn properties(text: &str, name: &str) -> Result<Settings, String> {
-    let mut settings = Settings::new(name);
+fn properties(text: &str, name: &str) -> Result<ConnectorSettings, String> {
+    let mut settings = ConnectorSettings::new(name);
     let text = text.replace("\r\n", "\n");
     let mut lines = text.split(['\n', '\r']).map(str::trim_start).zip(1..);
     while let Some((line, number)) = lines.next() {
@@ -98,7 +98,8 @@ fn ends_in_escape(text: &str) -> bool {
     text.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 
-/// By way of UTF-16: two escapes may make one character.
+/// Resolves the escapes of a properties file. It goes through UTF-16, because two escapes can form one
+/// character.
 fn unescaped(text: &str) -> Option<String> {
     let (mut units, mut rest) = (Vec::new(), text.chars());
     while let Some(character) = rest.next() {

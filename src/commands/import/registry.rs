@@ -1,10 +1,10 @@
-//! The settings of converters that read by a schema registry.
+//! Converts the settings of converters that use a schema registry.
 
 use std::collections::BTreeMap;
 
 use super::converters::{NULL_DEFAULT, keep_nulls};
-use super::draft::{self, Draft};
-use super::settings::Settings;
+use super::draft::{self, ConfigDraft};
+use super::settings::ConnectorSettings;
 
 const CONVERTERS: [&str; 3] = [
     "io.confluent.connect.avro.AvroConverter",
@@ -12,8 +12,8 @@ const CONVERTERS: [&str; 3] = [
     "io.confluent.connect.json.JsonSchemaConverter",
 ];
 
-/// How settings begin that are for those who write, or that change no row.
-const NEEDLESS: [&str; 11] = [
+/// The prefixes of settings that apply only to producers or do not affect any row.
+const UNNEEDED: [&str; 11] = [
     "auto.register.",
     "decimal.format",
     "enhanced.",
@@ -27,17 +27,17 @@ const NEEDLESS: [&str; 11] = [
     "value.subject.",
 ];
 
-/// The keys of `[schema_registry]`.
-type Keys = BTreeMap<String, String>;
+/// The options of `[schema_registry]`.
+type RegistryOptions = BTreeMap<String, String>;
 
 pub(super) fn is_converter(class: &str) -> bool {
     CONVERTERS.contains(&class)
 }
 
 /// `converter` is `key.converter` or `value.converter`.
-pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, converter: &str) {
-    let (prefix, mut keys) = (format!("{converter}."), Keys::new());
-    for key in settings.open(&prefix) {
+pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, converter: &str) {
+    let (prefix, mut keys) = (format!("{converter}."), RegistryOptions::new());
+    for key in settings.unhandled(&prefix) {
         let name = key.trim_start_matches(&prefix).trim_start_matches("schema.registry.");
         setting(settings, &mut keys, &key, name);
     }
@@ -53,7 +53,7 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, converter: &
     draft.registry = keys;
 }
 
-fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
+fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &str, name: &str) {
     let Some(value) = settings.get(key) else { return };
     if let Some(header) = header(name) {
         let variable = header.to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
@@ -90,7 +90,7 @@ fn setting(settings: &mut Settings, keys: &mut Keys, key: &str, name: &str) {
         ("connect.meta.data", "true") => return settings.replace(key, "logical types are always read"),
         ("ignore.default.for.nullables", "true") => return settings.take(key, "null stays NULL"),
         (NULL_DEFAULT, _) => return keep_nulls(settings, key),
-        _ if NEEDLESS.iter().any(|begin| name.starts_with(begin)) => {
+        _ if UNNEEDED.iter().any(|begin| name.starts_with(begin)) => {
             return settings.replace(key, "not needed");
         }
         _ if name.starts_with("ssl.") => {
@@ -121,7 +121,7 @@ fn header(name: &str) -> Option<&str> {
     }
 }
 
-/// A reference has colons of its own.
+/// Splits `NAME:PASSWORD`. The name can be a config provider reference, which contains colons itself.
 fn login(both: &str) -> Option<(&str, &str)> {
     let colon = if both.starts_with("${") { both.find("}:")? + 1 } else { both.find(':')? };
     Some((&both[..colon], &both[colon + 1..]))

@@ -1,32 +1,39 @@
-//! How a record becomes a row: converters, mode, key, deletes and columns.
+//! Converts the settings that determine how a record becomes a row: converters, mode, key, deletes and
+//! columns.
 
-use super::Maker;
+use super::ConnectorVendor;
 use super::converters::{self, is_number, is_string};
-use super::draft::{self, Draft};
+use super::draft::{self, ConfigDraft};
 use super::expressions::name_parameter;
-use super::settings::Settings;
-use super::transforms::{Chain, DeleteEvents, ROUTED, SOFT, path};
+use super::settings::ConnectorSettings;
+use super::transforms::{DeleteEventHandling, ROUTED, SOFT, TransformChain, path};
 
 const COORDINATES: [&str; 3] = ["topic", "partition", "offset"];
 
-struct Rows<'i> {
-    settings: &'i mut Settings,
-    draft: &'i mut Draft,
-    chain: Chain,
-    maker: Maker,
+/// Converts a connector's row settings into the options of a table mapping.
+struct RowSettingsTranslator<'i> {
+    settings: &'i mut ConnectorSettings,
+    draft: &'i mut ConfigDraft,
+    chain: TransformChain,
+    vendor: ConnectorVendor,
     by_key: bool,
     /// Whether a record without a value has a key to delete by.
     reads_key: bool,
 }
 
-pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker, chain: Chain) {
-    let mode = settings.word("insert.mode", &["insert", "multi", "upsert", "update"]);
+pub(super) fn translate(
+    settings: &mut ConnectorSettings,
+    draft: &mut ConfigDraft,
+    vendor: ConnectorVendor,
+    chain: TransformChain,
+) {
+    let mode = settings.one_of("insert.mode", &["insert", "multi", "upsert", "update"]);
     let mode = mode.filter(|mode| *mode != "multi").unwrap_or("insert");
     let (line, by_key) = (draft.rows.set("mode", mode), mode != "insert");
     settings.take("insert.mode", line);
-    // Debezium's sink opens change events by itself.
-    let has_events = chain.unwraps || (maker == Maker::Debezium && !chain.is_flat);
-    let mut rows = Rows { settings, draft, chain, maker, by_key, reads_key: false };
+    // Debezium's sink unwraps change events without a transform.
+    let has_events = chain.unwraps || (vendor == ConnectorVendor::Debezium && !chain.is_flat);
+    let mut rows = RowSettingsTranslator { settings, draft, chain, vendor, by_key, reads_key: false };
     rows.fields();
     rows.format(has_events);
     rows.flatten();
@@ -38,9 +45,9 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     rows.columns();
 }
 
-impl Rows<'_> {
+impl RowSettingsTranslator<'_> {
     fn format(&mut self, has_events: bool) {
-        let is_debezium = self.maker == Maker::Debezium;
+        let is_debezium = self.vendor == ConnectorVendor::Debezium;
         let truncates = is_debezium && self.settings.flag("truncate.enabled") == Some(true);
         if has_events {
             self.draft.rows.set("format", "debezium");
@@ -61,14 +68,15 @@ impl Rows<'_> {
         }
     }
 
-    /// The name that this maker has for a setting. Another maker's has no effect in Connect, and must have none here.
+    /// Returns the name that this vendor uses for a setting. Connect ignores another vendor's name, so the
+    /// import must ignore it too.
     fn named(&self, debezium: &'static str, others: &'static str) -> &'static str {
-        if self.maker == Maker::Debezium { debezium } else { others }
+        if self.vendor == ConnectorVendor::Debezium { debezium } else { others }
     }
 
     fn fields(&mut self) {
         let (include, exclude) = (self.named("field.include.list", "fields.whitelist"), "field.exclude.list");
-        let is_debezium = self.maker == Maker::Debezium;
+        let is_debezium = self.vendor == ConnectorVendor::Debezium;
         for key in [include, exclude].into_iter().filter(|_| is_debezium) {
             if self.settings.get(key).is_some_and(|list| list.contains(':')) {
                 self.settings.refuse(
@@ -93,7 +101,7 @@ impl Rows<'_> {
     fn flatten(&mut self) {
         let Some(delimiter) = &self.chain.flatten else { return };
         // A name in such a list may stand for an object, or for a field within one.
-        if self.chain.is_closed || !self.chain.gone.is_empty() {
+        if self.chain.is_allow_list || !self.chain.removed_fields.is_empty() {
             self.settings.refuse(
                 "transforms",
                 "Flatten is not supported when fields are listed or renamed; map them in columns after \
@@ -109,7 +117,7 @@ impl Rows<'_> {
         let mut fields = self.settings.list(fields_key);
         let from = match self
             .settings
-            .word(mode_key, &["none", "kafka", "record_key", "record_value", "record_header"])
+            .one_of(mode_key, &["none", "kafka", "record_key", "record_value", "record_header"])
         {
             Some("kafka") => self.coordinates(&mut fields),
             Some("record_key") => self.record_key(&mut fields),
@@ -119,7 +127,7 @@ impl Rows<'_> {
                 Err("the headers are changed by a transform or by header.converter".to_owned())
             }
             Some("record_header") => {
-                self.chain.gone.extend(fields.iter().cloned());
+                self.chain.removed_fields.extend(fields.iter().cloned());
                 fields.iter().for_each(|field| self.chain.add(field, "from", format!("header.{field}")));
                 Ok("columns from headers")
             }
@@ -152,7 +160,7 @@ impl Rows<'_> {
     }
 
     fn coordinates(&mut self, fields: &mut Vec<String>) -> Result<&'static str, String> {
-        if fields.is_empty() || self.maker == Maker::Debezium {
+        if fields.is_empty() || self.vendor == ConnectorVendor::Debezium {
             *fields = COORDINATES.map(|place| format!("__connect_{place}")).into();
         }
         if fields.len() != COORDINATES.len() {
@@ -207,7 +215,7 @@ impl Rows<'_> {
                 self.chain.add(field, "from", Vec::from_iter([path("key", field)].into_iter().chain(bare)));
             }
             // The connector ignores a field of the value that has the name of a key column.
-            self.chain.gone.insert(field.clone());
+            self.chain.removed_fields.insert(field.clone());
         }
         Ok("the key columns come from the record's key")
     }
@@ -216,7 +224,7 @@ impl Rows<'_> {
         const KEY: &str = "delete.enabled";
         let enabled = self.settings.flag(KEY) == Some(true);
         let events = self.chain.delete_events;
-        let by_event = enabled && has_events && events == DeleteEvents::Applied;
+        let by_event = enabled && has_events && events == DeleteEventHandling::Applied;
         let by_tombstone = enabled && !self.chain.drops_tombstones;
         if (by_event || by_tombstone) && !(self.by_key && self.reads_key) {
             self.settings.refuse(KEY, "deletes need insert.mode upsert or update, and the record's own key");
@@ -227,15 +235,15 @@ impl Rows<'_> {
         let mut delete = if by_event || by_tombstone { "tombstone" } else { "none" }.to_owned();
         let delete_events = match (events, mark) {
             // The tombstone after the event removes the marked row at once.
-            (DeleteEvents::Rewritten, mark) if by_tombstone => {
+            (DeleteEventHandling::Rewritten, mark) if by_tombstone => {
                 mark.iter().for_each(|name| self.chain.add(name, "constant", "false"));
                 None
             }
-            (DeleteEvents::Rewritten, Some(mark)) if self.by_key => {
+            (DeleteEventHandling::Rewritten, Some(mark)) if self.by_key => {
                 delete = format!("soft:{mark}");
                 Some("write")
             }
-            (DeleteEvents::Rewritten, mark) => {
+            (DeleteEventHandling::Rewritten, mark) => {
                 self.draft.deleted_column = mark;
                 self.by_key.then_some("write")
             }
@@ -266,7 +274,7 @@ impl Rows<'_> {
 
     fn text(&mut self, key: &str) {
         const COLUMN: &str = "string.output.value.column.name";
-        if self.maker != Maker::Confluent || self.chain.is_flat {
+        if self.vendor != ConnectorVendor::Confluent || self.chain.is_flat {
             return self.settings.refuse(
                 key,
                 "string values can be imported only from Confluent's sink, and only without value \
@@ -295,9 +303,9 @@ impl Rows<'_> {
     fn evolution(&mut self) {
         let (create, evolve) =
             (self.named("schema.evolution", "auto.create"), self.named("schema.evolution", "auto.evolve"));
-        let [creates, adds] = match self.maker {
-            Maker::Debezium => {
-                [self.settings.word(create, &["none", "validate-only", "basic"]) == Some("basic"); 2]
+        let [creates, adds] = match self.vendor {
+            ConnectorVendor::Debezium => {
+                [self.settings.one_of(create, &["none", "validate-only", "basic"]) == Some("basic"); 2]
             }
             _ => [create, evolve].map(|key| self.settings.flag(key) == Some(true)),
         };
@@ -312,7 +320,7 @@ impl Rows<'_> {
             }
         } else {
             let mut lines = Vec::from_iter(creates.then(|| self.draft.rows.set("create", true)));
-            if adds && self.chain.is_closed {
+            if adds && self.chain.is_allow_list {
                 let says =
                     "add columns yourself: with a list of fields, no column is added to an existing table";
                 self.settings.replace(evolve, says);
@@ -329,17 +337,17 @@ impl Rows<'_> {
     }
 
     fn columns(self) {
-        if self.chain.is_closed {
+        if self.chain.is_allow_list {
             self.draft.rows.set("by_name", false);
             self.draft.rows.set("unknown_fields", "ignore");
-        } else if !self.chain.gone.is_empty() && !self.has_text_values() {
-            self.draft.rows.set("exclude", Vec::from_iter(self.chain.gone));
+        } else if !self.chain.removed_fields.is_empty() && !self.has_text_values() {
+            self.draft.rows.set("exclude", Vec::from_iter(self.chain.removed_fields));
         }
         for (name, mut column) in self.chain.columns {
             if let Err(why) = name_parameter(&name, &mut column) {
                 self.settings.refuse("transforms", why);
             }
-            // Names the column without a place, which would keep a key column from the record's key.
+            // List the column without a path, which would keep a key column from being read from the key.
             if column.is_empty() {
                 column.insert("optional".to_owned(), false.into());
             }

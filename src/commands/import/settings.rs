@@ -1,4 +1,4 @@
-//! The connector's settings, and the verdict on each.
+//! The settings of a Kafka Connect connector, and what the import did with each of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,20 +6,22 @@ use serde::Serialize;
 
 use crate::exit::Failed;
 
-/// What a connector puts in front of the settings of its consumers.
+/// The prefix with which a connector overrides the properties of its consumers.
 pub(super) const OVERRIDE: &str = "consumer.override.";
 const REFUSED: &str = "refused";
 
-struct Given {
+/// A setting as it appears in the imported file.
+struct GivenSetting {
     value: String,
-    /// File and line.
+    /// The file and the line of the setting.
     at: String,
-    /// As it is written there.
+    /// The name of the setting as the file spells it.
     key: String,
 }
 
+/// Whether the import took, replaced or refused one setting, and why.
 #[derive(Serialize)]
-pub(super) struct Verdict {
+pub(super) struct SettingOutcome {
     pub(super) setting: String,
     pub(super) verdict: &'static str,
     pub(super) says: String,
@@ -27,26 +29,26 @@ pub(super) struct Verdict {
 }
 
 #[derive(Default)]
-pub(super) struct Settings {
+pub(super) struct ConnectorSettings {
     file: String,
-    given: BTreeMap<String, Given>,
-    /// Also on settings that are missing, and on defaults that matter.
-    verdicts: BTreeMap<String, Verdict>,
+    given: BTreeMap<String, GivenSetting>,
+    /// The outcome for each setting, including missing settings and defaults that affect the result.
+    outcomes: BTreeMap<String, SettingOutcome>,
     variables: BTreeSet<String>,
 }
 
-impl Settings {
+impl ConnectorSettings {
     pub(super) fn new(file: &str) -> Self {
         Self { file: file.to_owned(), ..Self::default() }
     }
 
-    /// As in Connect the last one wins, and blanks around a value do not count.
+    /// Adds a setting. As in Connect, the last value wins and surrounding whitespace is ignored.
     pub(super) fn add(&mut self, key: &str, value: &str, at: &str) {
-        let given = Given { value: value.trim().to_owned(), at: at.to_owned(), key: key.to_owned() };
+        let given = GivenSetting { value: value.trim().to_owned(), at: at.to_owned(), key: key.to_owned() };
         self.given.insert(key.to_owned(), given);
     }
 
-    /// Adds what a sink gets from its worker.
+    /// Adds the consumer properties and converters that the connector inherits from its worker.
     pub(super) fn inherit(&mut self, mut worker: Self) {
         let converters: Vec<_> =
             ["key.converter", "value.converter"].into_iter().filter(|key| !self.has(key)).collect();
@@ -66,7 +68,7 @@ impl Settings {
         self.get(key).is_some()
     }
 
-    /// An empty value is none.
+    /// Returns the value of a setting. An empty value counts as missing.
     pub(super) fn get(&self, key: &str) -> Option<String> {
         self.given.get(key).map(|given| given.value.clone()).filter(|value| !value.is_empty())
     }
@@ -76,13 +78,14 @@ impl Settings {
         text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
     }
 
-    /// Of two names of a setting the one that is used, or else the first.
+    /// Returns whichever of two names for a setting is used. Returns the first if both or neither are.
     pub(super) fn either<'k>(&self, first: &'k str, second: &'k str) -> &'k str {
         if self.has(second) && !self.has(first) { second } else { first }
     }
 
-    /// One of these words; another is refused.
-    pub(super) fn word(&mut self, key: &str, words: &[&'static str]) -> Option<&'static str> {
+    /// Returns the value of a setting if it is one of `words`, and refuses the setting if it has another
+    /// value.
+    pub(super) fn one_of(&mut self, key: &str, words: &[&'static str]) -> Option<&'static str> {
         let value = self.get(key)?;
         let word = words.iter().copied().find(|word| word.eq_ignore_ascii_case(&value));
         if word.is_none() {
@@ -95,10 +98,11 @@ impl Settings {
     }
 
     pub(super) fn flag(&mut self, key: &str) -> Option<bool> {
-        self.word(key, &["true", "false"]).map(|word| word == "true")
+        self.one_of(key, &["true", "false"]).map(|word| word == "true")
     }
 
-    /// A secret as our file writes it. What a config provider of Connect supplies comes from a variable here.
+    /// Returns a secret in the syntax of the configuration file. A reference to a Connect config provider
+    /// becomes a reference to an environment variable.
     pub(super) fn secret(&mut self, key: &str, value: &str, variable: &str) -> String {
         if !is_reference(value) {
             if value.split_once("${").is_some_and(|(_, rest)| rest.contains(':') && rest.contains('}')) {
@@ -108,7 +112,7 @@ impl Settings {
         }
         let variable = value.strip_prefix("${env:").map_or(variable, |name| name.trim_end_matches('}'));
         self.variables.insert(variable.to_owned());
-        if let Some(earlier) = self.verdicts.get_mut(key) {
+        if let Some(earlier) = self.outcomes.get_mut(key) {
             earlier.says += &format!("; set {variable} too");
         }
         self.replace(key, format!("set the environment variable {variable}"));
@@ -119,62 +123,63 @@ impl Settings {
         self.variables.iter().map(String::as_str)
     }
 
-    /// It goes into the file, if it is given.
+    /// Records that a setting is carried over into the configuration file, if the setting is present.
     pub(super) fn take(&mut self, key: &str, says: impl Into<String>) {
         if self.given.contains_key(key) {
-            self.judge(key, "taken", says.into());
+            self.record_outcome(key, "taken", says.into());
         }
     }
 
-    /// Something else does its job, if it is given.
+    /// Records that something else does the job of a setting, if the setting is present.
     pub(super) fn replace(&mut self, key: &str, says: impl Into<String>) {
         if self.given.contains_key(key) {
             self.remark(key, says);
         }
     }
 
-    /// The same, also of its default.
+    /// Records a setting as replaced even if it is absent, because its default affects the result.
     pub(super) fn remark(&mut self, key: &str, says: impl Into<String>) {
-        self.judge(key, "replaced", says.into());
+        self.record_outcome(key, "replaced", says.into());
     }
 
     pub(super) fn refuse(&mut self, key: &str, says: impl Into<String>) {
-        self.judge(key, REFUSED, says.into());
+        self.record_outcome(key, REFUSED, says.into());
     }
 
-    /// The first verdict stays, but for a first refusal.
-    fn judge(&mut self, key: &str, verdict: &'static str, says: String) {
-        if self.verdicts.get(key).is_some_and(|earlier| verdict != REFUSED || earlier.verdict == REFUSED) {
+    /// Records the outcome for a setting. The first outcome is kept, except that the first refusal overrides
+    /// it.
+    fn record_outcome(&mut self, key: &str, verdict: &'static str, says: String) {
+        if self.outcomes.get(key).is_some_and(|earlier| verdict != REFUSED || earlier.verdict == REFUSED) {
             return;
         }
         let (setting, at) = self.given.get(key).map_or((key, &self.file), |given| (&given.key, &given.at));
-        let verdict = Verdict { setting: setting.to_owned(), verdict, says, at: at.clone() };
-        self.verdicts.insert(key.to_owned(), verdict);
+        let verdict = SettingOutcome { setting: setting.to_owned(), verdict, says, at: at.clone() };
+        self.outcomes.insert(key.to_owned(), verdict);
     }
 
-    /// The keys that begin so and have no verdict yet.
-    pub(super) fn open(&self, prefix: &str) -> Vec<String> {
+    /// Returns the names of the settings with this prefix that have no outcome yet.
+    pub(super) fn unhandled(&self, prefix: &str) -> Vec<String> {
         self.given
             .keys()
-            .filter(|key| key.starts_with(prefix) && !self.verdicts.contains_key(*key))
+            .filter(|key| key.starts_with(prefix) && !self.outcomes.contains_key(*key))
             .cloned()
             .collect()
     }
 
     pub(super) fn replace_all(&mut self, prefix: &str, says: &str) {
-        self.open(prefix).iter().for_each(|key| self.replace(key, says));
+        self.unhandled(prefix).iter().for_each(|key| self.replace(key, says));
     }
 
-    pub(super) fn verdicts(&self) -> Vec<&Verdict> {
-        self.verdicts.values().collect()
+    pub(super) fn outcomes(&self) -> Vec<&SettingOutcome> {
+        self.outcomes.values().collect()
     }
 
     pub(super) fn is_refused(&self) -> bool {
-        self.verdicts.values().any(|one| one.verdict == REFUSED)
+        self.outcomes.values().any(|one| one.verdict == REFUSED)
     }
 
     pub(super) fn refusals(&self) -> Failed {
-        let refused = self.verdicts.values().filter(|one| one.verdict == REFUSED);
+        let refused = self.outcomes.values().filter(|one| one.verdict == REFUSED);
         let lines: String =
             refused.map(|one| format!("\n{}: {}: {}", one.at, one.setting, one.says)).collect();
         Failed::configuration(format!(
@@ -184,7 +189,7 @@ impl Settings {
     }
 }
 
-/// `${provider:path:key}`.
+/// Returns whether a value is a config provider reference, such as `${provider:path:key}`.
 pub(super) fn is_reference(value: &str) -> bool {
     let inner = value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
     inner.is_some_and(|inner| inner.contains(':') && !inner.contains('}'))

@@ -2,16 +2,16 @@
 
 use yaml_rust2::{Yaml, YamlLoader};
 
-use super::read::Role;
-use super::settings::Settings;
+use super::read::ConnectFileRole;
+use super::settings::ConnectorSettings;
 
 /// The prefix of the consumer properties that stand for the login sections of a `KafkaConnect`.
 pub(super) const LOGIN: &str = "spec.";
 
-pub(super) fn settings(text: &str, name: &str, role: Role) -> Result<Settings, String> {
+pub(super) fn settings(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
     let documents =
         YamlLoader::load_from_str(text).map_err(|error| format!("{name}: this is not YAML: {error}"))?;
-    let kind = if role == Role::Connector { "KafkaConnector" } else { "KafkaConnect" };
+    let kind = if role == ConnectFileRole::Connector { "KafkaConnector" } else { "KafkaConnect" };
     let resources = documents.iter().flat_map(|document| {
         document["items"].as_vec().map_or(std::slice::from_ref(document), Vec::as_slice)
     });
@@ -24,7 +24,7 @@ pub(super) fn settings(text: &str, name: &str, role: Role) -> Result<Settings, S
     let [resource] = found[..] else {
         return Err(format!("{name}: expected one resource of kind {kind}, but found {}", found.len()));
     };
-    let (spec, mut settings) = (&resource["spec"], Settings::new(name));
+    let (spec, mut settings) = (&resource["spec"], ConnectorSettings::new(name));
     for (key, value) in spec["config"].as_hash().into_iter().flatten() {
         let key = scalar(key).ok_or_else(|| format!("{name}: spec.config has a key that is not a string"))?;
         match scalar(value) {
@@ -34,12 +34,12 @@ pub(super) fn settings(text: &str, name: &str, role: Role) -> Result<Settings, S
         }
     }
     let outer = match role {
-        Role::Connector => vec![
+        ConnectFileRole::Connector => vec![
             ("name", &resource["metadata"]["name"]),
             ("connector.class", &spec["class"]),
             ("tasks.max", &spec["tasksMax"]),
         ],
-        Role::Worker => vec![("bootstrap.servers", &spec["bootstrapServers"])],
+        ConnectFileRole::Worker => vec![("bootstrap.servers", &spec["bootstrapServers"])],
     };
     for (key, value) in outer.into_iter().filter_map(|(key, value)| Some((key, scalar(value)?))) {
         settings.add(key, &value, name);

@@ -3,18 +3,18 @@
 use oncesink::plan::{Replacement, Router, expand};
 use toml::{Table, Value};
 
-use super::Maker;
-use super::draft::Draft;
-use super::settings::Settings;
-use super::transforms::Chain;
+use super::ConnectorVendor;
+use super::draft::ConfigDraft;
+use super::settings::ConnectorSettings;
+use super::transforms::TransformChain;
 
 const MAPPING: &str = "topics.to.tables.mapping";
 /// Postgres cuts longer names off.
 const POSTGRES_NAME_MAX: usize = 63;
 
 /// The connector's rules for deriving a table name from a topic name.
-struct Naming<'c> {
-    maker: Maker,
+struct TableNamingRules<'c> {
+    vendor: ConnectorVendor,
     routers: &'c [Router],
     format: String,
     /// Entries of the form `topic:table`.
@@ -26,27 +26,32 @@ struct Naming<'c> {
     is_postgres: bool,
 }
 
-pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker, chain: &Chain) {
-    let key = match maker {
-        Maker::Debezium => settings.either("collection.name.format", "table.name.format"),
-        Maker::Confluent | Maker::Aiven => "table.name.format",
+pub(super) fn translate(
+    settings: &mut ConnectorSettings,
+    draft: &mut ConfigDraft,
+    vendor: ConnectorVendor,
+    chain: &TransformChain,
+) {
+    let key = match vendor {
+        ConnectorVendor::Debezium => settings.either("collection.name.format", "table.name.format"),
+        ConnectorVendor::Confluent | ConnectorVendor::Aiven => "table.name.format",
     };
-    let (quotes, is_postgres) = (column_names(settings, draft, maker), draft.kind == "postgres");
-    let naming = Naming {
-        maker,
+    let (quotes, is_postgres) = (column_names(settings, draft, vendor), draft.kind == "postgres");
+    let naming = TableNamingRules {
+        vendor,
         routers: &chain.routers,
         format: settings.get(key).unwrap_or_else(|| "${topic}".to_owned()),
-        mapping: if maker == Maker::Aiven { settings.list(MAPPING) } else { Vec::new() },
-        normalizes: maker == Maker::Aiven && settings.flag("table.name.normalize") == Some(true),
+        mapping: if vendor == ConnectorVendor::Aiven { settings.list(MAPPING) } else { Vec::new() },
+        normalizes: vendor == ConnectorVendor::Aiven && settings.flag("table.name.normalize") == Some(true),
         folds: is_postgres && !quotes,
         is_postgres,
     };
     let tables = match (settings.list("topics"), settings.get("topics.regex")) {
         (topics, None) if !topics.is_empty() => {
             settings.take("topics", draft.sink.set("topics", topics.clone()));
-            naming.of_listed(topics)
+            naming.for_listed_topics(topics)
         }
-        (topics, Some(regex)) if topics.is_empty() => naming.of_pattern(&regex, settings, draft),
+        (topics, Some(regex)) if topics.is_empty() => naming.for_pattern(&regex, settings, draft),
         _ => {
             settings.replace("topics.regex", "see topics");
             settings.refuse("topics", "exactly one of topics and topics.regex must be given");
@@ -69,23 +74,23 @@ pub(super) fn translate(settings: &mut Settings, draft: &mut Draft, maker: Maker
     }
     settings.take(key, &names);
     settings.replace("table.name.format", "ignored, because collection.name.format takes precedence");
-    if maker == Maker::Aiven {
+    if vendor == ConnectorVendor::Aiven {
         settings.take(MAPPING, &names);
         settings.take("table.name.normalize", &names);
     }
 }
 
 /// Sets `names`, and returns whether the connector quotes identifiers.
-fn column_names(settings: &mut Settings, draft: &mut Draft, maker: Maker) -> bool {
-    let (key, words, default) = match maker {
-        Maker::Debezium => ("quote.identifiers", ["true", "false"], false),
-        Maker::Confluent => ("quote.sql.identifiers", ["always", "never"], true),
-        Maker::Aiven => ("sql.quote.identifiers", ["true", "false"], true),
+fn column_names(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, vendor: ConnectorVendor) -> bool {
+    let (key, words, default) = match vendor {
+        ConnectorVendor::Debezium => ("quote.identifiers", ["true", "false"], false),
+        ConnectorVendor::Confluent => ("quote.sql.identifiers", ["always", "never"], true),
+        ConnectorVendor::Aiven => ("sql.quote.identifiers", ["true", "false"], true),
     };
-    let quotes = settings.word(key, &words).map_or(default, |word| word == words[0]);
-    let ignores_case = match maker {
+    let quotes = settings.one_of(key, &words).map_or(default, |word| word == words[0]);
+    let ignores_case = match vendor {
         // It converts each field name to lower case itself, on every database.
-        Maker::Debezium => !quotes,
+        ConnectorVendor::Debezium => !quotes,
         _ if draft.kind == "postgres" => !quotes,
         // The other databases ignore the case of a column name. Columns that the connector has created have
         // the case of their fields, and new ones should have it too.
@@ -99,10 +104,10 @@ fn column_names(settings: &mut Settings, draft: &mut Draft, maker: Maker) -> boo
     quotes
 }
 
-type Tables = Vec<(Option<String>, String)>;
+type TableNamesByTopic = Vec<(Option<String>, String)>;
 
-impl Naming<'_> {
-    fn of_listed(&self, topics: Vec<String>) -> Result<Tables, String> {
+impl TableNamingRules<'_> {
+    fn for_listed_topics(&self, topics: Vec<String>) -> Result<TableNamesByTopic, String> {
         let tables = topics.iter().map(|topic| self.table(topic)).collect::<Result<Vec<_>, _>>()?;
         Ok(match tables.as_slice() {
             [first, rest @ ..] if rest.iter().all(|table| table == first) => vec![(None, first.clone())],
@@ -131,7 +136,12 @@ impl Naming<'_> {
         Ok(name.display())
     }
 
-    fn of_pattern(&self, regex: &str, settings: &mut Settings, draft: &mut Draft) -> Result<Tables, String> {
+    fn for_pattern(
+        &self,
+        regex: &str,
+        settings: &mut ConnectorSettings,
+        draft: &mut ConfigDraft,
+    ) -> Result<TableNamesByTopic, String> {
         let routers = if self.format.contains("${topic}") { self.routers } else { &[] };
         let (pattern, topic) = match routers {
             [router] if match_alike(router.regex(), regex) => {
@@ -163,7 +173,11 @@ impl Naming<'_> {
 
     /// Converts a part of a routed topic name that is known now.
     fn literal(&self, text: &str) -> String {
-        self.text(&if self.maker == Maker::Debezium { text.replace('.', "_") } else { text.to_owned() })
+        self.text(&if self.vendor == ConnectorVendor::Debezium {
+            text.replace('.', "_")
+        } else {
+            text.to_owned()
+        })
     }
 
     /// Converts a part of the format.
@@ -174,8 +188,8 @@ impl Naming<'_> {
 
     /// Returns a placeholder with the filters that do to its value what the connector does.
     fn placeholder(&self, name: &str) -> String {
-        let dots = match self.maker {
-            Maker::Debezium => "underscores",
+        let dots = match self.vendor {
+            ConnectorVendor::Debezium => "underscores",
             _ if self.normalizes => "normalize",
             _ => "qualified",
         };
@@ -192,10 +206,10 @@ impl Naming<'_> {
             let (name, after) = from.split_once('}').unwrap_or((from, ""));
             let lower = if self.folds { "|lower" } else { "" };
             template += &self.text(before);
-            template += &match (name, self.maker) {
+            template += &match (name, self.vendor) {
                 ("topic", _) => topic.to_owned(),
-                ("source.schema", Maker::Debezium) => format!("${{topic[-2]{lower}}}"),
-                ("source.table", Maker::Debezium) => format!("${{topic[-1]{lower}}}"),
+                ("source.schema", ConnectorVendor::Debezium) => format!("${{topic[-2]{lower}}}"),
+                ("source.table", ConnectorVendor::Debezium) => format!("${{topic[-1]{lower}}}"),
                 _ => {
                     return Err(format!(
                         "{format:?} uses a placeholder that cannot be derived from the topic name; replace \

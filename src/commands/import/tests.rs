@@ -1,4 +1,4 @@
-//! Single settings. Whole connectors, with their records and rows, are in `tests/connectors`.
+//! Tests the import of single settings. The tests of whole connectors are in `tests/connectors`.
 
 use oncesink::plan::{Router, expand};
 
@@ -6,15 +6,15 @@ use super::*;
 
 const BASE: &str = "name=Orders Sink\nconnector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=orders\nconnection.url=jdbc:postgresql://db/shop\n";
 
-/// The file and all verdicts. `@` in a transform stands for Apache's package.
+/// Returns the generated file and the outcome of each setting. `@` in a transform stands for Apache's package.
 fn imported(more: &str) -> Result<(String, String), String> {
     let more = more
         .replace("@Json", "org.apache.kafka.connect.json.JsonConverter")
         .replace("@Unwrap", unwrap::CLASS)
         .replace("type=@", "type=org.apache.kafka.connect.transforms.");
-    let mut settings = read::text(&format!("{BASE}{more}"), "c.properties", Role::Connector)?;
+    let mut settings = read::text(&format!("{BASE}{more}"), "c.properties", ConnectFileRole::Connector)?;
     let text = translate(&mut settings, Some("k:9092"), &crate::Command::bundled().registry);
-    Ok((text.map_err(|failed| failed.message)?, json!(settings.verdicts()).to_string()))
+    Ok((text.map_err(|failed| failed.message)?, json!(settings.outcomes()).to_string()))
 }
 
 #[test]
@@ -157,8 +157,8 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
         (jaas, "sasl.username = \"app\"\nsasl.password = \"hunter2\""),
     ] {
-        let (text, verdicts) = imported(more).expect(more);
-        assert!(text.contains(line) && !verdicts.contains("hunter2"), "{more}: {text}{verdicts}");
+        let (text, outcomes) = imported(more).expect(more);
+        assert!(text.contains(line) && !outcomes.contains("hunter2"), "{more}: {text}{verdicts}");
     }
     assert!(
         imported("schema.evolution=basic").unwrap().0.contains("create = true\nunknown_fields = \"add\"")
@@ -239,8 +239,8 @@ fn converters_with_a_registry_become_its_section() {
             "ca = \"/ca\"",
         ),
     ] {
-        let (text, verdicts) = with(more).expect(more);
-        assert!(text.contains(lines) && !verdicts.contains("hunter2"), "{more}: {text}{verdicts}");
+        let (text, outcomes) = with(more).expect(more);
+        assert!(text.contains(lines) && !outcomes.contains("hunter2"), "{more}: {text}{verdicts}");
     }
     let keys = "insert.mode=upsert\nprimary.key.mode=record_key\nkey.converter=io.confluent.connect.avro.AvroConverter\nkey.converter.schema.registry.url=https://a";
     assert!(with(&format!("{keys},https://b")).is_ok());
@@ -259,8 +259,8 @@ fn converters_with_a_registry_become_its_section() {
 fn the_worker_says_what_the_connector_does_not() {
     let with_worker = |more: &str| {
         let worker = "bootstrap.servers=w:1\ngroup.id=cluster\nconsumer.security.protocol=SSL\nvalue.converter=x.AvroConverter";
-        let mut settings = read::text(&format!("{BASE}{more}"), "c", Role::Connector).unwrap();
-        settings.inherit(read::text(worker, "w", Role::Worker).unwrap());
+        let mut settings = read::text(&format!("{BASE}{more}"), "c", ConnectFileRole::Connector).unwrap();
+        settings.inherit(read::text(worker, "w", ConnectFileRole::Worker).unwrap());
         translate(&mut settings, None, &crate::Command::bundled().registry)
     };
     assert!(with_worker("").unwrap_err().message.contains("w:4: value.converter"));
@@ -351,8 +351,8 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
         config.replace('{', &format!(r#"{{"name": "Orders Sink", "connector.class": "{class}", "#))
     );
     let import = |connector: &str, worker: &str| {
-        let mut settings = read::text(connector, "c", Role::Connector).unwrap();
-        settings.inherit(read::text(worker, "w", Role::Worker).unwrap());
+        let mut settings = read::text(connector, "c", ConnectFileRole::Connector).unwrap();
+        settings.inherit(read::text(worker, "w", ConnectFileRole::Worker).unwrap());
         translate(&mut settings, None, &crate::Command::bundled().registry).map_err(|failed| failed.message)
     };
     for text in [&yaml, &resource, &fenced] {
@@ -375,6 +375,9 @@ fn a_file_that_cannot_be_read_is_named() {
         ("{\"topics\": []}", "commas"),
         ("\na=C:\\users", "f:2: \\u"),
     ] {
-        assert!(read::text(text, "f", Role::Connector).is_err_and(|said| said.contains(says)), "{text}");
+        assert!(
+            read::text(text, "f", ConnectFileRole::Connector).is_err_and(|said| said.contains(says)),
+            "{text}"
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! The chain of transforms, followed one by one to where each field comes from in the end.
+//! Applies the connector's transforms one by one, to find out where each column's value comes from.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,48 +6,49 @@ use oncesink::plan::Router;
 use toml::Table;
 
 use super::converters::{NULL_DEFAULT, keep_nulls};
-use super::settings::Settings;
+use super::settings::ConnectorSettings;
 use super::unwrap::{CLASS as UNWRAP, OLD_CLASS as OLD_UNWRAP};
 
 const APACHE: &str = "org.apache.kafka.connect.transforms.";
 const IS_TOMBSTONE: &str = "org.apache.kafka.connect.transforms.predicates.RecordIsTombstone";
-/// Marks the entry of `Chain::columns` that holds `__deleted`, under whatever name that field has by then.
+/// Marks the entry of `TransformChain::columns` that holds `__deleted`, under whatever name that field has by then.
 pub(super) const SOFT: &str = "soft";
 
-/// What the transforms make of a delete event.
+/// What a connector's transforms do to a Debezium delete event.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum DeleteEvents {
-    /// It reaches the sink as a delete.
+pub(super) enum DeleteEventHandling {
+    /// The event reaches the sink as a delete.
     #[default]
     Applied,
     Dropped,
-    /// It becomes the deleted row, with `__deleted` set to true.
+    /// The event becomes the deleted row, with `__deleted` set to true.
     Rewritten,
 }
 
-/// What the transforms come to.
+/// The combined effect of a connector's transforms on its records.
 #[derive(Default)]
-pub(super) struct Chain {
+pub(super) struct TransformChain {
     /// The kind of the target, which determines the dialect of expressions.
     pub(super) database: &'static str,
     pub(super) routers: Vec<Router>,
-    /// Records are whole change events.
+    /// Whether the records are full change events that a transform unwraps.
     pub(super) unwraps: bool,
-    pub(super) delete_events: DeleteEvents,
-    /// The topic's tombstones do not reach the sink.
+    pub(super) delete_events: DeleteEventHandling,
+    /// Whether the topic's tombstones are dropped before they reach the sink.
     pub(super) drops_tombstones: bool,
-    /// Fields of the value were named, so it is a flat one by then.
+    /// Whether a transform has referred to fields of the value, which means that the value is a flat row by
+    /// then.
     pub(super) is_flat: bool,
-    /// The place of the row in the value.
+    /// The path of the row within the record's value.
     pub(super) rows: Option<String>,
     /// `from`, `as` and `constant` of the columns that are not simply the field of their name.
     pub(super) columns: BTreeMap<String, Table>,
-    /// Fields that were dropped or renamed.
-    pub(super) gone: BTreeSet<String>,
-    /// No field but those of `columns` is written.
-    pub(super) is_closed: bool,
+    /// The fields that were dropped or renamed.
+    pub(super) removed_fields: BTreeSet<String>,
+    /// Whether only the fields in `columns` are written.
+    pub(super) is_allow_list: bool,
     pub(super) changes_headers: bool,
-    /// What joins the names of nested fields.
+    /// The delimiter that joins the names of nested fields.
     pub(super) flatten: Option<String>,
     /// The key is made of these fields of the value.
     pub(super) value_key: Vec<String>,
@@ -57,13 +58,13 @@ pub(super) struct Chain {
     pub(super) key_wrapper: Option<String>,
 }
 
-/// The settings of one transform. Those that nobody asks for are refused in the end.
-pub(super) struct Options<'s> {
-    pub(super) settings: &'s mut Settings,
+/// The settings of one transform. Any setting that is never read is refused at the end of the import.
+pub(super) struct TransformOptions<'s> {
+    pub(super) settings: &'s mut ConnectorSettings,
     pub(super) prefix: String,
 }
 
-impl Options<'_> {
+impl TransformOptions<'_> {
     fn key(&mut self, name: &str) -> String {
         let key = format!("{}{name}", self.prefix);
         self.settings.take(&key, format!("see {}type", self.prefix));
@@ -84,25 +85,25 @@ impl Options<'_> {
         self.settings.list(&key)
     }
 
-    pub(super) fn word(&mut self, name: &str, words: &[&'static str]) -> Option<&'static str> {
+    pub(super) fn one_of(&mut self, name: &str, words: &[&'static str]) -> Option<&'static str> {
         let key = self.key(name);
-        self.settings.word(&key, words)
+        self.settings.one_of(&key, words)
     }
 }
 
-/// What stands for a transform, or why nothing does.
-pub(super) type Like = Result<&'static str, String>;
+/// The options that replace a transform, or the reason why it cannot be imported.
+pub(super) type TransformEquivalent = Result<&'static str, String>;
 
-pub(super) fn read(settings: &mut Settings, database: &'static str) -> Chain {
-    let mut chain = Chain { database, ..Chain::default() };
+pub(super) fn read(settings: &mut ConnectorSettings, database: &'static str) -> TransformChain {
+    let mut chain = TransformChain { database, ..TransformChain::default() };
     let prefixes: Vec<String> =
         settings.list("transforms").iter().map(|name| format!("transforms.{name}.")).collect();
     for prefix in &prefixes {
         let key = format!("{prefix}type");
         let class = settings.get(&key).unwrap_or_else(|| "a transform without a type".to_owned());
-        match chain.follow(&class, &mut Options { settings, prefix: prefix.clone() }) {
-            Ok(like) => {
-                settings.replace(&key, like);
+        match chain.follow(&class, &mut TransformOptions { settings, prefix: prefix.clone() }) {
+            Ok(equivalent) => {
+                settings.replace(&key, equivalent);
                 keep_nulls(settings, &format!("{prefix}{NULL_DEFAULT}"));
             }
             Err(why) => {
@@ -112,7 +113,7 @@ pub(super) fn read(settings: &mut Settings, database: &'static str) -> Chain {
         }
     }
     settings.take("transforms", "see the type of each transform");
-    for key in settings.open("transforms.") {
+    for key in settings.unhandled("transforms.") {
         if !prefixes.iter().any(|prefix| key.starts_with(prefix)) {
             settings.replace(&key, "ignored, because this transform is not listed in transforms");
         }
@@ -120,8 +121,8 @@ pub(super) fn read(settings: &mut Settings, database: &'static str) -> Chain {
     chain
 }
 
-impl Chain {
-    fn follow(&mut self, class: &str, options: &mut Options<'_>) -> Like {
+impl TransformChain {
+    fn follow(&mut self, class: &str, options: &mut TransformOptions<'_>) -> TransformEquivalent {
         let name = class.strip_prefix(APACHE).unwrap_or(class);
         if let Some(predicate) = options.get("predicate") {
             let key = format!("predicates.{predicate}.type");
@@ -145,7 +146,7 @@ impl Chain {
                     .to_owned(),
             );
         }
-        let like = match name {
+        let equivalent = match name {
             "RegexRouter" => return self.route(options),
             "InsertHeader" | "DropHeaders" => {
                 for name in ["header", "headers", "value.literal"] {
@@ -159,7 +160,7 @@ impl Chain {
                 return Ok("the key column");
             }
             "ExtractField$Key" if self.key_field.is_none() && self.key_wrapper.is_none() => {
-                options.word("field.syntax.version", &["V1"]);
+                options.one_of("field.syntax.version", &["V1"]);
                 self.key_field = Some(options.required("field")?);
                 return Ok("the key's field of that name");
             }
@@ -186,11 +187,11 @@ impl Chain {
                 .to_owned()),
         };
         self.is_flat = true;
-        like
+        equivalent
     }
 
-    fn filter_tombstones(&mut self, options: &mut Options<'_>) -> Like {
-        if options.word("negate", &["true", "false"]) == Some("true") {
+    fn filter_tombstones(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
+        if options.one_of("negate", &["true", "false"]) == Some("true") {
             return Err("a filter that keeps only tombstones is not supported".to_owned());
         }
         if self.rows.is_some() {
@@ -200,19 +201,19 @@ impl Chain {
         }
         self.drops_tombstones = true;
         // After unwrapping, delete events are tombstones too.
-        if self.unwraps && self.delete_events == DeleteEvents::Applied {
-            self.delete_events = DeleteEvents::Dropped;
+        if self.unwraps && self.delete_events == DeleteEventHandling::Applied {
+            self.delete_events = DeleteEventHandling::Dropped;
         }
         Ok("tombstones are skipped; see delete and delete_events")
     }
 
-    fn route(&mut self, options: &mut Options<'_>) -> Like {
+    fn route(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
         self.routers.push(Router::new(&options.required("regex")?, &options.required("replacement")?)?);
         Ok("the names in table")
     }
 
-    fn extract(&mut self, options: &mut Options<'_>) -> Like {
-        options.word("field.syntax.version", &["V1"]);
+    fn extract(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
+        options.one_of("field.syntax.version", &["V1"]);
         let field = options.required("field")?;
         if field == "after" {
             return Err(format!("deletes would be lost. For change events, use {UNWRAP} instead"));
@@ -221,11 +222,11 @@ impl Chain {
         Ok("rows")
     }
 
-    fn replace_fields(&mut self, options: &mut Options<'_>) -> Like {
+    fn replace_fields(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
         let excluded = [options.list("exclude"), options.list("blacklist")].concat();
         self.exclude(&excluded);
         self.include(&[options.list("include"), options.list("whitelist")].concat());
-        // All at once, so that two fields can swap their names.
+        // Apply all renames at once, so that two fields can swap their names.
         let mut renamed = Vec::new();
         for pair in options.list("renames") {
             let (old, new) = pair.split_once(':').ok_or("renames must be a list of old:new")?;
@@ -234,7 +235,7 @@ impl Chain {
                 if !column.contains_key("constant") && !column.contains_key(SOFT) {
                     column.entry("from").or_insert_with(|| path("row", old).into());
                 }
-                self.gone.insert(old.to_owned());
+                self.removed_fields.insert(old.to_owned());
                 renamed.push((new.to_owned(), column));
             }
         }
@@ -242,7 +243,7 @@ impl Chain {
         Ok("columns and exclude")
     }
 
-    fn insert_fields(&mut self, options: &mut Options<'_>) -> Like {
+    fn insert_fields(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
         for place in ["topic", "partition", "offset", "timestamp", "static"] {
             let Some(name) = options.get(&format!("{place}.field")) else { continue };
             let name = name.trim_end_matches(['!', '?']);
@@ -255,14 +256,14 @@ impl Chain {
         Ok("columns")
     }
 
-    fn convert_time(&mut self, options: &mut Options<'_>) -> Like {
+    fn convert_time(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
         if options.required("target.type")? != "Timestamp" || options.get("format").is_some() {
             return Err("only the conversion of numbers to Timestamp is supported. Date and time columns \
                  accept ISO 8601 strings without a transform"
                 .to_owned());
         }
         let unit = match options
-            .word("unix.precision", &["seconds", "milliseconds", "microseconds", "nanoseconds"])
+            .one_of("unix.precision", &["seconds", "milliseconds", "microseconds", "nanoseconds"])
         {
             Some("seconds") => "epoch-s",
             Some("microseconds") => "epoch-us",
@@ -283,29 +284,29 @@ impl Chain {
         self.value_key.is_empty() && self.key_field.is_none() && self.key_wrapper.is_none()
     }
 
-    /// Whether a field of this name can have come this far.
+    /// Returns whether a field with this name can still exist after the transforms so far.
     pub(super) fn has(&self, field: &str) -> bool {
-        self.columns.contains_key(field) || !(self.is_closed || self.gone.contains(field))
+        self.columns.contains_key(field) || !(self.is_allow_list || self.removed_fields.contains(field))
     }
 
     pub(super) fn add(&mut self, column: &str, key: &str, value: impl Into<toml::Value>) {
         self.columns.insert(column.to_owned(), Table::from_iter([(key.to_owned(), value.into())]));
     }
 
-    /// An empty list includes all.
+    /// Keeps only these fields. An empty list keeps all fields.
     pub(super) fn include(&mut self, fields: &[String]) {
         if !fields.is_empty() {
             let kept = fields.iter().filter(|field| self.has(field));
             self.columns = kept
                 .map(|field| (field.clone(), self.columns.get(field).cloned().unwrap_or_default()))
                 .collect();
-            self.is_closed = true;
+            self.is_allow_list = true;
         }
     }
 
     pub(super) fn exclude(&mut self, fields: &[String]) {
         self.columns.retain(|name, _| !fields.contains(name));
-        self.gone.extend(fields.iter().cloned());
+        self.removed_fields.extend(fields.iter().cloned());
     }
 }
 

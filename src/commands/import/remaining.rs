@@ -1,11 +1,12 @@
-//! The settings that are left: those that need no key here, and those that nobody knows.
+//! Handles the settings that remain after the conversion: those that need no oncesink option, and unknown
+//! ones.
 
-use super::Maker;
+use super::ConnectorVendor;
 use super::converters::{NULL_DEFAULT, keep_nulls};
-use super::settings::Settings;
+use super::settings::ConnectorSettings;
 
-/// How settings begin, and what does their job here.
-const NEEDLESS: [(&[&str], &str); 10] = [
+/// The prefixes of settings that need no option, each with an explanation of what oncesink does instead.
+const UNNEEDED: [(&[&str], &str); 10] = [
     (&["tasks.max"], "one process with two writers; more processes share the partitions"),
     (
         &["connection.pool.", "connection.provider", "hibernate.c3p0.", "hibernate.agroal."],
@@ -37,9 +38,9 @@ const NEEDLESS: [(&[&str], &str); 10] = [
 ];
 
 /// Settings that only some of the three sinks have. Connect ignores them in the others.
-const OF_SOME_SINKS: [(&[Maker], &[&str]); 4] = [
+const VENDOR_SPECIFIC: [(&[ConnectorVendor], &[&str]); 4] = [
     (
-        &[Maker::Debezium],
+        &[ConnectorVendor::Debezium],
         &[
             "collection.name.format",
             "connection.username",
@@ -55,7 +56,7 @@ const OF_SOME_SINKS: [(&[Maker], &[&str]); 4] = [
         ],
     ),
     (
-        &[Maker::Confluent, Maker::Aiven],
+        &[ConnectorVendor::Confluent, ConnectorVendor::Aiven],
         &[
             "auto.create",
             "auto.evolve",
@@ -66,13 +67,16 @@ const OF_SOME_SINKS: [(&[Maker], &[&str]); 4] = [
             "pk.mode",
         ],
     ),
-    (&[Maker::Confluent], &["quote.sql.identifiers", NULL_DEFAULT]),
-    (&[Maker::Aiven], &["sql.quote.identifiers", "table.name.normalize", "topics.to.tables.mapping"]),
+    (&[ConnectorVendor::Confluent], &["quote.sql.identifiers", NULL_DEFAULT]),
+    (
+        &[ConnectorVendor::Aiven],
+        &["sql.quote.identifiers", "table.name.normalize", "topics.to.tables.mapping"],
+    ),
 ];
 
 /// The beginnings of settings that no sink reads: those of source connectors and workers, and common
 /// misspellings.
-const OF_NO_SINK: [&str; 19] = [
+const NOT_FOR_SINKS: [&str; 19] = [
     "collection.table.format",
     "consumer.auto.",
     "consumer.fetch.",
@@ -95,7 +99,7 @@ const OF_NO_SINK: [&str; 19] = [
 ];
 
 /// Settings with the values at which they ask for what oncesink does anyway.
-const AS_OURS: [(&str, &[&str]); 6] = [
+const MATCHING_VALUES: [(&str, &[&str]); 6] = [
     ("collection.naming.strategy", &["io.debezium.sink.naming.DefaultCollectionNamingStrategy"]),
     ("table.naming.strategy", &["io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"]),
     (
@@ -112,25 +116,25 @@ const AS_OURS: [(&str, &[&str]); 6] = [
     ("timestamp.precision.mode", &["microseconds", "nanoseconds"]),
 ];
 
-pub(super) fn judge(settings: &mut Settings, maker: Maker) {
-    for (beginnings, says) in NEEDLESS {
+pub(super) fn translate(settings: &mut ConnectorSettings, vendor: ConnectorVendor) {
+    for (beginnings, says) in UNNEEDED {
         beginnings.iter().for_each(|begin| settings.replace_all(begin, says));
     }
-    for (_, keys) in OF_SOME_SINKS.iter().filter(|(makers, _)| !makers.contains(&maker)) {
+    for (_, keys) in VENDOR_SPECIFIC.iter().filter(|(vendors, _)| !vendors.contains(&vendor)) {
         keys.iter().for_each(|key| settings.replace(key, "ignored, because it belongs to another JDBC sink"));
     }
-    for begin in OF_NO_SINK {
+    for begin in NOT_FOR_SINKS {
         settings.replace_all(begin, "ignored, because no JDBC sink reads it");
     }
-    for (key, values) in AS_OURS {
-        if settings.word(key, values).is_some() {
+    for (key, values) in MATCHING_VALUES {
+        if settings.one_of(key, values).is_some() {
             settings.replace(key, "no option is needed");
         }
     }
-    if maker == Maker::Confluent {
+    if vendor == ConnectorVendor::Confluent {
         keep_nulls(settings, NULL_DEFAULT);
     }
-    for key in settings.open("") {
+    for key in settings.unhandled("") {
         if settings.has(&key) {
             settings.refuse(&key, "is not supported, or is not a setting of this connector");
         } else {
