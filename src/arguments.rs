@@ -140,11 +140,11 @@ pub(crate) enum CliCommand {
         "status --json",
         "status --url http://localhost:9719",
     ]))]
-    Status(crate::commands::status::Status),
+    Status(crate::commands::status::StatusArgs),
 
     /// List who paused, resumed, skipped or reset what, and why
     #[command(after_help = examples(&["events", "events orders/3 --kind skipped --kind reset"]))]
-    Events(crate::commands::events::Events),
+    Events(crate::commands::events::EventsArgs),
 
     /// Pause partitions, topics, or a whole sink or relay
     ///
@@ -154,7 +154,7 @@ pub(crate) enum CliCommand {
         "pause orders --reason \"migrating the table\"",
         "pause --reason \"database upgrade\"",
     ]))]
-    Pause(crate::commands::pause::Pause),
+    Pause(crate::commands::pause::PauseArgs),
 
     /// Serve the lag of every consumer group as metrics and as a status page
     ///
@@ -164,7 +164,7 @@ pub(crate) enum CliCommand {
         "monitor",
         "monitor --brokers kafka:9092 --target postgres://monitor@db/shop --listen 0.0.0.0:9720",
     ]))]
-    Monitor(crate::commands::monitor::Monitor),
+    Monitor(crate::commands::monitor::MonitorArgs),
 
     /// Skip the bad record that stopped a partition, or an event that stopped a relay
     #[command(after_help = examples(&["skip orders/3 --expect 18271 --reason \"test record\""]))]
@@ -176,7 +176,7 @@ pub(crate) enum CliCommand {
         "resume orders/3 --reason \"added the missing column\"",
         "resume orders --dead-letter --until 2026-11-01T00:00:00Z",
     ]))]
-    Resume(crate::commands::resume::Resume),
+    Resume(crate::commands::resume::ResumeArgs),
 
     /// Change the stored offsets of a topic or a partition
     ///

@@ -16,13 +16,13 @@ use oncesink::store::pauses::{Pauses, Scope};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
 
-use self::pauses::WidePause;
-use crate::commands::cluster::TopicNow;
+use self::pauses::TopicOrSinkPause;
+use crate::commands::cluster::StoredTopicStatus;
 
 /// Everything that is known about a partition, as the input of [`diagnose`]. `None` means that Kafka did not
 /// report the value.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Facts<'f> {
+pub(crate) struct PartitionFacts<'f> {
     /// The name of the sink in suggested commands. It is left out if it is not known.
     pub(crate) sink: Option<&'f str>,
     pub(crate) place: &'f TopicPartition,
@@ -35,7 +35,7 @@ pub(crate) struct Facts<'f> {
     /// The pauses that apply to partitions without a stored offset.
     pub(crate) pauses: Option<&'f Pauses>,
     /// Those of them that cover a topic or the sink, with their commands.
-    pub(crate) wide_pauses: &'f [WidePause],
+    pub(crate) wide_pauses: &'f [TopicOrSinkPause],
     /// The topics that the sink is configured to read, if its configuration is known.
     pub(crate) configured: Option<&'f Topics>,
     pub(crate) topic: Option<&'f TopicState>,
@@ -49,7 +49,7 @@ pub(crate) struct Facts<'f> {
     pub(crate) can_dead_letter: bool,
 }
 
-impl<'f> Facts<'f> {
+impl<'f> PartitionFacts<'f> {
     /// Returns the facts of a partition about which nothing is known yet.
     pub(crate) fn new(place: &'f TopicPartition) -> Self {
         Self {
@@ -69,31 +69,37 @@ impl<'f> Facts<'f> {
         }
     }
 
-    fn advice(&self, purpose: &str, command: &str, target: impl fmt::Display, options: &str) -> Advice {
-        Advice::new(purpose, command_line(command, self.sink, target, options))
+    fn advice(
+        &self,
+        purpose: &str,
+        command: &str,
+        target: impl fmt::Display,
+        options: &str,
+    ) -> SuggestedCommand {
+        SuggestedCommand::new(purpose, command_line(command, self.sink, target, options))
     }
 
-    fn resume(&self, purpose: &str) -> Advice {
+    fn resume(&self, purpose: &str) -> SuggestedCommand {
         self.resume_with(purpose, "")
     }
 
-    fn resume_with(&self, purpose: &str, options: &str) -> Advice {
-        let resume = Resume { sink: self.sink.map(str::to_owned), options: options.to_owned() };
-        Advice { resume: Some(resume), ..self.advice(purpose, "resume", self.place, options) }
+    fn resume_with(&self, purpose: &str, options: &str) -> SuggestedCommand {
+        let resume = ResumeCommandParts { sink: self.sink.map(str::to_owned), options: options.to_owned() };
+        SuggestedCommand { resume: Some(resume), ..self.advice(purpose, "resume", self.place, options) }
     }
 
     /// A partition that was paused together with its topic or sink is resumed together with it.
-    fn end_pause(&self, reason: Option<&str>) -> Advice {
+    fn end_pause(&self, reason: Option<&str>) -> SuggestedCommand {
         let wide = self.wide_pauses.iter().find(|pause| pause.explains(self.place, reason));
         wide.map_or_else(|| self.resume("To continue"), |pause| pause.advice("To continue"))
     }
 
-    fn skip(&self, row: &StatusRow) -> Advice {
+    fn skip(&self, row: &StatusRow) -> SuggestedCommand {
         let options = format!("--expect {} {REASON}", row.offset);
         self.advice("To skip the bad record", "skip", self.place, &options)
     }
 
-    fn reset(&self, needed: NeededReset, row: &StatusRow) -> Advice {
+    fn reset(&self, needed: NeededReset, row: &StatusRow) -> SuggestedCommand {
         self.advice(
             needed.purpose(),
             "reset",
@@ -102,11 +108,11 @@ impl<'f> Facts<'f> {
         )
     }
 
-    fn reset_topic(&self, purpose: &str, to: &str) -> Advice {
+    fn reset_topic(&self, purpose: &str, to: &str) -> SuggestedCommand {
         self.advice(purpose, "reset", &self.place.topic, &format!("--to {to} {REASON}"))
     }
 
-    fn dead_letter(&self) -> Option<Advice> {
+    fn dead_letter(&self) -> Option<SuggestedCommand> {
         let purpose = "To save the bad records as dead letters and continue";
         self.can_dead_letter.then(|| self.resume_with(purpose, "--dead-letter"))
     }
@@ -122,7 +128,7 @@ const REASON: &str = "--reason \"...\"";
 /// The state of a partition as `status` and the status page show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum State {
+pub(crate) enum PartitionState {
     /// The partition needs an operator, because of a bad record or a stored offset that cannot be read from.
     Stopped,
     /// The stored offset belongs to another sink, table, topic or cluster.
@@ -148,7 +154,7 @@ pub(crate) enum State {
     Running,
 }
 
-impl State {
+impl PartitionState {
     pub(crate) fn word(self) -> &'static str {
         match self {
             Self::Stopped => "stopped",
@@ -171,7 +177,7 @@ impl State {
     }
 }
 
-impl fmt::Display for State {
+impl fmt::Display for PartitionState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.word())
     }
@@ -179,34 +185,34 @@ impl fmt::Display for State {
 
 /// A command to suggest. It is displayed as "PURPOSE, run: COMMAND".
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Advice {
+pub(crate) struct SuggestedCommand {
     pub(crate) purpose: String,
     pub(crate) command: String,
     /// Set if the command resumes one partition.
     #[serde(skip)]
-    resume: Option<Resume>,
+    resume: Option<ResumeCommandParts>,
 }
 
 /// The arguments of `resume` other than its partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Resume {
+struct ResumeCommandParts {
     sink: Option<String>,
     options: String,
 }
 
-impl Advice {
+impl SuggestedCommand {
     pub(crate) fn new(purpose: &str, command: String) -> Self {
         Self { purpose: purpose.to_owned(), command, resume: None }
     }
 
     /// Returns the same advice for other partitions or topics, if its command accepts several.
     pub(crate) fn for_places(&self, places: &[String]) -> Option<Self> {
-        let Resume { sink, options } = self.resume.as_ref()?;
+        let ResumeCommandParts { sink, options } = self.resume.as_ref()?;
         Some(Self::new(&self.purpose, command_line("resume", sink.as_deref(), places.join(" "), options)))
     }
 }
 
-impl fmt::Display for Advice {
+impl fmt::Display for SuggestedCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}, run: {}", self.purpose, self.command)
     }
@@ -214,9 +220,9 @@ impl fmt::Display for Advice {
 
 /// The state, lag, reason and suggested commands that are shown for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Diagnosis {
-    pub(crate) state: State,
-    pub(crate) topic_now: TopicNow,
+pub(crate) struct PartitionDiagnosis {
+    pub(crate) state: PartitionState,
+    pub(crate) topic_now: StoredTopicStatus,
     /// `None` if it is not known, or if the stored offset belongs to a deleted topic of the same name.
     pub(crate) high_watermark: Option<i64>,
     /// The distance from the stored offset, or from the future start, to the high watermark.
@@ -224,26 +230,27 @@ pub(crate) struct Diagnosis {
     /// Why the partition is not flowing.
     pub(crate) reason: Option<String>,
     /// The command that helps, if there is one.
-    pub(crate) advice: Option<Advice>,
+    pub(crate) advice: Option<SuggestedCommand>,
     /// Ways to get past bad records without fixing their cause.
-    pub(crate) alternatives: Vec<Advice>,
+    pub(crate) alternatives: Vec<SuggestedCommand>,
     /// False for the remaining offsets of a topic that the sink is not expected to read any more.
     pub(crate) is_wanted: bool,
 }
 
-impl Diagnosis {
-    fn set(&mut self, state: State, reason: Option<&str>, advice: Option<Advice>) {
+impl PartitionDiagnosis {
+    fn set(&mut self, state: PartitionState, reason: Option<&str>, advice: Option<SuggestedCommand>) {
         (self.state, self.reason, self.advice) = (state, reason.map(str::to_owned), advice);
     }
 }
 
-pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
-    let topic_now = facts.topic.map_or(TopicNow::Unknown, |topic| TopicNow::of(topic, facts.row));
+pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
+    let topic_now =
+        facts.topic.map_or(StoredTopicStatus::Unknown, |topic| StoredTopicStatus::new(topic, facts.row));
     // An offset says nothing about the log of another topic.
-    let ends = facts.ends.filter(|_| topic_now != TopicNow::Recreated);
+    let ends = facts.ends.filter(|_| topic_now != StoredTopicStatus::Recreated);
     let position = facts.row.map(|row| row.offset).or(facts.start.filter(|_| !facts.is_row_deleted));
-    let mut diagnosis = Diagnosis {
-        state: State::Unknown,
+    let mut diagnosis = PartitionDiagnosis {
+        state: PartitionState::Unknown,
         topic_now,
         high_watermark: ends.map(|ends| ends.high_watermark),
         lag: ends.zip(position).map(|(ends, position)| (ends.high_watermark - position).max(0)),
@@ -258,11 +265,11 @@ pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
                       the target table";
         let options = format!("--to OFFSET {REASON}");
         let advice = facts.advice("To continue after them", "reset", facts.place, &options);
-        diagnosis.set(State::Stopped, Some(reason), Some(advice));
+        diagnosis.set(PartitionState::Stopped, Some(reason), Some(advice));
     } else if facts.row.is_none() && pause.is_some() {
-        diagnosis.set(State::Paused, pause, Some(facts.end_pause(pause)));
+        diagnosis.set(PartitionState::Paused, pause, Some(facts.end_pause(pause)));
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
-        judge_process(facts, &mut diagnosis);
+        diagnose_process(facts, &mut diagnosis);
     }
     // A member that has the partition runs with a newer configuration than ours.
     let has_member = facts.group.is_some_and(|group| group.owner(facts.place).is_some());
@@ -272,7 +279,7 @@ pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
             (diagnosis.alternatives, diagnosis.is_wanted) = (Vec::new(), false);
         }
         // A topic that only matched a pattern may be deleted.
-        Some(topics) if topic_now == TopicNow::Absent => {
+        Some(topics) if topic_now == StoredTopicStatus::Absent => {
             diagnosis.is_wanted = topics.is_named(&facts.place.topic)
         }
         _ => {}
@@ -282,10 +289,10 @@ pub(crate) fn diagnose(facts: &Facts<'_>) -> Diagnosis {
 
 /// Diagnoses a partition that no process would continue by itself. Returns whether it is one.
 fn needs_operator(
-    facts: &Facts<'_>,
+    facts: &PartitionFacts<'_>,
     row: &StatusRow,
     ends: Option<&Ends>,
-    diagnosis: &mut Diagnosis,
+    diagnosis: &mut PartitionDiagnosis,
 ) -> bool {
     let reason = row.state_reason.as_deref();
     let kind = HaltKind::of(row.state.as_deref(), reason);
@@ -293,42 +300,48 @@ fn needs_operator(
     let is_beyond = ends.is_some_and(|ends| row.offset > ends.high_watermark);
     let is_expired = ends.is_some_and(|ends| row.offset < ends.log_start);
     match (kind, diagnosis.topic_now) {
-        (Some(HaltKind::Paused), _) => diagnosis.set(State::Paused, reason, Some(facts.end_pause(reason))),
-        (_, TopicNow::Absent) => {
+        (Some(HaltKind::Paused), _) => {
+            diagnosis.set(PartitionState::Paused, reason, Some(facts.end_pause(reason)))
+        }
+        (_, StoredTopicStatus::Absent) => {
             let reason = "the topic does not exist any more";
             let advice = facts.reset_topic("If it is created again", "earliest");
-            diagnosis.set(State::NoTopic, Some(reason), Some(advice));
+            diagnosis.set(PartitionState::NoTopic, Some(reason), Some(advice));
         }
-        (Some(HaltKind::OtherLog), _) => diagnosis.set(State::Refused, reason, start_over()),
-        (_, TopicNow::Recreated) => {
+        (Some(HaltKind::OtherLog), _) => diagnosis.set(PartitionState::Refused, reason, start_over()),
+        (_, StoredTopicStatus::Recreated) => {
             // A process that was reading the topic stops, and one that claims it later is refused.
-            let state = if row.state.as_deref() == Some("stuck") { State::Stopped } else { State::Refused };
+            let state = if row.state.as_deref() == Some("stuck") {
+                PartitionState::Stopped
+            } else {
+                PartitionState::Refused
+            };
             let reason = "the topic was deleted and created again since its offsets were stored";
             diagnosis.set(state, Some(reason), start_over());
         }
         (Some(HaltKind::Renamed), _) => {
             let advice = facts.reset_topic("If the sink or its table was renamed", "stored");
-            diagnosis.set(State::Refused, reason, Some(advice));
+            diagnosis.set(PartitionState::Refused, reason, Some(advice));
         }
         (Some(HaltKind::NeedsReset(needed)), _) => {
-            diagnosis.set(State::Stopped, reason, Some(facts.reset(needed, row)));
+            diagnosis.set(PartitionState::Stopped, reason, Some(facts.reset(needed, row)));
         }
         _ if is_beyond => {
             let options = format!("--to OFFSET --expect {} {REASON}", row.offset);
             let advice = facts.advice("To continue from another offset", "reset", facts.place, &options);
             let reason = reason.filter(|_| kind.is_some()).unwrap_or("its log ends before the stored offset");
-            diagnosis.set(State::Stopped, Some(reason), Some(advice));
+            diagnosis.set(PartitionState::Stopped, Some(reason), Some(advice));
         }
         (Some(_), _) if is_expired => {
             let mut advice = facts.reset(NeededReset::Earliest, row);
             "The stored offset has expired. To continue at the oldest record".clone_into(&mut advice.purpose);
-            diagnosis.set(State::Stopped, reason, Some(advice));
+            diagnosis.set(PartitionState::Stopped, reason, Some(advice));
         }
         (Some(HaltKind::PartialCommit), _) => {
-            diagnosis.set(State::Stopped, reason, Some(facts.resume("To accept the gap")));
+            diagnosis.set(PartitionState::Stopped, reason, Some(facts.resume("To accept the gap")));
         }
         (Some(kind @ (HaltKind::BadRecord | HaltKind::TooManyBadRecords | HaltKind::Other)), _) => {
-            diagnosis.set(State::Stopped, reason, Some(facts.resume("After fixing the cause")));
+            diagnosis.set(PartitionState::Stopped, reason, Some(facts.resume("After fixing the cause")));
             diagnosis.alternatives.extend((kind == HaltKind::BadRecord).then(|| facts.skip(row)));
             diagnosis.alternatives.extend(facts.dead_letter().filter(|_| kind != HaltKind::Other));
         }
@@ -338,36 +351,42 @@ fn needs_operator(
 }
 
 /// Diagnoses a partition that flows if a process has it.
-fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
+fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnosis) {
     let stored = facts.row.and_then(|row| row.state.as_deref());
     // The reason of a row that waits for its claim is the operator's explanation, and not a problem.
     let reason = facts.row.and_then(|row| row.state_reason.as_deref()).filter(|_| stored != Some("waiting"));
-    let run = || Some(Advice::new("To start a process", command_hints::command("run")));
+    let run = || Some(SuggestedCommand::new("To start a process", command_hints::command("run")));
     match (facts.group, stored) {
-        (Some(group), _) if group.members.is_empty() => diagnosis.set(State::NoProcess, reason, run()),
+        (Some(group), _) if group.members.is_empty() => {
+            diagnosis.set(PartitionState::NoProcess, reason, run())
+        }
         (_, Some("blocked")) => {
             let waits = |row: &&StatusRow| {
                 waits_at_record(&LockedRow { offset: row.offset, state: row.state.clone() }, reason)
             };
-            diagnosis.set(State::Blocked, reason, facts.row.filter(waits).map(|row| facts.skip(row)));
+            diagnosis.set(
+                PartitionState::Blocked,
+                reason,
+                facts.row.filter(waits).map(|row| facts.skip(row)),
+            );
         }
         (Some(group), _) if group.is_rebalancing => {
             let reason = "the consumer group is waiting for its members to join. A member that was killed \
                           is waited for until its session times out";
-            diagnosis.set(State::Rebalancing, Some(reason), None);
+            diagnosis.set(PartitionState::Rebalancing, Some(reason), None);
         }
         // A static member stays in its group after it has shut down.
-        (_, Some("ended")) => diagnosis.set(State::NoProcess, reason, run()),
+        (_, Some("ended")) => diagnosis.set(PartitionState::NoProcess, reason, run()),
         (None, _) => {
             diagnosis.set(
-                State::Unknown,
+                PartitionState::Unknown,
                 Some("Kafka did not report the members of the consumer group"),
                 None,
             );
         }
         (Some(group), _) if group.owner(facts.place).is_none() => {
             let reason = "it is not assigned to any member of the consumer group";
-            diagnosis.set(State::NoProcess, Some(reason), None);
+            diagnosis.set(PartitionState::NoProcess, Some(reason), None);
         }
         (Some(_), Some("running")) => match facts.stalled_for {
             Some(duration) => {
@@ -376,13 +395,13 @@ fn judge_process(facts: &Facts<'_>, diagnosis: &mut Diagnosis) {
                      or it was killed and its session has not timed out yet",
                     duration.as_secs()
                 );
-                diagnosis.set(State::Stalled, Some(&reason), None);
+                diagnosis.set(PartitionState::Stalled, Some(&reason), None);
             }
-            None => diagnosis.set(State::Running, None, None),
+            None => diagnosis.set(PartitionState::Running, None, None),
         },
         (Some(_), _) => {
             let reason = "it has no stored offset. If this lasts, see the log of its process";
-            diagnosis.set(State::Claiming, Some(reason).filter(|_| facts.row.is_none()), None);
+            diagnosis.set(PartitionState::Claiming, Some(reason).filter(|_| facts.row.is_none()), None);
         }
     }
 }

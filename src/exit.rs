@@ -34,12 +34,12 @@ impl From<Exit> for ExitCode {
 
 /// The error with which a command ends: a message for the user and an exit code.
 #[derive(Debug)]
-pub(crate) struct Failed {
+pub(crate) struct CliError {
     pub(crate) exit: Exit,
     pub(crate) message: String,
 }
 
-impl Failed {
+impl CliError {
     pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
         Self { exit, message: message.into() }
     }
@@ -62,20 +62,20 @@ impl Failed {
     }
 }
 
-impl fmt::Display for Failed {
+impl fmt::Display for CliError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }
 }
 
-impl From<oncesink::config::ConfigError> for Failed {
+impl From<oncesink::config::ConfigError> for CliError {
     fn from(error: oncesink::config::ConfigError) -> Self {
         Self::configuration(error.to_string())
     }
 }
 
 /// A database error, whether a refusal or a lost connection, ends a command with [`Exit::Preflight`].
-impl From<oncesink::Failure> for Failed {
+impl From<oncesink::Failure> for CliError {
     fn from(failure: oncesink::Failure) -> Self {
         Self::preflight(failure.to_string())
     }

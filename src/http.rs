@@ -22,8 +22,8 @@ use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, Promet
 use oncesink::metrics::{Kind, LIST, Live, RELAY_METRICS};
 use tokio::net::TcpListener;
 
-use self::first_zero::{FirstZero, SCRAPER};
-use crate::exit::Failed;
+use self::first_zero::{FirstScrapeZero, SCRAPER};
+use crate::exit::CliError;
 
 /// The content type of Prometheus's text format, which includes the format's version.
 const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -32,11 +32,11 @@ const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Installs the metrics recorder of this process, with the bucket bounds of every histogram.
-pub(crate) fn recorder() -> Result<PrometheusHandle, Failed> {
+pub(crate) fn recorder() -> Result<PrometheusHandle, CliError> {
     builder()
         .and_then(PrometheusBuilder::install_recorder)
         .inspect(|_| oncesink::metrics::describe())
-        .map_err(|error| Failed::preflight(format!("cannot record metrics: {error}")))
+        .map_err(|error| CliError::preflight(format!("cannot record metrics: {error}")))
 }
 
 fn builder() -> Result<PrometheusBuilder, BuildError> {
@@ -50,23 +50,23 @@ fn builder() -> Result<PrometheusBuilder, BuildError> {
 }
 
 /// How long to wait for a port that a killed process may still hold.
-const LEAVING: Duration = Duration::from_secs(1);
+const PORT_RELEASE_WAIT: Duration = Duration::from_secs(1);
 
 /// An HTTP server whose port is bound, but which does not serve requests yet.
-pub(crate) struct Bound {
+pub(crate) struct HttpServer {
     listener: TcpListener,
 }
 
-impl Bound {
+impl HttpServer {
     /// Binds the address of `http.listen`, so that a port in use is reported before any record is consumed.
-    pub(crate) async fn bind(listen: SocketAddr) -> Result<Self, Failed> {
+    pub(crate) async fn bind(listen: SocketAddr) -> Result<Self, CliError> {
         Self::bind_option("http.listen", listen).await
     }
 
     /// Binds an address. `option` names the option or flag that set it, for the error message.
-    pub(crate) async fn bind_option(option: &str, listen: SocketAddr) -> Result<Self, Failed> {
+    pub(crate) async fn bind_option(option: &str, listen: SocketAddr) -> Result<Self, CliError> {
         let failed = |error: std::io::Error| {
-            Failed::preflight(format!(
+            CliError::preflight(format!(
                 "{option}: cannot listen on {listen}: {error}; choose another port, or 0 for a free one"
             ))
         };
@@ -74,8 +74,8 @@ impl Bound {
         let listener = loop {
             match TcpListener::bind(listen).await {
                 // A process that was killed a moment ago may not have released the port yet.
-                Err(error) if error.kind() == ErrorKind::AddrInUse && began.elapsed() < LEAVING => {
-                    tokio::time::sleep(LEAVING / 20).await;
+                Err(error) if error.kind() == ErrorKind::AddrInUse && began.elapsed() < PORT_RELEASE_WAIT => {
+                    tokio::time::sleep(PORT_RELEASE_WAIT / 20).await;
                 }
                 bound => break bound.map_err(failed)?,
             }
@@ -93,7 +93,7 @@ impl Bound {
         page: Router,
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
-        let upkeep = tokio::spawn(keep_up(recorded.clone()));
+        let upkeep = tokio::spawn(run_upkeep(recorded.clone()));
         self.serve_routes(routes(live, recorded).merge(page), stop).await;
         upkeep.abort();
     }
@@ -106,7 +106,7 @@ impl Bound {
     }
 }
 
-async fn keep_up(recorded: PrometheusHandle) {
+async fn run_upkeep(recorded: PrometheusHandle) {
     let mut tick = tokio::time::interval(UPKEEP_INTERVAL);
     loop {
         tick.tick().await;
@@ -115,10 +115,10 @@ async fn keep_up(recorded: PrometheusHandle) {
 }
 
 #[derive(Clone)]
-struct Sources {
+struct ProbeSources {
     live: Arc<dyn Live>,
     recorded: PrometheusHandle,
-    first_zero: Arc<FirstZero>,
+    first_zero: Arc<FirstScrapeZero>,
 }
 
 fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
@@ -126,10 +126,10 @@ fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
         .route("/metrics", get(metrics))
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
-        .with_state(Sources { live, recorded, first_zero: Arc::default() })
+        .with_state(ProbeSources { live, recorded, first_zero: Arc::default() })
 }
 
-async fn metrics(State(sources): State<Sources>, headers: HeaderMap) -> impl IntoResponse {
+async fn metrics(State(sources): State<ProbeSources>, headers: HeaderMap) -> impl IntoResponse {
     let mut text = sources.recorded.render();
     if headers.contains_key(SCRAPER) {
         text = sources.first_zero.apply(&text);
@@ -139,17 +139,17 @@ async fn metrics(State(sources): State<Sources>, headers: HeaderMap) -> impl Int
     ([(header::CONTENT_TYPE, TEXT)], text)
 }
 
-async fn healthz(State(sources): State<Sources>) -> impl IntoResponse {
-    verdict(sources.live.healthy(), &[])
+async fn healthz(State(sources): State<ProbeSources>) -> impl IntoResponse {
+    probe_response(sources.live.healthy(), &[])
 }
 
-async fn readyz(State(sources): State<Sources>) -> impl IntoResponse {
-    verdict(sources.live.ready(), &sources.live.standing())
+async fn readyz(State(sources): State<ProbeSources>) -> impl IntoResponse {
+    probe_response(sources.live.ready(), &sources.live.standing())
 }
 
 /// Builds the response to a health probe. Partitions that are stalled while others make progress are listed,
 /// but do not fail the probe, because that could block the rollout that fixes them.
-fn verdict(answer: Result<(), String>, standing: &[String]) -> (StatusCode, String) {
+fn probe_response(answer: Result<(), String>, standing: &[String]) -> (StatusCode, String) {
     match answer {
         Ok(()) => {
             let lines: Vec<&str> = ["ok"].into_iter().chain(standing.iter().map(String::as_str)).collect();
@@ -169,9 +169,9 @@ mod tests {
     use super::*;
     use crate::exit::Exit;
 
-    struct One;
+    struct OnePartitionSink;
 
-    impl Live for One {
+    impl Live for OnePartitionSink {
         fn partition_series(&self) -> Vec<PartitionSeries> {
             vec![PartitionSeries {
                 group: "g".into(),
@@ -209,9 +209,9 @@ mod tests {
 
     #[tokio::test]
     async fn answers_and_a_taken_port() {
-        let bound = Bound::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+        let bound = HttpServer::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let address = bound.listener.local_addr().unwrap();
-        let taken = Bound::bind(address).await.err().unwrap();
+        let taken = HttpServer::bind(address).await.err().unwrap();
         assert_eq!(taken.exit, Exit::Preflight);
         assert!(taken.message.starts_with(&format!("http.listen: cannot listen on {address}: ")));
 
@@ -223,9 +223,10 @@ mod tests {
             metrics::counter!("oncesink_fenced_total", "group" => "g", "topic" => "t").increment(2);
         });
         let (stop, stopped) = oneshot::channel::<()>();
-        let server = tokio::spawn(bound.serve(Arc::new(One), handle, Router::new(), async move {
-            let _ = stopped.await;
-        }));
+        let server =
+            tokio::spawn(bound.serve(Arc::new(OnePartitionSink), handle, Router::new(), async move {
+                let _ = stopped.await;
+            }));
 
         let scrape = ask(address, "/metrics").await;
         assert!(scrape.contains("content-type: text/plain; version=0.0.4"), "{scrape}");

@@ -7,7 +7,7 @@ use std::path::Path;
 use oncesink::config::Config;
 use serde_json::value::RawValue;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// A JSON value from a file, and the location at which it begins, as `file:line`.
 pub(crate) struct JsonFileEntry {
@@ -16,16 +16,16 @@ pub(crate) struct JsonFileEntry {
 }
 
 /// Reads the text of a file. `flag` is the command-line flag that named the file, for error messages.
-pub(crate) fn text(path: &Path, flag: &str) -> Result<String, Failed> {
+pub(crate) fn text(path: &Path, flag: &str) -> Result<String, CliError> {
     let name = path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| {
-        Failed::configuration(format!("{name}: cannot be read: {error}; specify another file with {flag}"))
+        CliError::configuration(format!("{name}: cannot be read: {error}; specify another file with {flag}"))
     })?;
     Ok(Config::decoded(bytes, &name)?.trim_start_matches('\u{feff}').to_owned())
 }
 
 /// Reads all JSON values of a file. Fails if there are none.
-pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, Failed> {
+pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, CliError> {
     let (text, name) = (text(path, flag)?, path.display());
     let (mut entries, mut line, mut rest) = (Vec::new(), 1, text.as_str());
     loop {
@@ -39,7 +39,7 @@ pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, Failed
             let cause = error.to_string();
             let cause = cause.split(" at line ").next().unwrap_or_default();
             let at = format!("line {} column {}", line + error.line().saturating_sub(1), error.column());
-            Failed::configuration(format!(
+            CliError::configuration(format!(
                 "{name}:{line}: invalid JSON: {cause} at {at}. Write one JSON value per line, without \
                  comments, NaN, or commas between lines"
             ))
@@ -49,7 +49,7 @@ pub(crate) fn read(path: &Path, flag: &str) -> Result<Vec<JsonFileEntry>, Failed
         rest = &start[json.get().len()..];
     }
     if entries.is_empty() {
-        return Err(Failed::configuration(format!("{name} is empty; write one JSON value per line")));
+        return Err(CliError::configuration(format!("{name} is empty; write one JSON value per line")));
     }
     Ok(entries)
 }

@@ -46,22 +46,22 @@ use oncesink::config::{Config, Environment, Known, Librdkafka, Resolved};
 use oncesink::plan::Keys;
 
 use crate::arguments::{CliArguments, CliCommand};
-use crate::commands::Context;
-use crate::exit::Failed;
-use crate::output::Output;
-use crate::registry::Registry;
+use crate::commands::CommandContext;
+use crate::exit::CliError;
+use crate::output::ResultPrinter;
+use crate::registry::ConnectorRegistry;
 
 /// The `oncesink` command-line program, together with the connectors that it supports.
 #[derive(Default)]
 pub struct Command {
-    registry: Registry,
+    registry: ConnectorRegistry,
     environment: Option<Environment>,
 }
 
 impl Command {
     /// Returns the program with the connectors that come with oncesink.
     pub fn bundled() -> Self {
-        let mut registry = Registry::default();
+        let mut registry = ConnectorRegistry::default();
         registry.add_relay::<oncesink::postgres::Postgres>();
         registry.add_relay::<oncesink::mysql::Mysql>();
         let mut command = Self { registry, environment: None }
@@ -99,7 +99,7 @@ impl Command {
         let _flush_guard = logging::LogFlushGuard;
         // clap exits here with code 2 for an invalid command line, and with code 0 for --help and --version.
         let arguments = CliArguments::parse();
-        let output = Output { json: arguments.json };
+        let output = ResultPrinter { json: arguments.json };
         match self.execute(arguments) {
             Ok(exit) => exit,
             Err(failed) => output.fail(&failed),
@@ -107,16 +107,16 @@ impl Command {
         .into()
     }
 
-    fn execute(self, arguments: CliArguments) -> Result<Exit, Failed> {
+    fn execute(self, arguments: CliArguments) -> Result<Exit, CliError> {
         let CliArguments { config: path, json, command } = arguments;
         if let CliCommand::Completions { shell } = command {
-            return commands::completions::run(shell, Output { json });
+            return commands::completions::run(shell, ResultPrinter { json });
         }
         if let CliCommand::Config { schema: true, .. } = command {
-            return commands::config::schema(Output { json });
+            return commands::config::schema(ResultPrinter { json });
         }
         if let CliCommand::Demo(demo) = &command {
-            return demo::run(demo, Output { json });
+            return demo::run(demo, ResultPrinter { json });
         }
         // `run` and `monitor` have no output but their log, so --json applies to the log. For the other
         // commands, it applies only to the result.
@@ -130,23 +130,25 @@ impl Command {
         let environment = self.environment.unwrap_or_else(Environment::process);
         match &command {
             CliCommand::Import(import) => {
-                return commands::import::run(import, &path, &self.registry, Output { json });
+                return commands::import::run(import, &path, &self.registry, ResultPrinter { json });
             }
             CliCommand::Monitor(monitor) => {
                 let configured = commands::monitor::configure(monitor, &path, environment, &known)?;
-                return commands::monitor::run(monitor, configured, self.registry, Output { json });
+                return commands::monitor::run(monitor, configured, self.registry, ResultPrinter { json });
             }
-            CliCommand::Init(init) => return commands::init::run(init, &path, &known, Output { json }),
+            CliCommand::Init(init) => {
+                return commands::init::run(init, &path, &known, ResultPrinter { json });
+            }
             CliCommand::Test(test) => {
-                return commands::test::run(test, &path, &environment, &known, Output { json });
+                return commands::test::run(test, &path, &environment, &known, ResultPrinter { json });
             }
             CliCommand::Status(status) if status.url.is_some() => {
-                return commands::status::run_remote(status, Output { json });
+                return commands::status::run_remote(status, ResultPrinter { json });
             }
             _ => {}
         }
         // The configuration file is read only once, because it may be a pipe.
-        let text = Config::text(&path).map_err(Failed::from).map_err(|mut failed| {
+        let text = Config::text(&path).map_err(CliError::from).map_err(|mut failed| {
             if matches!(command, CliCommand::Status(_)) {
                 failed.message += ". Without a configuration file, use \"oncesink status --url\" or \
                                    \"oncesink monitor\"";
@@ -160,26 +162,26 @@ impl Command {
         if let CliCommand::Config { .. } = command {
             let mut resolved = Resolved::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {
-                if let Some(remark) = self.registry.of(sink)?.left_open(sink, &environment) {
+                if let Some(remark) = self.registry.connector(sink)?.left_open(sink, &environment) {
                     let [top, database] = sink.keys_in_file();
                     resolved.remark(&[top, &sink.name, database, "url"], &remark);
                 }
             }
-            return commands::config::run(&resolved, Output { json });
+            return commands::config::run(&resolved, ResultPrinter { json });
         }
         // `run --until-end` may run next to a regular sink that already listens on the default port.
         let any_port = matches!(command, CliCommand::Run { until_end: true })
             && Resolved::parse(&text, &name, &environment, &known)?.is_default(&["http", "listen"]);
-        let context = Context { config, registry: self.registry, output: Output { json } };
+        let context = CommandContext { config, registry: self.registry, output: ResultPrinter { json } };
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .enable_all()
             .build()
-            .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+            .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
         runtime.block_on(dispatch(context, command, any_port))
     }
 }
 
-async fn dispatch(context: Context, command: CliCommand, any_port: bool) -> Result<Exit, Failed> {
+async fn dispatch(context: CommandContext, command: CliCommand, any_port: bool) -> Result<Exit, CliError> {
     match command {
         // `execute` handles these two commands before it reads the configuration.
         CliCommand::Completions { shell } => commands::completions::run(shell, context.output),

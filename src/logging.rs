@@ -22,7 +22,7 @@ use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
 use self::queue::LogQueue;
-use crate::exit::Failed;
+use crate::exit::CliError;
 use crate::output::timestamp;
 use crate::terminal::{Colour, Terminal, escaped};
 
@@ -51,17 +51,17 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Starts logging. If `json` is set, the log is JSON even on a terminal. A second call in the same process
 /// has no effect.
-pub(crate) fn start(json: bool) -> Result<(), Failed> {
+pub(crate) fn start(json: bool) -> Result<(), CliError> {
     let (name, directives) = FILTER_VARIABLES
         .into_iter()
         .find_map(|name| Some((name, std::env::var(name).ok().filter(|text| !text.is_empty())?)))
         .unwrap_or((FILTER_VARIABLES[0], "info".to_owned()));
-    let filter = filter(&directives).map_err(|error| Failed::configuration(format!("{name}: {error}")))?;
+    let filter = filter(&directives).map_err(|error| CliError::configuration(format!("{name}: {error}")))?;
     let as_text = io::stderr().is_terminal() && !json;
     IS_TEXT.store(as_text, Ordering::Relaxed);
     QUEUE
         .open(if as_text { text_gap_warning } else { json_gap_warning })
-        .map_err(|error| Failed::preflight(format!("cannot start logging: {error}")))?;
+        .map_err(|error| CliError::preflight(format!("cannot start logging: {error}")))?;
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(|| LogWriter)

@@ -5,14 +5,14 @@ use oncesink::config::SinkSection;
 use oncesink::plan::Keys;
 use oncesink::plan::dry::{DeclaredTable, DryRun, OfflineConnector};
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// Returns the offline part of the bundled connector that a sink uses.
-pub(crate) fn connector(sink: &SinkSection) -> Result<&'static dyn OfflineConnector, Failed> {
+pub(crate) fn connector(sink: &SinkSection) -> Result<&'static dyn OfflineConnector, CliError> {
     let all = [oncesink_postgres::DRY, oncesink_mysql::DRY, oncesink_sqlite::DRY];
     let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.target().kind() == sink.target.kind);
     found.ok_or_else(|| {
-        Failed::configuration(format!(
+        CliError::configuration(format!(
             "{}: this command supports only sinks that write to postgres, mysql or sqlite tables",
             sink.name
         ))
@@ -25,7 +25,8 @@ pub(crate) fn trial(
     tables: &[DeclaredTable],
     topic: &str,
     records: &[Record<'_>],
-) -> Result<DryRun, Failed> {
+) -> Result<DryRun, CliError> {
     let trial = connector(sink)?.trial(&sink.sink_config::<Keys>()?, tables, topic, records);
-    trial.map_err(|why| Failed::configuration(oncesink::Failure::fatal(why).of_sink(&sink.name).to_string()))
+    trial
+        .map_err(|why| CliError::configuration(oncesink::Failure::fatal(why).of_sink(&sink.name).to_string()))
 }

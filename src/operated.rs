@@ -22,7 +22,7 @@ use oncesink::store::operator_rules::{
 use oncesink::store::{Store, TopicIdentity};
 use oncesink::{Class, Failure, TopicPartition};
 
-use crate::overview::observer::Observer;
+use crate::overview::observer::StoreObserver;
 
 /// A store that can be operated from the command line.
 ///
@@ -48,7 +48,7 @@ pub trait Operated: Store + Sized {
 
     /// Turns the store into a read-only view of its whole offsets table, if it has one.
     #[doc(hidden)]
-    const OBSERVER: Option<fn(Self) -> Box<dyn Observer>> = None;
+    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = None;
 
     /// Validates a URL as the driver would, without connecting. The default implementation accepts every URL.
     ///
@@ -210,7 +210,7 @@ fn unsupported<S: Operated>(command: &str) -> CommandError {
 pub trait BundledStore: BesideRows + Sized {
     const URLS: StoreUrlRules;
 
-    /// The database's column in the table of capabilities.
+    /// The database under which the store is listed in the capability table.
     const TARGET: Target;
 
     fn left_open(url: &str, environment: &Environment) -> Option<String> {
@@ -220,7 +220,7 @@ pub trait BundledStore: BesideRows + Sized {
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure>;
 
-    fn into_observer(self) -> Box<dyn Observer>;
+    fn into_observer(self) -> Box<dyn StoreObserver>;
 
     async fn preflight(&self) -> Result<Preflight, Failure>;
 
@@ -243,7 +243,7 @@ impl<S: BundledStore> Operated for S {
     const SCHEMES: &'static [&'static str] = S::URLS.schemes;
     const EXAMPLE: &'static str = S::URLS.example;
     const ONE_WRITER: bool = !capability::option(Choice::Writers).on(S::TARGET).holds();
-    const OBSERVER: Option<fn(Self) -> Box<dyn Observer>> = Some(S::into_observer);
+    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(S::into_observer);
 
     fn check_url(url: &str) -> Result<(), String> {
         (S::URLS.check)(url)
@@ -330,7 +330,7 @@ impl BundledStore for Postgres {
         Ok(Self::new(config, group)?.acting_as(who))
     }
 
-    fn into_observer(self) -> Box<dyn Observer> {
+    fn into_observer(self) -> Box<dyn StoreObserver> {
         Box::new(self.read_only())
     }
 
@@ -363,7 +363,7 @@ impl BundledStore for Mysql {
         Ok(Self::new(config, group)?.acting_as(who))
     }
 
-    fn into_observer(self) -> Box<dyn Observer> {
+    fn into_observer(self) -> Box<dyn StoreObserver> {
         Box::new(self)
     }
 
@@ -397,7 +397,7 @@ impl BundledStore for Sqlite {
         Ok(Self::new(config, group)?.acting_as(who))
     }
 
-    fn into_observer(self) -> Box<dyn Observer> {
+    fn into_observer(self) -> Box<dyn StoreObserver> {
         Box::new(self.read_only())
     }
 

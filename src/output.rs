@@ -7,23 +7,23 @@ use std::io::{ErrorKind, Write};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::logging;
 use crate::terminal::{Colour, Terminal};
 
 /// Prints the result of a command as text or as JSON.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Output {
+pub(crate) struct ResultPrinter {
     pub(crate) json: bool,
 }
 
-impl Output {
+impl ResultPrinter {
     /// Prints `value` in JSON mode, and `lines` otherwise. A closed pipe is not an error, because its reader
     /// wants no more output.
     ///
     /// # Errors
     /// Fails if the result cannot be written. The command itself has then already been carried out.
-    pub(crate) fn print(self, value: &impl Serialize, lines: &str) -> Result<(), Failed> {
+    pub(crate) fn print(self, value: &impl Serialize, lines: &str) -> Result<(), CliError> {
         let text = if self.json {
             serde_json::to_string(value)
                 .unwrap_or_else(|error| json!({ "error": error.to_string() }).to_string())
@@ -35,7 +35,7 @@ impl Output {
 
     /// Prints an error and returns its exit code. In JSON mode the error goes to standard output, so that a
     /// script always gets one object. If that write fails, the error goes to standard error.
-    pub(crate) fn fail(self, failed: &Failed) -> Exit {
+    pub(crate) fn fail(self, failed: &CliError) -> Exit {
         let object = failed.to_json();
         if !self.json || write(&mut std::io::stdout().lock(), &object.to_string()).is_err() {
             let terminal = Terminal::stderr();
@@ -47,9 +47,9 @@ impl Output {
     }
 }
 
-fn write(out: &mut impl Write, text: &str) -> Result<(), Failed> {
+fn write(out: &mut impl Write, text: &str) -> Result<(), CliError> {
     match writeln!(out, "{text}").and_then(|()| out.flush()) {
-        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(Failed::preflight(format!(
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(CliError::preflight(format!(
             "the result could not be written to standard output: {error}. The command itself was \
              carried out"
         ))),
@@ -61,6 +61,19 @@ fn write(out: &mut impl Write, text: &str) -> Result<(), Failed> {
 pub(crate) fn counted(count: impl Display, noun: &str) -> String {
     let count = count.to_string();
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+/// Separates thousands with commas.
+pub(crate) fn grouped(number: i64) -> String {
+    let digits = number.unsigned_abs().to_string();
+    let mut text = String::from(if number < 0 { "-" } else { "" });
+    for (position, digit) in digits.chars().enumerate() {
+        if position > 0 && (digits.len() - position).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
 }
 
 /// Formats milliseconds since the epoch in RFC 3339, the form that `reset --to` accepts. A value outside the
@@ -84,6 +97,7 @@ mod tests {
     fn counts_and_timestamps_are_readable() {
         assert_eq!([0, 1, 2].map(|count| counted(count, "row")), ["0 rows", "1 row", "2 rows"]);
         assert_eq!(timestamp(1_796_040_000_123), "2026-11-30T12:00:00.123Z");
+        assert_eq!([0, 999, 1000, -1_234_567].map(grouped), ["0", "999", "1,000", "-1,234,567"]);
         assert_eq!(timestamp(i64::MAX), i64::MAX.to_string());
     }
 }

@@ -5,17 +5,17 @@ use std::fmt;
 use oncesink::Topics;
 use oncesink::config::{Config, SinkSection};
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// A command-line argument that selects one partition, or all partitions of a topic, with an optional sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct PartitionSelector {
     pub(crate) sink: Option<String>,
     pub(crate) topic: String,
     pub(crate) partition: Option<i32>,
 }
 
-impl Place {
+impl PartitionSelector {
     /// Parses `[SINK] TOPIC/PARTITION` or `[SINK] TOPIC` from one or two arguments.
     pub(crate) fn parse(words: &[String]) -> Result<Self, String> {
         let (sink, place) = match words {
@@ -45,7 +45,7 @@ impl Place {
     }
 
     /// Returns the sink that the argument names or that its topic implies, or else the only configured sink.
-    pub(crate) fn sink<'c>(&self, config: &'c Config) -> Result<&'c SinkSection, Failed> {
+    pub(crate) fn sink<'c>(&self, config: &'c Config) -> Result<&'c SinkSection, CliError> {
         sink(self.sink.as_deref().or_else(|| implied_sink(&self.topic, config)), config)
     }
 }
@@ -65,10 +65,10 @@ pub(crate) fn implied_sinks(config: &Config) -> Vec<String> {
 }
 
 /// Returns the sink with this name. Without a name, returns the only configured sink.
-pub(crate) fn sink<'c>(name: Option<&str>, config: &'c Config) -> Result<&'c SinkSection, Failed> {
+pub(crate) fn sink<'c>(name: Option<&str>, config: &'c Config) -> Result<&'c SinkSection, CliError> {
     match (name, config.sinks.as_slice()) {
         (None, [only]) => Ok(only),
-        (None, _) => Err(Failed::refused(format!(
+        (None, _) => Err(CliError::refused(format!(
             "there are several sinks. Give one of them as the first argument: {}",
             names(config)
         ))),
@@ -78,8 +78,8 @@ pub(crate) fn sink<'c>(name: Option<&str>, config: &'c Config) -> Result<&'c Sin
     }
 }
 
-fn no_sink(name: &str, config: &Config) -> Failed {
-    Failed::refused(format!("there is no sink {name:?}. The configured sinks are: {}", names(config)))
+fn no_sink(name: &str, config: &Config) -> CliError {
+    CliError::refused(format!("there is no sink {name:?}. The configured sinks are: {}", names(config)))
 }
 
 fn names(config: &Config) -> String {
@@ -88,10 +88,10 @@ fn names(config: &Config) -> String {
 
 /// Parses `[SINK] PLACE...` into a sink and a list of its topics or partitions. An empty list selects the
 /// whole sink.
-pub(crate) fn several<'c>(
+pub(crate) fn parse_selectors<'c>(
     words: &[String],
     config: &'c Config,
-) -> Result<(&'c SinkSection, Vec<Place>), Failed> {
+) -> Result<(&'c SinkSection, Vec<PartitionSelector>), CliError> {
     let named = words.first().and_then(|first| config.sinks.iter().find(|sink| sink.name == *first));
     let (sink, words) = match (named, words) {
         // If the only sink has the name of a topic that it reads, a single argument means that topic.
@@ -108,8 +108,8 @@ pub(crate) fn several<'c>(
         }
         _ => (sink(None, config)?, words),
     };
-    let places = words.iter().map(|word| Place::parse(std::slice::from_ref(word)));
-    Ok((sink, places.collect::<Result<_, _>>().map_err(Failed::configuration)?))
+    let places = words.iter().map(|word| PartitionSelector::parse(std::slice::from_ref(word)));
+    Ok((sink, places.collect::<Result<_, _>>().map_err(CliError::configuration)?))
 }
 
 /// Returns whether a sink reads a topic.
@@ -117,7 +117,7 @@ pub(crate) fn reads(sink: &SinkSection, topic: &str) -> bool {
     Topics::parse(&sink.topics).is_ok_and(|topics| topics.select(topic))
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for PartitionSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(sink) = &self.sink {
             write!(f, "{sink} ")?;
@@ -134,8 +134,8 @@ impl fmt::Display for Place {
 mod tests {
     use super::*;
 
-    fn parse(words: &str) -> Result<Place, String> {
-        Place::parse(&words.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>())
+    fn parse(words: &str) -> Result<PartitionSelector, String> {
+        PartitionSelector::parse(&words.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>())
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
         let two = config(&[("shop", "[\"orders\"]"), ("web", "[\"clicks\"]")]);
         let told = |config: &Config, words: &str| {
             let words: Vec<String> = words.split_whitespace().map(ToOwned::to_owned).collect();
-            several(&words, config)
+            parse_selectors(&words, config)
                 .map(|(sink, places)| {
                     let places: Vec<String> = places.iter().map(ToString::to_string).collect();
                     format!("{}: {}", sink.name, places.join(" "))
@@ -213,9 +213,9 @@ mod tests {
         let shared = config(&[("orders", "[\"orders\"]"), ("audit", "[\"^ord.*\"]")]);
         assert_eq!((implied_sinks(&apart), implied_sinks(&shared)), (vec!["orders".to_owned()], Vec::new()));
         let (words, place) = (["orders/1".to_owned()], parse("orders/1").unwrap());
-        assert_eq!(several(&words, &apart).unwrap().0.name, "orders");
+        assert_eq!(parse_selectors(&words, &apart).unwrap().0.name, "orders");
         assert_eq!(place.sink(&apart).unwrap().name, "orders");
-        assert!(several(&words, &shared).is_err() && place.sink(&shared).is_err());
+        assert!(parse_selectors(&words, &shared).is_err() && place.sink(&shared).is_err());
     }
 
     #[test]

@@ -17,7 +17,7 @@ const DRAW_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The progress of one activity. Clones share their counts, and only one activity is shown at a time.
 #[derive(Clone)]
-pub(crate) struct Progress {
+pub(crate) struct ProgressReporter {
     counter: ProgressCounter,
     /// The reporting thread ends when it receives a message, or when the last clone is dropped.
     stop: Arc<mpsc::Sender<()>>,
@@ -32,7 +32,7 @@ struct ProgressCounter {
     bar: ProgressBar,
 }
 
-impl Progress {
+impl ProgressReporter {
     /// Starts to report an activity such as `verifying`, which counts a unit such as `records`.
     pub(crate) fn start(activity: &'static str, unit: &'static str, total: Option<u64>) -> Self {
         let has_bar = logging::is_text() && io::stderr().is_terminal() && !is_dumb_terminal();
@@ -63,7 +63,7 @@ impl Progress {
         Self { counter, stop: Arc::new(stop) }
     }
 
-    /// Replaces the count.
+    /// Sets the number of completed units.
     pub(crate) fn set_position(&self, count: u64) {
         self.counter.bar.set_position(count);
     }

@@ -26,14 +26,14 @@ use oncesink::{
 };
 
 use crate::commands::reset_rows::{RowDeleter, TableRowDeleter};
-use crate::exit::Failed;
+use crate::exit::CliError;
 use crate::operated::{Operated, StoreDeadLetterRanges};
-use crate::overview::observer::{Observer, OwnGroup};
+use crate::overview::observer::{SingleGroupObserver, StoreObserver};
 use crate::relays::{self, RelayFactory};
 
 /// The available connectors, in the order in which they were added.
 #[derive(Default)]
-pub(crate) struct Registry {
+pub(crate) struct ConnectorRegistry {
     sinks: Vec<Box<dyn AnyConnector>>,
     /// The databases that a relay can read. Each has the connector of the sink that consumes the relay's
     /// ledger topic, and the function that creates the relay.
@@ -42,7 +42,7 @@ pub(crate) struct Registry {
     row_deleters: Vec<(&'static str, Box<dyn RowDeleter>)>,
 }
 
-impl Registry {
+impl ConnectorRegistry {
     pub(crate) fn add<S: Operated, K: Sink<S>>(&mut self) {
         self.sinks.retain(|kind| kind.kind().name != K::KIND);
         self.sinks.push(Box::new(TypedConnector::<S, K>(PhantomData)));
@@ -71,11 +71,11 @@ impl Registry {
     pub(crate) fn relay(
         &self,
         relay: &SinkSection,
-    ) -> Result<&(Box<dyn AnyConnector>, RelayFactory), Failed> {
+    ) -> Result<&(Box<dyn AnyConnector>, RelayFactory), CliError> {
         self.relays.iter().find(|(kind, _)| kind.kind().name == relay.target.kind).ok_or_else(|| {
             let known: Vec<&str> = self.relays.iter().map(|(kind, _)| kind.kind().name).collect();
             let (name, kind, known) = (&relay.name, &relay.target.kind, known.join(", "));
-            Failed::configuration(format!(
+            CliError::configuration(format!(
                 "relays.{name}.source.kind: there is no relay for {kind:?}. The supported kinds are: \
                  {known}"
             ))
@@ -89,26 +89,26 @@ impl Registry {
 
     /// Parses the connector-specific options of each sink, so that errors are found before any connection is
     /// made.
-    pub(crate) fn check(&self, config: &Config) -> Result<(), Failed> {
+    pub(crate) fn check(&self, config: &Config) -> Result<(), CliError> {
         let mut lines = Vec::new();
         for sink in &config.sinks {
-            if let Err(error) = self.of(sink)?.check_keys(sink) {
+            if let Err(error) = self.connector(sink)?.check_keys(sink) {
                 lines.extend(error.lines());
             }
             lines.extend(oncesink::plan::check_schema_files(&sink.schemas).err());
         }
-        if lines.is_empty() { Ok(()) } else { Err(Failed::configuration(lines.join("\n"))) }
+        if lines.is_empty() { Ok(()) } else { Err(CliError::configuration(lines.join("\n"))) }
     }
 
     /// Returns the connector that a sink or a relay uses.
-    pub(crate) fn of(&self, sink: &SinkSection) -> Result<&dyn AnyConnector, Failed> {
+    pub(crate) fn connector(&self, sink: &SinkSection) -> Result<&dyn AnyConnector, CliError> {
         if sink.relay().is_some() {
             return Ok(&*self.relay(sink)?.0);
         }
         self.sinks.iter().find(|kind| kind.kind().name == sink.target.kind).map(AsRef::as_ref).ok_or_else(
             || {
                 let known: Vec<&str> = self.sinks.iter().map(|kind| kind.kind().name).collect();
-                Failed::configuration(format!(
+                CliError::configuration(format!(
                     "sinks.{}.target.kind: unknown kind {:?}. The supported kinds are: {}",
                     sink.name,
                     sink.target.kind,
@@ -140,7 +140,7 @@ pub(crate) trait AnyConnector: Send + Sync {
     fn has_offsets_table(&self) -> bool;
 
     /// Returns read-only access to the offsets of this sink, and to all others in the same table.
-    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn Observer>, Failure>;
+    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn StoreObserver>, Failure>;
 
     /// Creates the task that runs the sink.
     fn task(
@@ -252,12 +252,15 @@ impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         S::OBSERVER.is_some()
     }
 
-    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn Observer>, Failure> {
+    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn StoreObserver>, Failure> {
         // Database sessions are named after their group, and the monitor's must not be mistaken for a sink's.
         const NAME: &str = "monitor";
         Ok(match S::OBSERVER {
             Some(observer) => observer(S::of(sink, NAME, NAME)?),
-            None => Box::new(OwnGroup { store: S::of(sink, &sink.group, NAME)?, group: sink.group.clone() }),
+            None => Box::new(SingleGroupObserver {
+                store: S::of(sink, &sink.group, NAME)?,
+                group: sink.group.clone(),
+            }),
         })
     }
 

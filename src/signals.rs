@@ -7,14 +7,14 @@
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::logging;
 
 /// Installs the signal handlers. The returned receiver changes to true at the first SIGTERM or SIGINT.
-pub(crate) fn listen() -> Result<watch::Receiver<bool>, Failed> {
+pub(crate) fn listen() -> Result<watch::Receiver<bool>, CliError> {
     let open = |kind| {
         signal(kind)
-            .map_err(|error| Failed::new(Exit::Preflight, format!("cannot listen for signals: {error}")))
+            .map_err(|error| CliError::new(Exit::Preflight, format!("cannot listen for signals: {error}")))
     };
     let mut signals = ShutdownSignals {
         terminate: open(SignalKind::terminate())?,

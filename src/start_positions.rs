@@ -9,14 +9,14 @@ use oncesink::{TopicPartition, Topics};
 
 /// The position of a partition's first claim.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Start {
+pub(crate) enum PredictedStart {
     Earliest,
     LastStable,
     HighWatermark,
     Offset(i64),
 }
 
-impl Start {
+impl PredictedStart {
     pub(crate) fn offset(self, ends: &Ends) -> i64 {
         match self {
             Self::Earliest => ends.log_start,
@@ -34,7 +34,7 @@ pub(crate) async fn predict(
     sink: &SinkSection,
     recorded: &BTreeSet<String>,
     new: Vec<TopicPartition>,
-) -> Result<BTreeMap<TopicPartition, Start>, MonitorError> {
+) -> Result<BTreeMap<TopicPartition, PredictedStart>, MonitorError> {
     let topics = Topics::parse(&sink.topics).map_err(MonitorError::Transient)?;
     let (first, later): (Vec<_>, Vec<_>) = new.into_iter().partition(|place| {
         // The topics that match a pattern at its first start are recorded together with it.
@@ -46,16 +46,21 @@ pub(crate) async fn predict(
         _ if first.is_empty() => Vec::new(),
         (Some(group), _) => {
             let committed = monitor.group_offsets(group, &first).await?;
-            let start = |place| committed.get(place).copied().map_or(Start::Earliest, Start::Offset);
+            let start = |place| {
+                committed.get(place).copied().map_or(PredictedStart::Earliest, PredictedStart::Offset)
+            };
             first.iter().map(start).collect()
         }
-        (None, StartPolicy::Earliest) => vec![Start::Earliest; first.len()],
-        (None, StartPolicy::Latest) => vec![Start::LastStable; first.len()],
+        (None, StartPolicy::Earliest) => vec![PredictedStart::Earliest; first.len()],
+        (None, StartPolicy::Latest) => vec![PredictedStart::LastStable; first.len()],
         (None, StartPolicy::Timestamp(time)) => {
             let found = monitor.at_time(&first, time).await?;
-            found.into_iter().map(|offset| offset.map_or(Start::HighWatermark, Start::Offset)).collect()
+            found
+                .into_iter()
+                .map(|offset| offset.map_or(PredictedStart::HighWatermark, PredictedStart::Offset))
+                .collect()
         }
     };
-    let later = later.into_iter().map(|place| (place, Start::Earliest));
+    let later = later.into_iter().map(|place| (place, PredictedStart::Earliest));
     Ok(first.into_iter().zip(starts).chain(later).collect())
 }

@@ -10,9 +10,9 @@ use oncesink::{Promise, SinkError, TopicIds, Topics, command_hints};
 use serde::Serialize;
 
 use super::check_records::{event_ids, ids_shared_by_topics, mapping};
-use super::cluster::TopicNow;
-use super::{Context, cluster, obstacles, who};
-use crate::exit::{Exit, Failed};
+use super::cluster::StoredTopicStatus;
+use super::{CommandContext, cluster, obstacles, operator_name};
+use crate::exit::{CliError, Exit};
 use crate::output::counted;
 use crate::terminal::{Colour, Terminal};
 
@@ -78,14 +78,14 @@ impl CheckReport {
     }
 }
 
-pub(crate) async fn run(context: &Context) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: &CommandContext) -> Result<Exit, CliError> {
     let findings = check_all(context).await?;
     context.output.print(&findings, &findings.text(Terminal::stdout()))?;
     Ok(if findings.ok() { Exit::Done } else { Exit::Preflight })
 }
 
 /// Runs all checks. A problem in one component does not hide the problems of the others.
-pub(crate) async fn check_all(context: &Context) -> Result<CheckReport, Failed> {
+pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, CliError> {
     let mut findings = CheckReport { checks: check_registry(context).await, ..CheckReport::default() };
     for sink in &context.config.sinks {
         if let Some(relay) = sink.relay() {
@@ -138,7 +138,7 @@ pub(crate) async fn check_all(context: &Context) -> Result<CheckReport, Failed> 
 }
 
 /// Checks each URL of the schema registry. One reachable URL is enough for a sink to run.
-async fn check_registry(context: &Context) -> Vec<CheckFinding> {
+async fn check_registry(context: &CommandContext) -> Vec<CheckFinding> {
     let Some(sink) = context.config.sinks.first() else { return Vec::new() };
     let verdicts = sink.schemas.probe().await;
     let one_answers = verdicts.iter().any(|(_, verdict)| verdict.is_ok());
@@ -155,8 +155,8 @@ async fn check_registry(context: &Context) -> Vec<CheckFinding> {
 type StartupCheckResult = Result<oncesink::Checked, oncesink::Failure>;
 
 /// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows.
-async fn check_startup(context: &Context, sink: &SinkSection) -> Result<StartupCheckResult, Failed> {
-    Ok(context.registry.of(sink)?.check_startup(&context.config.kafka, sink, &who()).await)
+async fn check_startup(context: &CommandContext, sink: &SinkSection) -> Result<StartupCheckResult, CliError> {
+    Ok(context.registry.connector(sink)?.check_startup(&context.config.kafka, sink, &operator_name()).await)
 }
 
 fn report_startup(sink: &SinkSection, startup: StartupCheckResult, findings: &mut CheckReport) {
@@ -177,7 +177,10 @@ fn report_startup(sink: &SinkSection, startup: StartupCheckResult, findings: &mu
 }
 
 /// Returns the stored offsets of a sink, or an empty list if its store cannot be created.
-async fn stored_offsets(context: &Context, sink: &SinkSection) -> Result<Vec<StatusRow>, CommandError> {
+async fn stored_offsets(
+    context: &CommandContext,
+    sink: &SinkSection,
+) -> Result<Vec<StatusRow>, CommandError> {
     match context.store(sink) {
         Ok(store) => store.status(&sink.group).await,
         // The database check reports this error.
@@ -188,7 +191,7 @@ async fn stored_offsets(context: &Context, sink: &SinkSection) -> Result<Vec<Sta
 /// Checks the brokers and the sink's topics, including whether a topic was recreated after its offsets were
 /// stored. Also returns whether the brokers report topic ids.
 async fn check_kafka(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     monitor: Result<Monitor, String>,
     topics: &Result<Vec<Arc<str>>, MonitorError>,
@@ -212,16 +215,16 @@ async fn check_kafka(
         let stored = stored_offsets(context, sink).await.unwrap_or_default();
         for facts in facts {
             let name = facts.name.clone();
-            let now = TopicNow::of(&facts.state, stored.iter().find(|row| row.place.topic == name));
+            let now = StoredTopicStatus::new(&facts.state, stored.iter().find(|row| row.place.topic == name));
             let count = match facts.state {
-                _ if now == TopicNow::Recreated => return Err(now.advice(&sink.name, &name)),
+                _ if now == StoredTopicStatus::Recreated => return Err(now.advice(&sink.name, &name)),
                 TopicState::Exists { id, partitions } => {
                     if id.is_none() {
                         ids = TopicIds::Untold;
                     }
                     partitions
                 }
-                TopicState::Unknown if now == TopicNow::Absent => {
+                TopicState::Unknown if now == StoredTopicStatus::Absent => {
                     parts.push(now.advice(&sink.name, &name));
                     continue;
                 }
@@ -255,7 +258,7 @@ async fn check_kafka(
 
 /// Describes the partitions that wait for an operator. They do not prevent a start, so this is a warning.
 /// Fails only if the store cannot list its offsets at all.
-async fn describe_halted(context: &Context, sink: &SinkSection) -> Result<String, CommandError> {
+async fn describe_halted(context: &CommandContext, sink: &SinkSection) -> Result<String, CommandError> {
     let rows = match stored_offsets(context, sink).await {
         Err(unsupported @ CommandError::Unsupported(_)) => return Err(unsupported),
         rows => rows.unwrap_or_default(),
@@ -277,7 +280,7 @@ async fn describe_halted(context: &Context, sink: &SinkSection) -> Result<String
 /// Returns an error message if offsets were stored for another sink or target, because a claim would refuse
 /// them.
 async fn find_renamed_target(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     targets: &[(Arc<str>, String)],
 ) -> Option<String> {
@@ -298,12 +301,12 @@ async fn find_renamed_target(
 /// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers
 /// contribute to it, and is `None` if their check failed.
 async fn check_target(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
     promised: Option<TopicIds>,
     findings: &mut CheckReport,
-) -> Result<Option<String>, Failed> {
+) -> Result<Option<String>, CliError> {
     let shown = sink.target.shown();
     let preflight = match context.store(sink) {
         Ok(store) => store.preflight().await.map_err(|failure| failure.to_string()),
@@ -317,9 +320,11 @@ async fn check_target(
         }
     };
     let targets =
-        context.registry.of(sink)?.targets(sink, topics, &who()).await.map_err(|error| match error {
-            SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
-            bad => bad,
+        context.registry.connector(sink)?.targets(sink, topics, &operator_name()).await.map_err(|error| {
+            match error {
+                SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
+                bad => bad,
+            }
         });
     findings.checks.push(CheckFinding::new(
         "target",

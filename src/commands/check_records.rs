@@ -8,22 +8,27 @@ use oncesink::plan::FieldPathMatch;
 use oncesink::{BadRecord, Class, Record, SinkError, command_hints};
 
 use super::check::{CheckFinding, SAMPLED};
-use super::sample::{self, Sample};
-use super::{Context, cluster};
-use crate::exit::Failed;
+use super::sample::{self, TopicSample};
+use super::{CommandContext, cluster};
+use crate::exit::CliError;
 use crate::output::counted;
 
 async fn read_sample(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     with_newest: bool,
-) -> Result<Option<Sample>, Failed> {
-    Sample::read(context, &cluster::monitor(&context.config.kafka)?, sink, topic, SAMPLED, with_newest).await
+) -> Result<Option<TopicSample>, CliError> {
+    TopicSample::read(context, &cluster::monitor(&context.config.kafka)?, sink, topic, SAMPLED, with_newest)
+        .await
 }
 
 /// Checks that the next records have the id that `dedupe` names. This works for every connector.
-pub(super) async fn event_ids(context: &Context, sink: &SinkSection, topic: &str) -> Option<CheckFinding> {
+pub(super) async fn event_ids(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Option<CheckFinding> {
     let dedupe = sink.dedupe.as_ref()?;
     let sample = match read_sample(context, sink, topic, false).await {
         Ok(sample) => sample?,
@@ -47,7 +52,7 @@ pub(super) async fn event_ids(context: &Context, sink: &SinkSection, topic: &str
 
 /// Warns if different events in different topics have the same id, as when each producer counts from 1.
 pub(super) async fn ids_shared_by_topics(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
 ) -> Option<CheckFinding> {
@@ -68,7 +73,11 @@ pub(super) async fn ids_shared_by_topics(
 }
 
 /// Checks what the next records would become. Returns `None` if the connector cannot preview records.
-pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) -> Option<CheckFinding> {
+pub(super) async fn mapping(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Option<CheckFinding> {
     let sample = match read_sample(context, sink, topic, true).await {
         Ok(sample) => sample?,
         Err(failed) => return Some(CheckFinding::new("mapping", topic, Err(failed.message))),
@@ -150,10 +159,10 @@ pub(super) async fn mapping(context: &Context, sink: &SinkSection, topic: &str) 
 
 /// Describes the bad records among the newest ones. They show that a producer has changed what it writes.
 async fn describe_newest_bad_records(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
-    sample: &Sample,
+    sample: &TopicSample,
 ) -> Option<String> {
     let newest = Some(sample.newest(SAMPLED)).filter(|newest| sample.has_waiting() && !newest.is_empty())?;
     let count = newest.len();

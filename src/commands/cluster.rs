@@ -9,28 +9,28 @@ use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::Serialize;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// How long to wait for a partition leader. This is longer than an election takes while the brokers are up.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Creates a Kafka client that joins no consumer group.
-pub(crate) fn monitor(kafka: &KafkaSection) -> Result<Monitor, Failed> {
-    let properties = kafka.current().map_err(Failed::configuration)?;
+pub(crate) fn monitor(kafka: &KafkaSection) -> Result<Monitor, CliError> {
+    let properties = kafka.current().map_err(CliError::configuration)?;
     // This fails if a file that the configuration names is unusable. The configuration itself is valid, so
     // this is not reported as a configuration error.
-    Monitor::new(&properties).map_err(|error| Failed::preflight(format!("kafka: {error}")))
+    Monitor::new(&properties).map_err(|error| CliError::preflight(format!("kafka: {error}")))
 }
 
 /// Converts a Kafka error into a command error that begins with the broker addresses.
-pub(crate) fn at(kafka: &KafkaSection, error: &MonitorError) -> Failed {
-    Failed::preflight(format!("kafka {}: {error}", kafka.brokers()))
+pub(crate) fn kafka_error(kafka: &KafkaSection, error: &MonitorError) -> CliError {
+    CliError::preflight(format!("kafka {}: {error}", kafka.brokers()))
 }
 
 /// Returns the id and the partition count of a topic that must exist. The id is empty if the brokers report
 /// none.
-pub(crate) fn present(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
+pub(crate) fn id_and_partition_count(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
     match facts.state {
         TopicState::Exists { id, partitions } => Ok((id.unwrap_or_default().into(), partitions)),
         TopicState::Unknown => Err(format!("topic {}: no such topic", facts.name)),
@@ -41,7 +41,7 @@ pub(crate) fn present(facts: TopicFacts) -> Result<(Arc<str>, i32), String> {
 /// Whether the topic for which an offset was stored still exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum TopicNow {
+pub(crate) enum StoredTopicStatus {
     /// The topic exists, and there is no sign that it was recreated.
     Present,
     /// The topic was deleted and created again with the same name.
@@ -52,8 +52,8 @@ pub(crate) enum TopicNow {
     Unknown,
 }
 
-impl TopicNow {
-    pub(crate) fn of(now: &TopicState, row: Option<&StatusRow>) -> Self {
+impl StoredTopicStatus {
+    pub(crate) fn new(now: &TopicState, row: Option<&StatusRow>) -> Self {
         let Some(row) = row else { return Self::Unknown };
         match now {
             TopicState::Exists { id: Some(id), .. } if row.topic_id.as_ref().is_some_and(|of| of != id) => {
@@ -102,7 +102,7 @@ pub(crate) async fn ends(
     monitor: &Monitor,
     kafka: &KafkaSection,
     places: &[TopicPartition],
-) -> Result<Vec<Ends>, Failed> {
+) -> Result<Vec<Ends>, CliError> {
     let begin = Instant::now();
     loop {
         let answers = match monitor.ends(places).await {
@@ -111,7 +111,7 @@ pub(crate) async fn ends(
                 tokio::time::sleep(RETRY_PAUSE).await;
                 continue;
             }
-            answers => answers.map_err(|error| at(kafka, &error))?,
+            answers => answers.map_err(|error| kafka_error(kafka, &error))?,
         };
         let named = places.iter().zip(answers);
         let ends: Result<Vec<Ends>, String> =
@@ -119,7 +119,7 @@ pub(crate) async fn ends(
         match ends {
             Ok(ends) => return Ok(ends),
             Err(_) if begin.elapsed() < LEADER_TIMEOUT => tokio::time::sleep(RETRY_PAUSE).await,
-            Err(reason) => return Err(Failed::preflight(format!("kafka {}: {reason}", kafka.brokers()))),
+            Err(reason) => return Err(CliError::preflight(format!("kafka {}: {reason}", kafka.brokers()))),
         }
     }
 }

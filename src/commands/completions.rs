@@ -6,10 +6,10 @@ use clap_complete::Shell;
 use serde_json::json;
 
 use crate::arguments::CliArguments;
-use crate::exit::{Exit, Failed};
-use crate::output::Output;
+use crate::exit::{CliError, Exit};
+use crate::output::ResultPrinter;
 
-pub(crate) fn run(shell: Shell, output: Output) -> Result<Exit, Failed> {
+pub(crate) fn run(shell: Shell, output: ResultPrinter) -> Result<Exit, CliError> {
     // Generate the script in memory, because the generator panics if it writes to a closed pipe.
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut with_hints(CliArguments::command()), "oncesink", &mut script);

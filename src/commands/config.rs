@@ -3,8 +3,8 @@
 use oncesink::config::{Resolved, ResolvedKey};
 use serde::Serialize;
 
-use crate::exit::{Exit, Failed};
-use crate::output::Output;
+use crate::exit::{CliError, Exit};
+use crate::output::ResultPrinter;
 
 /// One configuration option in the JSON output of `config`.
 #[derive(Debug, Serialize)]
@@ -20,13 +20,13 @@ impl<'r> ResolvedOptionJson<'r> {
     }
 }
 
-pub(crate) fn run(resolved: &Resolved, output: Output) -> Result<Exit, Failed> {
+pub(crate) fn run(resolved: &Resolved, output: ResultPrinter) -> Result<Exit, CliError> {
     let keys: Vec<ResolvedOptionJson<'_>> = resolved.keys().iter().map(ResolvedOptionJson::new).collect();
     output.print(&keys, &resolved.toml())?;
     Ok(Exit::Done)
 }
 
-pub(crate) fn schema(output: Output) -> Result<Exit, Failed> {
+pub(crate) fn schema(output: ResultPrinter) -> Result<Exit, CliError> {
     let schema = crate::options::schema::schema()?;
     output.print(&schema, &format!("{schema:#}"))?;
     Ok(Exit::Done)

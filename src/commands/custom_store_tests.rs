@@ -74,7 +74,7 @@ impl CommandFixture {
     }
 
     /// Runs a command line. `more` is appended to the configuration file.
-    async fn run(&self, more: &str, line: &str) -> Result<Exit, Failed> {
+    async fn run(&self, more: &str, line: &str) -> Result<Exit, CliError> {
         let text = format!(
             "[kafka]\nbrokers = \"{}\"\n[sinks.o]\ntopics = [\"t\"]\n[sinks.o.target]\nkind = \"rows\"\nurl = \"{}\"\n{more}",
             self.kafka.brokers(),
@@ -89,8 +89,12 @@ impl CommandFixture {
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
         registry.check(&config)?;
         let words = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();
-        crate::dispatch(Context { config, registry, output: Output { json: false } }, words.command, false)
-            .await
+        crate::dispatch(
+            CommandContext { config, registry, output: ResultPrinter { json: false } },
+            words.command,
+            false,
+        )
+        .await
     }
 }
 

@@ -3,12 +3,12 @@
 use oncesink::id_paths::StoredIds;
 use serde_json::json;
 
-use super::{Context, answer, cluster};
+use super::{CommandContext, cluster, store_result};
 use crate::arguments::DedupeCommand;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::place;
 
-pub(crate) async fn run(context: &Context, command: &DedupeCommand) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: &CommandContext, command: &DedupeCommand) -> Result<Exit, CliError> {
     let (stored, change) = match command {
         DedupeCommand::KeepIds(change) => (StoredIds::Keep, change),
         DedupeCommand::ForgetIds(change) => (StoredIds::Forget, change),
@@ -16,11 +16,11 @@ pub(crate) async fn run(context: &Context, command: &DedupeCommand) -> Result<Ex
     let sink = place::sink(change.sink.as_deref(), &context.config)?;
     let name = &sink.name;
     let Some(dedupe) = &sink.dedupe else {
-        return Err(Failed::refused(format!("{name} has no dedupe option; nothing was changed")));
+        return Err(CliError::refused(format!("{name} has no dedupe option; nothing was changed")));
     };
     let (store, monitor) = (context.store(sink)?, cluster::monitor(&context.config.kafka)?);
     let deleted =
-        answer(sink, store.change_dedupe(&monitor, &sink.group, dedupe, stored, &change.reason).await)?;
+        store_result(sink, store.change_dedupe(&monitor, &sink.group, dedupe, stored, &change.reason).await)?;
     let done = match stored {
         StoredIds::Keep => "kept the stored event ids".to_owned(),
         StoredIds::Forget => format!("deleted {deleted} event ids"),

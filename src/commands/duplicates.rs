@@ -19,8 +19,8 @@ pub(super) struct PlannedOffsetMove<'m> {
 ///
 /// `topic_id` is the current id of the topic, or empty if the brokers report none. An offset that was stored
 /// for an earlier topic of the same name is ignored. A partition without a stored offset counts as fully
-/// written, unless `trusts_operator` says that the operator knows what the table contains, for example because they
-/// gave an explicit offset.
+/// written, unless `trusts_operator` says that the operator knows what the table contains, for example
+/// because they gave an explicit offset.
 pub(super) fn count_records(moves: &[PlannedOffsetMove<'_>], topic_id: &str, trusts_operator: bool) -> i64 {
     let again = moves.iter().map(|PlannedOffsetMove { to, ends, row }| {
         let written = match row {

@@ -5,14 +5,14 @@ use oncesink::store::controls::{Event, EventFilter};
 use serde::Serialize;
 
 use super::pause::unsupported;
-use super::{Context, at};
-use crate::exit::{Exit, Failed};
+use super::{CommandContext, sink_error};
+use crate::exit::{CliError, Exit};
 use crate::output::timestamp;
 use crate::place;
 use crate::terminal::{Terminal, escaped};
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Events {
+pub(crate) struct EventsArgs {
     /// Show only the events of these topics or partitions. If there are several sinks, put the sink's name
     /// first. The default is all sinks
     #[arg(value_name = "PLACE")]
@@ -29,17 +29,17 @@ pub(crate) struct Events {
 }
 
 #[derive(Debug, Serialize)]
-struct Line<'s> {
+struct SinkEvent<'s> {
     sink: &'s str,
     #[serde(flatten)]
     event: Event,
 }
 
-pub(crate) async fn run(context: &Context, events: &Events) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: &CommandContext, events: &EventsArgs) -> Result<Exit, CliError> {
     let (sinks, places): (Vec<&SinkSection>, _) = if events.places.is_empty() {
         (context.config.sinks.iter().collect(), Vec::new())
     } else {
-        place::several(&events.places, &context.config).map(|(sink, places)| (vec![sink], places))?
+        place::parse_selectors(&events.places, &context.config).map(|(sink, places)| (vec![sink], places))?
     };
     // One more event shows whether the list is cut off.
     let limit = events.limit as usize;
@@ -53,8 +53,8 @@ pub(crate) async fn run(context: &Context, events: &Events) -> Result<Exit, Fail
         let mut filter = EventFilter::of_group(Some(&sink.group));
         filter.places = places.iter().map(|place| (place.topic.clone(), place.partition)).collect();
         filter.kinds.clone_from(&events.kind);
-        let found = controls.events(&filter, limit + 1).await.map_err(|failure| at(sink, failure))?;
-        lines.extend(found.into_iter().rev().map(|event| Line { sink: &sink.name, event }));
+        let found = controls.events(&filter, limit + 1).await.map_err(|failure| sink_error(sink, failure))?;
+        lines.extend(found.into_iter().rev().map(|event| SinkEvent { sink: &sink.name, event }));
     }
     if without_events.len() == sinks.len()
         && let Some(failed) = without_events.pop()
@@ -75,10 +75,10 @@ pub(crate) async fn run(context: &Context, events: &Events) -> Result<Exit, Fail
     Ok(Exit::Done)
 }
 
-fn table(lines: &[Line<'_>]) -> String {
+fn table(lines: &[SinkEvent<'_>]) -> String {
     let mut rows =
         vec![["TIME", "SINK", "PLACE", "EVENT", "OFFSET", "WHO", "REASON"].map(ToOwned::to_owned).to_vec()];
-    rows.extend(lines.iter().map(|Line { sink, event }| {
+    rows.extend(lines.iter().map(|SinkEvent { sink, event }| {
         let place = match (&event.topic, event.partition) {
             (Some(topic), Some(partition)) => format!("{topic}/{partition}"),
             (topic, _) => topic.clone().unwrap_or_else(|| "-".to_owned()),

@@ -5,11 +5,11 @@ use oncesink::config::SinkSection;
 use oncesink::store::operator_rules::{CommandError, OffsetMeaning};
 use serde_json::json;
 
-use super::{Context, answer, at, who};
+use super::{CommandContext, operator_name, sink_error, store_result};
 use crate::arguments::{LastOffsetMeaning, MigrateArgs};
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 
-pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: &CommandContext, migrate: &MigrateArgs) -> Result<Exit, CliError> {
     let sinks = match &migrate.group {
         Some(group) => vec![sink_of_group(context, group)?],
         None => one_sink_per_database(&context.config.sinks),
@@ -23,8 +23,11 @@ pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit
     let mut without = 0;
     for sink in &sinks {
         let group = migrate.group.as_deref().unwrap_or(&sink.group);
-        let store =
-            context.registry.of(sink)?.store(sink, group, &who()).map_err(|failure| at(sink, failure))?;
+        let store = context
+            .registry
+            .connector(sink)?
+            .store(sink, group, &operator_name())
+            .map_err(|failure| sink_error(sink, failure))?;
         let database = sink.target.shown();
         let made = if migrate.print {
             store.migration_text().await.map(|text| {
@@ -48,7 +51,7 @@ pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit
                 results.push(json!({ "database": database, "unsupported": why }));
                 without += 1;
             }
-            made => results.push(answer(sink, made)?),
+            made => results.push(store_result(sink, made)?),
         }
     }
     for (sink, relay) in context.config.sinks.iter().filter_map(|sink| Some((sink, sink.relay()?))) {
@@ -60,7 +63,7 @@ pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit
         } else {
             let done = super::relay::migrate(context, sink, relay)
                 .await
-                .map_err(|failed| super::after(&lines, failed))?;
+                .map_err(|failed| super::with_completed_steps(&lines, failed))?;
             lines.retain(|line| done.is_empty() || *line != nothing_to_do(&database));
             lines.extend(done.iter().cloned());
             results.push(json!({ "database": database, "relay": sink.name, "done": done }));
@@ -73,7 +76,7 @@ pub(crate) async fn run(context: &Context, migrate: &MigrateArgs) -> Result<Exit
         }
     }
     if without == results.len() {
-        return Err(Failed::refused(lines.join("\n")));
+        return Err(CliError::refused(lines.join("\n")));
     }
     context.output.print(&results, &lines.join("\n"))?;
     Ok(Exit::Done)
@@ -102,13 +105,13 @@ fn one_sink_per_database(sinks: &[SinkSection]) -> Vec<&SinkSection> {
 }
 
 /// Returns the sink whose consumer group the adopted offsets will belong to.
-fn sink_of_group<'c>(context: &'c Context, group: &str) -> Result<&'c SinkSection, Failed> {
+fn sink_of_group<'c>(context: &'c CommandContext, group: &str) -> Result<&'c SinkSection, CliError> {
     let sinks = &context.config.sinks;
     if let Some(sink) = sinks.iter().find(|sink| sink.group == group) {
         return Ok(sink);
     }
     let groups: Vec<&str> = sinks.iter().map(|sink| sink.group.as_str()).collect();
-    Err(Failed::refused(format!(
+    Err(CliError::refused(format!(
         "no sink has group {group:?}, so the adopted offsets would not be used. The configured groups \
          are: {}",
         groups.join(", ")

@@ -38,29 +38,32 @@ use oncesink::config::{Config, SinkSection};
 use oncesink::store::operator_rules::{CommandError, Moved};
 use serde::Serialize;
 
-use crate::exit::Failed;
-use crate::output::Output;
-use crate::place::Place;
-use crate::registry::{AnyStore, Registry};
+use crate::exit::CliError;
+use crate::output::ResultPrinter;
+use crate::place::PartitionSelector;
+use crate::registry::{AnyStore, ConnectorRegistry};
 use crate::relays::AnyRelay;
 
 /// The configuration, the connectors and the output format that every command works with.
-pub(crate) struct Context {
+pub(crate) struct CommandContext {
     pub(crate) config: Config,
-    pub(crate) registry: Registry,
-    pub(crate) output: Output,
+    pub(crate) registry: ConnectorRegistry,
+    pub(crate) output: ResultPrinter,
 }
 
-impl Context {
+impl CommandContext {
     /// Creates the relay for a `[relays]` section, which is represented by the sink of its ledger topic.
-    pub(crate) fn relay(&self, sink: &SinkSection) -> Result<Box<dyn AnyRelay>, Failed> {
+    pub(crate) fn relay(&self, sink: &SinkSection) -> Result<Box<dyn AnyRelay>, CliError> {
         let (_, make) = self.registry.relay(sink)?;
-        make(&self.config.kafka, sink, &who()).map_err(|failure| at(sink, failure))
+        make(&self.config.kafka, sink, &operator_name()).map_err(|failure| sink_error(sink, failure))
     }
 
     /// Creates the store of a sink.
-    pub(crate) fn store(&self, sink: &SinkSection) -> Result<Box<dyn AnyStore>, Failed> {
-        self.registry.of(sink)?.store(sink, &sink.group, &who()).map_err(|failure| at(sink, failure))
+    pub(crate) fn store(&self, sink: &SinkSection) -> Result<Box<dyn AnyStore>, CliError> {
+        self.registry
+            .connector(sink)?
+            .store(sink, &sink.group, &operator_name())
+            .map_err(|failure| sink_error(sink, failure))
     }
 }
 
@@ -75,44 +78,46 @@ fn label(sink: &SinkSection) -> String {
 }
 
 /// Converts a database failure into a command error that begins with the sink and its target.
-pub(crate) fn at(sink: &SinkSection, failure: oncesink::Failure) -> Failed {
+pub(crate) fn sink_error(sink: &SinkSection, failure: oncesink::Failure) -> CliError {
     // Commands query only oncesink's internal tables, so `migrate` is the fix for a missing table.
     let no_table = failure.sql_state.as_deref() == Some("42P01")
         || failure.has_cause(oncesink::FailureCause::MissingTable);
     let remedy =
         if no_table { format!(". Run: {}", command_hints::command("migrate")) } else { String::new() };
-    Failed::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))
+    CliError::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))
 }
 
 /// Parses `[SINK] TOPIC[/PARTITION]`. Invalid arguments are reported as a usage error.
-pub(crate) fn place(words: &[String]) -> Result<Place, Failed> {
-    Place::parse(words).map_err(Failed::configuration)
+pub(crate) fn place(words: &[String]) -> Result<PartitionSelector, CliError> {
+    PartitionSelector::parse(words).map_err(CliError::configuration)
 }
 
 /// Returns the selected partition, for commands that need exactly one.
-pub(crate) fn partition(place: &Place) -> Result<TopicPartition, Failed> {
+pub(crate) fn partition(place: &PartitionSelector) -> Result<TopicPartition, CliError> {
     match place.partition {
         Some(partition) => Ok(TopicPartition::new(place.topic.as_str(), partition)),
-        None => Err(Failed::configuration(format!("{place}: specify one partition, for example {place}/0"))),
+        None => {
+            Err(CliError::configuration(format!("{place}: specify one partition, for example {place}/0")))
+        }
     }
 }
 
 /// Converts the error of a store operation into a command error that names the sink.
-pub(crate) fn answer<T>(sink: &SinkSection, answer: Result<T, CommandError>) -> Result<T, Failed> {
+pub(crate) fn store_result<T>(sink: &SinkSection, answer: Result<T, CommandError>) -> Result<T, CliError> {
     answer.map_err(|error| match error {
         CommandError::Refused(reason) | CommandError::Unsupported(reason) => {
-            Failed::refused(format!("{}: {reason}", label(sink)))
+            CliError::refused(format!("{}: {reason}", label(sink)))
         }
-        CommandError::Failed(failure) => at(sink, failure),
+        CommandError::Failed(failure) => sink_error(sink, failure),
     })
 }
 
 /// Adds the steps that were completed before an error to its message, because they are not rolled back.
-pub(crate) fn after(done: &[String], failed: Failed) -> Failed {
+pub(crate) fn with_completed_steps(done: &[String], failed: CliError) -> CliError {
     if done.is_empty() {
         return failed;
     }
-    Failed {
+    CliError {
         message: format!("{}. Completed before the error: {}", failed.message, done.join("; ")),
         ..failed
     }
@@ -120,14 +125,14 @@ pub(crate) fn after(done: &[String], failed: Failed) -> Failed {
 
 /// The old and the new offset of a partition, for JSON output.
 #[derive(Debug, Serialize)]
-pub(crate) struct MovedRow {
+pub(crate) struct OffsetMoveJson {
     topic: String,
     partition: i32,
     old_offset: Option<i64>,
     new_offset: Option<i64>,
 }
 
-impl From<&Moved> for MovedRow {
+impl From<&Moved> for OffsetMoveJson {
     fn from(moved: &Moved) -> Self {
         Self {
             topic: moved.place.topic.to_string(),
@@ -151,7 +156,7 @@ pub(crate) fn moved_line(moved: &Moved) -> String {
 }
 
 /// Returns `user@host`, which identifies the operator in the events that commands record.
-fn who() -> String {
+fn operator_name() -> String {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
     // Containers and services often run without these variables.
     let user = user.or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::geteuid()).ok()??.name));

@@ -1,4 +1,5 @@
-//! `monitor`: serves the lag of every consumer group in the offsets tables, whether or not its sink is running.
+//! `monitor`: serves the lag of every consumer group in the offsets tables, whether or not its sink is
+//! running.
 //!
 //! Invariant: it writes nothing and joins no consumer group. An outage of either side never ends it.
 
@@ -10,14 +11,14 @@ use oncesink::config::{Config, Environment, Known, Resolved};
 use oncesink::plan::dry::toml_string;
 use oncesink::store::operator_rules::OffsetMeaning;
 
-use super::Context;
+use super::CommandContext;
 use super::init::target::TargetOption;
 use crate::arguments::LastOffsetMeaning;
-use crate::exit::{Exit, Failed};
-use crate::http::{Bound, group_metrics, page};
-use crate::output::Output;
-use crate::overview::{Collector, Scope};
-use crate::registry::Registry;
+use crate::exit::{CliError, Exit};
+use crate::http::{HttpServer, group_metrics, page};
+use crate::output::ResultPrinter;
+use crate::overview::{MonitorScope, SnapshotCollector};
+use crate::registry::ConnectorRegistry;
 use crate::{place, signals};
 
 /// It differs from the default of `run`, so that both can run on one host.
@@ -25,7 +26,7 @@ const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 9720);
 const BROKERS_VARIABLE: &str = "ONCESINK_KAFKA__BROKERS";
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Monitor {
+pub(crate) struct MonitorArgs {
     /// The database with the offsets table, such as postgres://monitor@localhost/shop. With this flag, no
     /// configuration file is read. Write ${env:NAME} or ${file:PATH} in place of a password
     #[arg(long, value_name = "URL")]
@@ -67,11 +68,11 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 
 /// Reads the configuration file, or makes one from the flags. Returns it with the address to listen on.
 pub(crate) fn configure(
-    monitor: &Monitor,
+    monitor: &MonitorArgs,
     path: &Path,
     environment: Environment,
     known: &Known<'_>,
-) -> Result<(Config, SocketAddr), Failed> {
+) -> Result<(Config, SocketAddr), CliError> {
     let (text, name, environment) = match &monitor.target {
         Some(url) => {
             let text = configuration(monitor, &TargetOption::from_url(url, known)?.given);
@@ -79,7 +80,7 @@ pub(crate) fn configure(
         }
         None => {
             let missing =
-                |error| Failed::configuration(format!("{error}. To monitor without a file, use --target"));
+                |error| CliError::configuration(format!("{error}. To monitor without a file, use --target"));
             (Config::text(path).map_err(missing)?, path.display().to_string(), environment)
         }
     };
@@ -91,7 +92,7 @@ pub(crate) fn configure(
 }
 
 /// The one sink of this configuration only says how to reach the database.
-fn configuration(monitor: &Monitor, target: &str) -> String {
+fn configuration(monitor: &MonitorArgs, target: &str) -> String {
     let brokers = toml_string(monitor.brokers.as_deref().unwrap_or("localhost:9092"));
     let offsets = monitor.offsets.iter().map(|table| format!(", offsets = {}", toml_string(table)));
     let target = format!("{}{} }}", target.trim_end_matches(" }"), offsets.collect::<String>());
@@ -99,7 +100,7 @@ fn configuration(monitor: &Monitor, target: &str) -> String {
 }
 
 /// Returns the environment without the variables that would override a flag, or that belong to other sinks.
-fn without_overrides(monitor: &Monitor) -> Environment {
+fn without_overrides(monitor: &MonitorArgs) -> Environment {
     let is_overridden = |name: &str| {
         (name.starts_with("ONCESINK_SINKS__") && !name.starts_with("ONCESINK_SINKS__MONITOR__"))
             || name.starts_with("ONCESINK_RELAYS__")
@@ -111,11 +112,11 @@ fn without_overrides(monitor: &Monitor) -> Environment {
 }
 
 pub(crate) fn run(
-    monitor: &Monitor,
+    monitor: &MonitorArgs,
     (config, listen): (Config, SocketAddr),
-    registry: Registry,
-    output: Output,
-) -> Result<Exit, Failed> {
+    registry: ConnectorRegistry,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     let has_sinks = monitor.target.is_none();
     if has_sinks {
         oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
@@ -126,14 +127,14 @@ pub(crate) fn run(
         LastOffsetMeaning::Next => OffsetMeaning::Next,
         LastOffsetMeaning::Processed => OffsetMeaning::Processed,
     };
-    let scope = Scope::Tables { group: monitor.group.clone(), meaning, has_sinks };
+    let scope = MonitorScope::Tables { group: monitor.group.clone(), meaning, has_sinks };
     let runtime = tokio::runtime::Runtime::new()
-        .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+        .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
     let served = runtime.block_on(async {
         let stopped = signals::listen()?;
-        let bound = Bound::bind_option("--listen", listen).await?;
-        let context = Context { config, registry, output };
-        let board = Collector::spawn(context, scope, Duration::from_secs(monitor.interval));
+        let bound = HttpServer::bind_option("--listen", listen).await?;
+        let context = CommandContext { config, registry, output };
+        let board = SnapshotCollector::spawn(context, scope, Duration::from_secs(monitor.interval));
         let routes = page::routes(board.clone()).merge(group_metrics::routes(board));
         tokio::select! {
             () = bound.serve_routes(routes, std::future::pending()) => {}

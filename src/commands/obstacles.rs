@@ -11,15 +11,19 @@ use oncesink::kafka::{Monitor, TopicState};
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{SinkError, TopicPartition, Topics};
 
-use super::{Context, cluster, who};
-use crate::exit::Failed;
+use super::{CommandContext, cluster, operator_name};
+use crate::exit::CliError;
 
-/// Returns one sentence for each problem, including its fix. `silent` is an earlier error from Kafka. If it
-/// is set, it is reported and Kafka is not asked again.
-pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<String>) -> Vec<String> {
+/// Returns one sentence for each problem, including its fix. `kafka_error` is an earlier error from Kafka. If
+/// it is set, it is reported and Kafka is not asked again.
+pub(crate) async fn find(
+    context: &CommandContext,
+    sink: &SinkSection,
+    kafka_error: Option<String>,
+) -> Vec<String> {
     let names = Topics::parse(&sink.topics).map(|topics| topics.names().to_vec()).unwrap_or_default();
-    let mut found = match silent {
-        Some(silent) => vec![silent],
+    let mut found = match kafka_error {
+        Some(kafka_error) => vec![kafka_error],
         None if sink.relay().is_some() => {
             super::relay::ledger(context, sink).await.err().into_iter().collect()
         }
@@ -36,7 +40,7 @@ pub(crate) async fn of(context: &Context, sink: &SinkSection, silent: Option<Str
 
 /// Returns the partitions whose rows were deleted from the offsets table.
 pub(crate) async fn without_rows(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     rows: &[StatusRow],
 ) -> Option<BTreeSet<TopicPartition>> {
@@ -64,10 +68,10 @@ async fn in_kafka(
     kafka: &KafkaSection,
     sink: &SinkSection,
     names: &[Arc<str>],
-) -> Result<Vec<String>, Failed> {
+) -> Result<Vec<String>, CliError> {
     let monitor = cluster::monitor(kafka)?;
     let mut found = Vec::new();
-    for facts in monitor.topics(names).await.map_err(|error| cluster::at(kafka, &error))? {
+    for facts in monitor.topics(names).await.map_err(|error| cluster::kafka_error(kafka, &error))? {
         match facts.state {
             TopicState::Exists { .. } => {}
             TopicState::Unknown => found.push(absent(&monitor, &facts.name).await),
@@ -93,9 +97,9 @@ pub(crate) async fn group(monitor: &Monitor, kafka: &KafkaSection, sink: &SinkSe
     refusal.unwrap_or_else(|error| Some(format!("group {} could not be checked: {error}", sink.group)))
 }
 
-async fn target(context: &Context, sink: &SinkSection, topics: &[Arc<str>]) -> Option<String> {
-    let kind = context.registry.of(sink).ok()?;
-    match kind.targets(sink, topics, &who()).await {
+async fn target(context: &CommandContext, sink: &SinkSection, topics: &[Arc<str>]) -> Option<String> {
+    let kind = context.registry.connector(sink).ok()?;
+    match kind.targets(sink, topics, &operator_name()).await {
         Ok(_) => None,
         Err(SinkError::Failed(failure)) => Some(failure.of_sink(&sink.name).to_string()),
         Err(bad) => Some(bad.to_string()),

@@ -13,17 +13,17 @@ use oncesink::store::pauses::Scope;
 use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
 
-use super::{Context, MovedRow, answer, at, cluster, label, with_sink};
+use super::{CommandContext, OffsetMoveJson, cluster, label, sink_error, store_result, with_sink};
 use crate::arguments::filled;
 use crate::diagnosis::pauses;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::output::counted;
-use crate::place::{self, Place};
+use crate::place::{self, PartitionSelector};
 use crate::registry::AnyStore;
 use crate::terminal::escaped;
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Pause {
+pub(crate) struct PauseArgs {
     /// The partitions to pause, as TOPIC/PARTITION or TOPIC. The default is the whole sink or relay. If there
     /// are several sinks or relays, put the name of the sink or relay first
     #[arg(value_name = "PLACE")]
@@ -34,11 +34,11 @@ pub(crate) struct Pause {
     reason: String,
 }
 
-pub(crate) async fn run(context: &Context, pause: &Pause) -> Result<Exit, Failed> {
-    let (sink, places) = place::several(&pause.places, &context.config)?;
+pub(crate) async fn run(context: &CommandContext, pause: &PauseArgs) -> Result<Exit, CliError> {
+    let (sink, places) = place::parse_selectors(&pause.places, &context.config)?;
     let (store, scopes) = (context.store(sink)?, scopes(&places));
     if sink.target.cluster().is_some() {
-        return Err(Failed::refused(format!(
+        return Err(CliError::refused(format!(
             "{}: a sink that writes to Kafka cannot be paused, because only the members of a consumer \
              group can change its offsets; nothing was changed. Stop the sink's processes instead",
             label(sink)
@@ -46,18 +46,18 @@ pub(crate) async fn run(context: &Context, pause: &Pause) -> Result<Exit, Failed
     }
     let controls = store.controls().ok_or_else(|| unsupported(sink, "pause"))?;
     require_known(context, sink, &*store, &places).await?;
-    let topics = Topics::parse(&sink.topics).map_err(Failed::configuration)?;
+    let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
     let mut names = BTreeSet::from_iter(places.iter().map(|place| Arc::from(place.topic.as_str())));
     names.extend(topics.names().iter().filter(|_| places.is_empty()).cloned());
 
-    let failed = |failure: Failure| incomplete(at(sink, failure), "The pause may not be in effect");
+    let failed = |failure: Failure| incomplete(sink_error(sink, failure), "The pause may not be in effect");
     let mut paused = controls.pause(&scopes, &Vec::from_iter(names), &pause.reason).await.map_err(failed)?;
     if places.is_empty() && !topics.patterns().is_empty() {
         // A process may have been storing the first offsets of a new match. Such a topic is in Kafka by now.
         let kafka = &context.config.kafka;
         let names = cluster::topics(&cluster::monitor(kafka)?, sink).await.map_err(|error| {
             incomplete(
-                cluster::at(kafka, &error),
+                cluster::kafka_error(kafka, &error),
                 "The sink is paused, but a topic that has just appeared may not be",
             )
         })?;
@@ -65,21 +65,21 @@ pub(crate) async fn run(context: &Context, pause: &Pause) -> Result<Exit, Failed
     }
     if sink.relay().is_some() {
         context.relay(sink)?.fence_producer().await.map_err(|failure| {
-            let failed = Failed::preflight(format!("{}: {failure}", label(sink)));
+            let failed = CliError::preflight(format!("{}: {failure}", label(sink)));
             incomplete(failed, "The relay is paused, but it may still publish one transaction")
         })?;
     }
 
     let mut lines = Vec::from_iter(scopes.iter().map(|scope| describe(sink, scope, &paused)));
     lines.push(format!("To continue, run: {}", resume_command(&context.config, sink, &scopes)));
-    let rows = Vec::from_iter(paused.iter().map(MovedRow::from));
+    let rows = Vec::from_iter(paused.iter().map(OffsetMoveJson::from));
     context.output.print(&json!({ "sink": sink.name, "paused": rows }), &lines.join("\n"))?;
     Ok(Exit::Done)
 }
 
 /// Returns the scopes that the places of a command line stand for. No place means the whole sink.
-pub(crate) fn scopes(places: &[Place]) -> Vec<Scope> {
-    let scope = |place: &Place| match place.partition {
+pub(crate) fn scopes(places: &[PartitionSelector]) -> Vec<Scope> {
+    let scope = |place: &PartitionSelector| match place.partition {
         Some(partition) => Scope::Partition(TopicPartition::new(place.topic.as_str(), partition)),
         None => Scope::Topic(place.topic.as_str().into()),
     };
@@ -88,28 +88,28 @@ pub(crate) fn scopes(places: &[Place]) -> Vec<Scope> {
 }
 
 /// Returns the refusal of a store that does not have the controls.
-pub(crate) fn unsupported(sink: &SinkSection, command: &str) -> Failed {
-    Failed::refused(format!("{}: its store does not support {command}; nothing was done", label(sink)))
+pub(crate) fn unsupported(sink: &SinkSection, command: &str) -> CliError {
+    CliError::refused(format!("{}: its store does not support {command}; nothing was done", label(sink)))
 }
 
-fn incomplete(failed: Failed, outcome: &str) -> Failed {
-    Failed { message: format!("{}. {outcome}, so run the command again", failed.message), ..failed }
+fn incomplete(failed: CliError, outcome: &str) -> CliError {
+    CliError { message: format!("{}. {outcome}, so run the command again", failed.message), ..failed }
 }
 
 /// Refuses a misspelled topic or partition, which would leave the intended one running.
 async fn require_known(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     store: &dyn AnyStore,
-    places: &[Place],
-) -> Result<(), Failed> {
+    places: &[PartitionSelector],
+) -> Result<(), CliError> {
     if places.is_empty() {
         return Ok(());
     }
-    let (rows, kafka) = (answer(sink, store.status(&sink.group).await)?, &context.config.kafka);
-    let refused = |why: String| Failed::refused(format!("{}: {why}; nothing was changed", label(sink)));
+    let (rows, kafka) = (store_result(sink, store.status(&sink.group).await)?, &context.config.kafka);
+    let refused = |why: String| CliError::refused(format!("{}: {why}; nothing was changed", label(sink)));
     for place in places {
-        let Place { topic, partition, .. } = place;
+        let PartitionSelector { topic, partition, .. } = place;
         let has_row = rows.iter().any(|row| {
             *row.place.topic == **topic && partition.is_none_or(|partition| partition == row.place.partition)
         });
@@ -123,8 +123,8 @@ async fn require_known(
             )));
         }
         let facts = cluster::monitor(kafka)?.topics(&[topic.as_str().into()]).await;
-        for facts in facts.map_err(|error| cluster::at(kafka, &error))? {
-            let (_, count) = cluster::present(facts).map_err(refused)?;
+        for facts in facts.map_err(|error| cluster::kafka_error(kafka, &error))? {
+            let (_, count) = cluster::id_and_partition_count(facts).map_err(refused)?;
             if partition.is_some_and(|partition| partition >= count) {
                 return Err(refused(format!("{place}: the topic has {}", counted(count, "partition"))));
             }
@@ -154,13 +154,13 @@ pub(crate) fn resume_command(config: &Config, sink: &SinkSection, scopes: &[Scop
 
 /// Returns a line for each topic with partitions that are still paused after a reset has moved them.
 pub(crate) async fn still_paused(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     moved: &[Moved],
-) -> Result<Vec<String>, Failed> {
+) -> Result<Vec<String>, CliError> {
     let mut rows = match context.store(sink)?.status(&sink.group).await {
         Err(CommandError::Unsupported(_)) => return Ok(Vec::new()),
-        rows => answer(sink, rows)?,
+        rows => store_result(sink, rows)?,
     };
     let places = BTreeSet::from_iter(moved.iter().map(|moved| &moved.place));
     rows.retain(|row| places.contains(&row.place) && row.state.as_deref() == Some("paused"));

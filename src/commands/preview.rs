@@ -10,10 +10,10 @@ use oncesink::{BadRecord, Record, TopicPartition};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use super::sample::{self, Sample};
-use super::{Context, cluster};
+use super::sample::{self, TopicSample};
+use super::{CommandContext, cluster};
 use crate::arguments;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::place;
 
 /// A record, and what the sink would write for it.
@@ -87,7 +87,10 @@ struct PreviewReport {
 /// The number of records of each topic that are shown by default.
 const DEFAULT_LIMIT: usize = 5;
 
-pub(crate) async fn run(context: &Context, arguments: &arguments::PreviewArgs) -> Result<Exit, Failed> {
+pub(crate) async fn run(
+    context: &CommandContext,
+    arguments: &arguments::PreviewArgs,
+) -> Result<Exit, CliError> {
     // The name of a sink cannot contain a slash, so a single argument with one is a record.
     let (name, record) = match (arguments.sink.as_deref(), arguments.record.as_deref()) {
         (Some(record), None) if record.contains(['/', '@']) && !arguments.ddl => (None, Some(record)),
@@ -105,7 +108,7 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::PreviewArgs) -
         sinks.retain(|sink| sink.relay().is_none() && place::reads(sink, &place.topic));
         if sinks.is_empty() {
             let who = name.map_or("no sink reads".to_owned(), |name| format!("sink {name} does not read"));
-            return Err(Failed::refused(format!("{who} topic {:?}", &*place.topic)));
+            return Err(CliError::refused(format!("{who} topic {:?}", &*place.topic)));
         }
     }
     let kafka = &context.config.kafka;
@@ -124,10 +127,11 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::PreviewArgs) -
                 .extend(show_all(context, sink, &place.topic, &sample::round_robin(&parts, limit)).await?);
             continue;
         }
-        let topics = cluster::topics(&monitor, sink).await.map_err(|error| cluster::at(kafka, &error))?;
+        let topics =
+            cluster::topics(&monitor, sink).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
         for topic in &topics {
             let sample =
-                Sample::read(context, &monitor, sink, topic, limit, false).await?.unwrap_or_default();
+                TopicSample::read(context, &monitor, sink, topic, limit, false).await?.unwrap_or_default();
             let records = sample.records(limit);
             if records.is_empty() {
                 shown.empty.push(topic.to_string());
@@ -146,28 +150,28 @@ pub(crate) async fn run(context: &Context, arguments: &arguments::PreviewArgs) -
 }
 
 /// Parses `TOPIC/PARTITION@OFFSET`.
-fn parse_record(text: &str) -> Result<(TopicPartition, i64), Failed> {
+fn parse_record(text: &str) -> Result<(TopicPartition, i64), CliError> {
     let parsed = text.rsplit_once('@').and_then(|(partition, offset)| {
-        let place = place::Place::parse(&[partition.to_owned()]).ok()?;
+        let place = place::PartitionSelector::parse(&[partition.to_owned()]).ok()?;
         let offset = offset.parse().ok().filter(|offset| *offset >= 0)?;
         Some((TopicPartition::new(place.topic, place.partition?), offset))
     });
     parsed.ok_or_else(|| {
-        Failed::configuration(format!(
+        CliError::configuration(format!(
             "{text:?} does not name a record. Write TOPIC/PARTITION@OFFSET, for example orders/3@18271"
         ))
     })
 }
 
 async fn show_all(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     records: &[Record<'_>],
-) -> Result<Vec<RecordPreview>, Failed> {
+) -> Result<Vec<RecordPreview>, CliError> {
     let (_, previewed) = sample::previewed(context, sink, topic, records.to_vec())
         .await
-        .map_err(|error| Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))?;
+        .map_err(|error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))?;
     let decode = || records.iter().map(DecodedRecord::new).collect::<Vec<_>>();
     // A sink that copies bytes works without the registry. Its records are then shown as bytes.
     let decoded = sink.schemas.answer(records, decode).await.unwrap_or_else(|failure| {

@@ -12,23 +12,26 @@ use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::duplicates::{self, PlannedOffsetMove};
-use super::{Context, MovedRow, after, answer, cluster, moved_line, reset_rows, who, with_sink};
+use super::{
+    CommandContext, OffsetMoveJson, cluster, moved_line, operator_name, reset_rows, store_result,
+    with_completed_steps, with_sink,
+};
 use crate::arguments::{ResetArgs, ResetPosition};
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::output::counted;
-use crate::place::{self, Place};
+use crate::place::{self, PartitionSelector};
 use crate::registry::AnyStore;
 
-pub(crate) async fn run(context: &Context, reset: &ResetArgs) -> Result<Exit, Failed> {
-    let (sink, mut places) = place::several(&reset.places, &context.config)?;
+pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<Exit, CliError> {
+    let (sink, mut places) = place::parse_selectors(&reset.places, &context.config)?;
     // A reset needs a topic, so a name that stands alone means the topic as well as the sink.
     if places.is_empty() && place::implied_sink(&sink.name, &context.config).is_some() {
-        places.push(Place { sink: None, topic: sink.name.clone(), partition: None });
+        places.push(PartitionSelector { sink: None, topic: sink.name.clone(), partition: None });
     }
     check_arguments(reset, sink, &places)?;
     let kafka = &context.config.kafka;
     let monitor = cluster::monitor(kafka)?;
-    let cluster_id = monitor.cluster_id().await.map_err(|error| cluster::at(kafka, &error))?;
+    let cluster_id = monitor.cluster_id().await.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let target = reset.to.unwrap_or(ResetPosition::Policy(sink.start));
     let mut resets = Vec::new();
     for place in places {
@@ -37,9 +40,9 @@ pub(crate) async fn run(context: &Context, reset: &ResetArgs) -> Result<Exit, Fa
     let store = context.store(sink)?;
     let deleter = reset.delete_rows.then(|| reset_rows::deleter(context, sink)).transpose()?;
     if let Some(deleter) = deleter {
-        let stored = answer(sink, store.status(&sink.group).await)?;
+        let stored = store_result(sink, store.status(&sink.group).await)?;
         for planned in &mut resets {
-            planned.tables = answer(sink, deleter.tables(sink, &planned.place.topic).await)?;
+            planned.tables = store_result(sink, deleter.tables(sink, &planned.place.topic).await)?;
             reset_rows::refuse_loss(context, &monitor, sink, &planned.topic, &stored).await?;
             if matches!(target, ResetPosition::Policy(StartPolicy::Timestamp(_))) {
                 planned.never_forward(&stored);
@@ -71,9 +74,10 @@ pub(crate) async fn run(context: &Context, reset: &ResetArgs) -> Result<Exit, Fa
             }
         };
         let done = if reset.dry_run { Vec::new() } else { lines.clone() };
-        let (moves, counts) = answer(sink, outcome.await).map_err(|failed| after(&done, failed))?;
+        let (moves, counts) =
+            store_result(sink, outcome.await).map_err(|failed| with_completed_steps(&done, failed))?;
         lines.extend(moves.iter().map(|moved| with_sink(&sink.name, &place.topic, &moved_line(moved))));
-        rows.extend(moves.iter().map(MovedRow::from));
+        rows.extend(moves.iter().map(OffsetMoveJson::from));
         for (table, count) in counts {
             let action = if reset.dry_run { "would delete" } else { "deleted" };
             lines.push(format!("{table}: {action} {}", counted(count, "row")));
@@ -81,11 +85,11 @@ pub(crate) async fn run(context: &Context, reset: &ResetArgs) -> Result<Exit, Fa
         }
         if !reset.dry_run {
             let paused = super::pause::still_paused(context, sink, &moves).await;
-            lines.extend(paused.map_err(|failed| after(&lines, failed))?);
+            lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);
         }
         if place.partition.is_none() && !reset.dry_run {
             let forgotten = super::tables::forget_dropped(context, sink, &place.topic).await;
-            lines.extend(forgotten.map_err(|failed| after(&lines, failed))?);
+            lines.extend(forgotten.map_err(|failed| with_completed_steps(&lines, failed))?);
         }
     }
     let mut result = json!({ "sink": sink.name, "reset": rows });
@@ -101,16 +105,20 @@ pub(crate) async fn run(context: &Context, reset: &ResetArgs) -> Result<Exit, Fa
 }
 
 /// Refuses combinations of arguments that make no sense for this sink.
-fn check_arguments(reset: &ResetArgs, sink: &SinkSection, places: &[Place]) -> Result<(), Failed> {
+fn check_arguments(
+    reset: &ResetArgs,
+    sink: &SinkSection,
+    places: &[PartitionSelector],
+) -> Result<(), CliError> {
     if places.is_empty() {
-        return Err(Failed::configuration(format!(
+        return Err(CliError::configuration(format!(
             "specify the topics to reset. Sink {} reads: {}",
             sink.name,
             sink.topics.join(" ")
         )));
     }
     if let (None, Some(group)) = (reset.to, &sink.start_group) {
-        return Err(Failed::configuration(format!(
+        return Err(CliError::configuration(format!(
             "{}: start = \"group:{group}\" applies only to the first start. Specify the new position \
              with --to",
             sink.name
@@ -119,23 +127,23 @@ fn check_arguments(reset: &ResetArgs, sink: &SinkSection, places: &[Place]) -> R
     if reset.delete_rows
         && matches!(reset.to, Some(ResetPosition::Stored | ResetPosition::Policy(StartPolicy::Latest)))
     {
-        return Err(Failed::configuration(
+        return Err(CliError::configuration(
             "--delete-rows moves offsets back. Set --to to an offset, a time or earliest",
         ));
     }
-    if reset.expect.is_some() && !matches!(places, [Place { partition: Some(_), .. }]) {
-        return Err(Failed::configuration("--expect needs one partition: TOPIC/PARTITION"));
+    if reset.expect.is_some() && !matches!(places, [PartitionSelector { partition: Some(_), .. }]) {
+        return Err(CliError::configuration("--expect needs one partition: TOPIC/PARTITION"));
     }
     for place in places {
         if !place::reads(sink, &place.topic) {
             let topics = sink.topics.join(", ");
-            return Err(Failed::refused(format!(
+            return Err(CliError::refused(format!(
                 "{} does not read topic {:?}; it reads {topics}",
                 sink.name, place.topic
             )));
         }
         if reset.to == Some(ResetPosition::Stored) && place.partition.is_some() {
-            return Err(Failed::configuration(format!(
+            return Err(CliError::configuration(format!(
                 "--to stored applies to all partitions of a topic. Specify only the topic: {}",
                 place.topic
             )));
@@ -146,7 +154,7 @@ fn check_arguments(reset: &ResetArgs, sink: &SinkSection, places: &[Place]) -> R
 
 /// The planned reset of one topic or partition from the command line.
 struct PlannedReset {
-    place: Place,
+    place: PartitionSelector,
     topic: TopicIdentity,
     partitions: Vec<TopicPartition>,
     ends: Vec<Ends>,
@@ -158,18 +166,18 @@ struct PlannedReset {
 
 impl PlannedReset {
     async fn new(
-        context: &Context,
+        context: &CommandContext,
         monitor: &Monitor,
         sink: &SinkSection,
-        place: Place,
+        place: PartitionSelector,
         target: ResetPosition,
-    ) -> Result<Self, Failed> {
+    ) -> Result<Self, CliError> {
         let kafka = &context.config.kafka;
         let (id, count) = require_topic(monitor, kafka, sink, &place.topic).await?;
         let mut partitions = cluster::partitions(&place.topic, count);
         partitions.retain(|candidate| place.partition.is_none_or(|number| candidate.partition == number));
         if partitions.is_empty() {
-            return Err(Failed::refused(format!("{place}: the topic has {}", counted(count, "partition"))));
+            return Err(CliError::refused(format!("{place}: the topic has {}", counted(count, "partition"))));
         }
         let (ends, to) = if target == ResetPosition::Stored {
             (Vec::new(), Vec::new())
@@ -260,26 +268,26 @@ async fn require_topic(
     kafka: &KafkaSection,
     sink: &SinkSection,
     topic: &str,
-) -> Result<(std::sync::Arc<str>, i32), Failed> {
-    let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::at(kafka, &error))?;
-    match facts.into_iter().next().map(cluster::present) {
+) -> Result<(std::sync::Arc<str>, i32), CliError> {
+    let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
+    match facts.into_iter().next().map(cluster::id_and_partition_count) {
         Some(Ok(present)) => Ok(present),
-        Some(Err(reason)) => Err(Failed::refused(format!("{}: {reason}", sink.name))),
-        None => Err(Failed::preflight(format!("kafka {}: no answer about {topic}", kafka.brokers()))),
+        Some(Err(reason)) => Err(CliError::refused(format!("{}: {reason}", sink.name))),
+        None => Err(CliError::preflight(format!("kafka {}: no answer about {topic}", kafka.brokers()))),
     }
 }
 
 /// Refuses a reset that would write duplicate rows into a table that cannot detect them.
 async fn refuse_duplicates(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     resets: &[PlannedReset],
     target: ResetPosition,
-) -> Result<(), Failed> {
+) -> Result<(), CliError> {
     let rows = match context.store(sink)?.status(&sink.group).await {
         // This store cannot list its offsets, so there is nothing to compare with.
         Err(CommandError::Unsupported(_)) => return Ok(()),
-        rows => answer(sink, rows)?,
+        rows => store_result(sink, rows)?,
     };
     if sink.relay().is_some() && resets.iter().any(|planned| planned.skips_unread_records(&rows)) {
         return super::relay::refuse_reset(context, sink).await;
@@ -310,7 +318,7 @@ async fn refuse_duplicates(
         };
         let stored =
             command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
-        return Err(Failed::refused(format!(
+        return Err(CliError::refused(format!(
             "sink {}: resetting {} would write up to {} a second time, and {table} \
              already contains {rows}; nothing was changed. To continue from the stored offsets, for \
              example after a rename, run: {stored}. To write the records again, {first}add \
@@ -323,10 +331,10 @@ async fn refuse_duplicates(
     Ok(())
 }
 
-async fn holds_rows(context: &Context, sink: &SinkSection, topic: &str) -> Result<bool, Failed> {
-    let holds = context.registry.of(sink)?.holds_rows(sink, topic, &who()).await;
+async fn holds_rows(context: &CommandContext, sink: &SinkSection, topic: &str) -> Result<bool, CliError> {
+    let holds = context.registry.connector(sink)?.holds_rows(sink, topic, &operator_name()).await;
     holds.map_err(|error| {
-        Failed::preflight(format!(
+        CliError::preflight(format!(
             "sink {}: could not check whether the table for topic {topic} contains rows that this \
              reset would write again (add --write-again to reset anyway): {error}",
             sink.name
@@ -335,13 +343,11 @@ async fn holds_rows(context: &Context, sink: &SinkSection, topic: &str) -> Resul
 }
 
 /// Returns the text `SINK: TARGET`, which a claim compares with the stored one.
-async fn identity(context: &Context, sink: &SinkSection, topic: &str) -> Result<String, Failed> {
-    let targets = context
-        .registry
-        .of(sink)?
-        .targets(sink, &[topic.into()], &who())
-        .await
-        .map_err(|error| Failed::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))?;
+async fn identity(context: &CommandContext, sink: &SinkSection, topic: &str) -> Result<String, CliError> {
+    let targets =
+        context.registry.connector(sink)?.targets(sink, &[topic.into()], &operator_name()).await.map_err(
+            |error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())),
+        )?;
     let target = targets.into_iter().next().map(|(_, target)| target);
     Ok(format!("{}: {}", sink.name, target.unwrap_or_default()))
 }
@@ -362,7 +368,7 @@ async fn positions(
     target: ResetPosition,
     places: &[TopicPartition],
     ends: &[Ends],
-) -> Result<Vec<i64>, Failed> {
+) -> Result<Vec<i64>, CliError> {
     match target {
         ResetPosition::Policy(StartPolicy::Earliest) => Ok(ends.iter().map(|ends| ends.log_start).collect()),
         ResetPosition::Policy(StartPolicy::Latest) => Ok(ends.iter().map(|ends| ends.last_stable).collect()),
@@ -370,7 +376,7 @@ async fn positions(
             let found = monitor
                 .at_time(places, time)
                 .await
-                .map_err(|error| Failed::preflight(format!("kafka: {error}")))?;
+                .map_err(|error| CliError::preflight(format!("kafka: {error}")))?;
             Ok(found
                 .into_iter()
                 .zip(ends)
@@ -385,11 +391,11 @@ async fn positions(
     }
 }
 
-fn check_in_range(place: &TopicPartition, offset: i64, ends: &Ends) -> Result<i64, Failed> {
+fn check_in_range(place: &TopicPartition, offset: i64, ends: &Ends) -> Result<i64, CliError> {
     if (ends.log_start..=ends.high_watermark).contains(&offset) {
         return Ok(offset);
     }
-    Err(Failed::refused(format!(
+    Err(CliError::refused(format!(
         "{place}: offset {offset} is out of range; the valid offsets are {} to {}; nothing was changed",
         ends.log_start, ends.high_watermark
     )))

@@ -12,8 +12,8 @@ use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, Moved, Reset, StatusRow};
 use oncesink::{Failure, Sink, SinkError};
 
-use super::{Context, cluster, duplicates, who};
-use crate::exit::Failed;
+use super::{CommandContext, cluster, duplicates, operator_name};
+use crate::exit::CliError;
 use crate::operated::Operated;
 
 /// The operations of `reset --delete-rows`, for a connector whose rows can be deleted by offset.
@@ -48,7 +48,7 @@ where
 {
     async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, CommandError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
-        let store = S::of(sink, &sink.group, &who())?;
+        let store = S::of(sink, &sink.group, &operator_name())?;
         oncesink::refuse_swapped(&store, &sink.group, topic).await?;
         let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
         let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
@@ -67,7 +67,7 @@ where
         moves: &[Moved],
         deletion: Deletion<'_>,
     ) -> Result<RowCounts, CommandError> {
-        undo::count_rows(&S::of(sink, &sink.group, &who())?, topic, moves, deletion).await
+        undo::count_rows(&S::of(sink, &sink.group, &operator_name())?, topic, moves, deletion).await
     }
 
     async fn reset(
@@ -76,14 +76,17 @@ where
         reset: &Reset<'_>,
         deletion: Deletion<'_>,
     ) -> Result<(Vec<Moved>, RowCounts), CommandError> {
-        undo::reset_and_delete(&S::of(sink, &sink.group, &who())?, reset, deletion).await
+        undo::reset_and_delete(&S::of(sink, &sink.group, &operator_name())?, reset, deletion).await
     }
 }
 
 /// Returns how the rows of this sink are deleted.
-pub(super) fn deleter<'c>(context: &'c Context, sink: &SinkSection) -> Result<&'c dyn RowDeleter, Failed> {
+pub(super) fn deleter<'c>(
+    context: &'c CommandContext,
+    sink: &SinkSection,
+) -> Result<&'c dyn RowDeleter, CliError> {
     context.registry.row_deleter(sink).ok_or_else(|| {
-        Failed::refused(format!(
+        CliError::refused(format!(
             "{}: --delete-rows works only for the table sinks of Postgres, MySQL and SQLite; nothing was \
              changed",
             sink.name
@@ -91,14 +94,15 @@ pub(super) fn deleter<'c>(context: &'c Context, sink: &SinkSection) -> Result<&'
     })
 }
 
-/// Refuses if reading the topic again would not bring the deleted rows back. `stored` has the group's offsets.
+/// Refuses if reading the topic again would not bring the deleted rows back. `stored` has the group's
+/// offsets.
 pub(super) async fn refuse_loss(
-    context: &Context,
+    context: &CommandContext,
     monitor: &Monitor,
     sink: &SinkSection,
     topic: &TopicIdentity,
     stored: &[StatusRow],
-) -> Result<(), Failed> {
+) -> Result<(), CliError> {
     let mut stored = stored.iter().filter(|row| row.place.topic == topic.name);
     let is_moved = |row: &StatusRow| row.sink.as_deref().is_some_and(|target| *target != *topic.target);
     let reason = if sink.dedupe.is_some() {
@@ -109,7 +113,7 @@ pub(super) async fn refuse_loss(
         "the stored offsets belong to another sink or table. After a rename, first run reset with --to stored"
     } else {
         let is_compacted = monitor.is_compacted(&topic.name).await;
-        match is_compacted.map_err(|error| cluster::at(&context.config.kafka, &error))? {
+        match is_compacted.map_err(|error| cluster::kafka_error(&context.config.kafka, &error))? {
             Some(false) => return Ok(()),
             Some(true) => "the topic is compacted, so the records of some rows may no longer exist",
             None => {
@@ -118,7 +122,7 @@ pub(super) async fn refuse_loss(
             }
         }
     };
-    Err(Failed::refused(format!("sink {}: {}", sink.name, refusal(&topic.name, reason))))
+    Err(CliError::refused(format!("sink {}: {}", sink.name, refusal(&topic.name, reason))))
 }
 
 fn refusal(topic: &str, reason: &str) -> String {

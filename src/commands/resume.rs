@@ -11,14 +11,16 @@ use oncesink::{TopicPartition, Topics};
 use serde_json::json;
 
 use super::pause::{scopes, unsupported};
-use super::{Context, MovedRow, after, answer, at, cluster, label, with_sink};
+use super::{
+    CommandContext, OffsetMoveJson, cluster, label, sink_error, store_result, with_completed_steps, with_sink,
+};
 use crate::arguments::filled;
-use crate::diagnosis::{Facts, diagnose};
-use crate::exit::{Exit, Failed};
+use crate::diagnosis::{PartitionFacts, diagnose};
+use crate::exit::{CliError, Exit};
 use crate::place;
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Resume {
+pub(crate) struct ResumeArgs {
     /// The partitions to resume, as TOPIC/PARTITION or TOPIC. The default is all stopped or paused partitions
     /// of the sink. If there are several sinks, put the sink's name first
     #[arg(value_name = "PLACE")]
@@ -31,7 +33,7 @@ pub(crate) struct Resume {
 
     /// Save only the bad records before this offset, or before a time such as 2026-11-01T00:00:00Z
     #[arg(long, value_name = "POSITION", value_parser = until, requires = "dead_letter")]
-    until: Option<Until>,
+    until: Option<DeadLetterRangeEnd>,
 
     /// An explanation, which is recorded in the table oncesink_events
     #[arg(long, value_name = "TEXT", value_parser = filled)]
@@ -40,44 +42,46 @@ pub(crate) struct Resume {
 
 /// The exclusive end of the range for `resume --dead-letter`, as an offset or a time.
 #[derive(Clone, Copy, Debug)]
-enum Until {
+enum DeadLetterRangeEnd {
     Offset(i64),
     Time(i64),
 }
 
-fn until(text: &str) -> Result<Until, String> {
+fn until(text: &str) -> Result<DeadLetterRangeEnd, String> {
     match (text.parse::<i64>(), oncesink::config::parse_policy(text)) {
-        (Ok(offset @ 0..), _) => Ok(Until::Offset(offset)),
-        (_, Some(StartPolicy::Timestamp(time))) => Ok(Until::Time(time)),
+        (Ok(offset @ 0..), _) => Ok(DeadLetterRangeEnd::Offset(offset)),
+        (_, Some(StartPolicy::Timestamp(time))) => Ok(DeadLetterRangeEnd::Time(time)),
         _ => Err("expected an offset, or a time such as 2026-11-01T00:00:00Z".to_owned()),
     }
 }
 
-pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Failed> {
-    let (sink, places) = place::several(&resume.places, &context.config)?;
+pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result<Exit, CliError> {
+    let (sink, places) = place::parse_selectors(&resume.places, &context.config)?;
     let (store, scopes) = (context.store(sink)?, scopes(&places));
-    if matches!(resume.until, Some(Until::Offset(_))) && !matches!(scopes[..], [Scope::Partition(_)]) {
-        return Err(Failed::configuration("--until with an offset needs one partition: TOPIC/PARTITION"));
+    if matches!(resume.until, Some(DeadLetterRangeEnd::Offset(_)))
+        && !matches!(scopes[..], [Scope::Partition(_)])
+    {
+        return Err(CliError::configuration("--until with an offset needs one partition: TOPIC/PARTITION"));
     }
     let controls = store.controls();
     if resume.dead_letter && (sink.relay().is_some() || sink.target.cluster().is_some()) {
         let why = "--dead-letter works only for sinks that write to a database; nothing was changed";
-        return Err(Failed::refused(format!("{}: {why}", label(sink))));
+        return Err(CliError::refused(format!("{}: {why}", label(sink))));
     } else if resume.dead_letter && controls.is_none() {
         return Err(unsupported(sink, "resume --dead-letter"));
     }
     let pauses = match &controls {
-        Some(controls) => controls.pauses().await.map_err(|failure| at(sink, failure))?,
+        Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
         None => Pauses::default(),
     };
     let plan = match (store.status(&sink.group).await, &scopes[..]) {
         // The store itself checks whether the partition is stopped.
         (Err(CommandError::Unsupported(_)), [Scope::Partition(place)]) => {
-            Plan { partitions: vec![(place.clone(), 0)], ..Plan::default() }
+            ResumePlan { partitions: vec![(place.clone(), 0)], ..ResumePlan::default() }
         }
         (rows, _) => {
-            let rows = answer(sink, rows)?;
-            answer(sink, Plan::new(sink, &scopes, &rows, pauses, controls.is_some()))?
+            let rows = store_result(sink, rows)?;
+            store_result(sink, ResumePlan::new(sink, &scopes, &rows, pauses, controls.is_some()))?
         }
     };
     let ends =
@@ -88,7 +92,7 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
         controls
             .end_pauses(&plan.pauses, reason.unwrap_or("resumed"))
             .await
-            .map_err(|failure| at(sink, failure))?;
+            .map_err(|failure| sink_error(sink, failure))?;
         let without_rows = plan
             .pauses
             .iter()
@@ -103,10 +107,10 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
             ),
             None => (store.resume(place, reason).await, String::new()),
         };
-        let moved = answer(sink, moved).map_err(|failed| after(&lines, failed))?;
+        let moved = store_result(sink, moved).map_err(|failed| with_completed_steps(&lines, failed))?;
         let offset = moved.new.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
         lines.push(with_sink(&sink.name, &place.topic, &format!("{place} resumes{offset}{range}")));
-        rows.push(json!(MovedRow::from(&moved)));
+        rows.push(json!(OffsetMoveJson::from(&moved)));
         if let (Some(row), Some(Some(end))) = (rows.last_mut(), ends.get(index)) {
             row["dead_letter_until"] = json!(end);
         }
@@ -119,7 +123,7 @@ pub(crate) async fn run(context: &Context, resume: &Resume) -> Result<Exit, Fail
 
 /// The partitions that `resume` restarts, the pauses that it ends, and the partitions that it cannot help.
 #[derive(Debug, Default)]
-struct Plan {
+struct ResumePlan {
     /// The partitions with their stored offsets.
     partitions: Vec<(TopicPartition, i64)>,
     /// The scopes whose pauses end for partitions without a stored offset.
@@ -128,7 +132,7 @@ struct Plan {
     not_resumed: Vec<String>,
 }
 
-impl Plan {
+impl ResumePlan {
     fn new(
         sink: &SinkSection,
         scopes: &[Scope],
@@ -182,8 +186,11 @@ impl Plan {
         match HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) {
             None => {}
             Some(HaltKind::NeedsReset(_) | HaltKind::Renamed | HaltKind::OtherLog) => {
-                let diagnosis =
-                    diagnose(&Facts { sink: Some(&sink.name), row: Some(row), ..Facts::new(&row.place) });
+                let diagnosis = diagnose(&PartitionFacts {
+                    sink: Some(&sink.name),
+                    row: Some(row),
+                    ..PartitionFacts::new(&row.place)
+                });
                 let advice = diagnosis.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
                 let (place, offset) = (&row.place, row.offset);
                 self.not_resumed.push(format!(
@@ -198,28 +205,28 @@ impl Plan {
 
 /// Returns the end of the dead letter range for each partition of the plan, or `None` if its range is empty.
 async fn range_ends(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
-    plan: &Plan,
-    until: Option<Until>,
-) -> Result<Vec<Option<i64>>, Failed> {
+    plan: &ResumePlan,
+    until: Option<DeadLetterRangeEnd>,
+) -> Result<Vec<Option<i64>>, CliError> {
     let (kafka, places) =
         (&context.config.kafka, Vec::from_iter(plan.partitions.iter().map(|(place, _)| place.clone())));
     let monitor = cluster::monitor(kafka)?;
     // The ends are read before the time is looked up, so that a range never includes a later record.
     let ends = cluster::ends(&monitor, kafka, &places).await?;
     let wanted = match until {
-        Some(Until::Time(time)) => {
-            monitor.at_time(&places, time).await.map_err(|error| cluster::at(kafka, &error))?
+        Some(DeadLetterRangeEnd::Time(time)) => {
+            monitor.at_time(&places, time).await.map_err(|error| cluster::kafka_error(kafka, &error))?
         }
-        Some(Until::Offset(offset)) => vec![Some(offset); places.len()],
+        Some(DeadLetterRangeEnd::Offset(offset)) => vec![Some(offset); places.len()],
         None => vec![None; places.len()],
     };
-    let refused = |why: String| Failed::refused(format!("{}: {why}; nothing was changed", label(sink)));
+    let refused = |why: String| CliError::refused(format!("{}: {why}; nothing was changed", label(sink)));
     let mut ranges = Vec::new();
     for (((place, stored), ends), wanted) in plan.partitions.iter().zip(ends).zip(wanted) {
         let (end, last) = (wanted.unwrap_or(ends.high_watermark), ends.high_watermark);
-        if matches!(until, Some(Until::Offset(_))) && end > last {
+        if matches!(until, Some(DeadLetterRangeEnd::Offset(_))) && end > last {
             return Err(refused(format!("{place} ends at offset {last}, before --until {end}")));
         }
         ranges.push((end > *stored).then_some(end));

@@ -8,11 +8,11 @@ use std::time::Duration;
 use oncesink::metrics::{Live, PartitionSeries, SinkSeries};
 use oncesink::{Ended, LiveSink};
 
-use super::{Context, who};
-use crate::exit::{Exit, Failed};
-use crate::http::{self, Bound};
-use crate::overview::{Collector, Scope};
-use crate::progress::Progress;
+use super::{CommandContext, operator_name};
+use crate::exit::{CliError, Exit};
+use crate::http::{self, HttpServer};
+use crate::overview::{MonitorScope, SnapshotCollector};
+use crate::progress::ProgressReporter;
 use crate::{signals, systemd};
 
 /// How often the status page is refreshed while it has a viewer.
@@ -20,12 +20,12 @@ const PAGE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Runs all sinks and relays. If `any_port` is set and the configured HTTP port is in use, a free port is
 /// used instead.
-pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool) -> Result<Exit, CliError> {
     let stopped = signals::listen()?;
     let recorded = http::recorder()?;
     let listen = context.config.http.listen;
-    let bound = match Bound::bind(listen).await {
-        Err(_) if any_port => Bound::bind(SocketAddr::new(listen.ip(), 0)).await?,
+    let bound = match HttpServer::bind(listen).await {
+        Err(_) if any_port => HttpServer::bind(SocketAddr::new(listen.ip(), 0)).await?,
         bound => bound?,
     };
     let mut tasks = Vec::new();
@@ -34,20 +34,22 @@ pub(crate) async fn run(context: Context, until_end: bool, any_port: bool) -> Re
             tasks.push(context.relay(sink)?.task(until_end));
             continue;
         }
-        let kind = context.registry.of(sink)?;
-        let task = kind.task(&context.config.kafka, sink, &who(), until_end);
-        tasks.push(task.map_err(|failure| super::at(sink, failure))?);
+        let kind = context.registry.connector(sink)?;
+        let task = kind.task(&context.config.kafka, sink, &operator_name(), until_end);
+        tasks.push(task.map_err(|failure| super::sink_error(sink, failure))?);
     }
     let live = Arc::new(AllSinks(tasks.iter().map(oncesink::SinkTask::live).collect()));
     tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
     let sinks = live.0.clone();
     let groups = context.config.sinks.iter().map(|sink| sink.group.clone());
-    let scope = Scope::Process(groups.zip(live.0.clone()).collect());
-    let page = http::page::routes(Collector::spawn(context, scope, PAGE_INTERVAL));
+    let scope = MonitorScope::Process(groups.zip(live.0.clone()).collect());
+    let page = http::page::routes(SnapshotCollector::spawn(context, scope, PAGE_INTERVAL));
     let serving = tokio::spawn(bound.serve(live, recorded, page, std::future::pending()));
     let running = oncesink::run(tasks, signals::stopped(stopped));
     let ended = match until_end {
-        true => Progress::start("processing", "records", None).follow(running, || progress(&sinks)).await,
+        true => {
+            ProgressReporter::start("processing", "records", None).follow(running, || progress(&sinks)).await
+        }
         false => running.await,
     };
     serving.abort();

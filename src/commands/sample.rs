@@ -11,8 +11,8 @@ use oncesink::position::StartPolicy;
 use oncesink::{Part, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;
 
-use super::{Context, cluster, duplicates, who};
-use crate::exit::Failed;
+use super::{CommandContext, cluster, duplicates, operator_name};
+use crate::exit::CliError;
 use crate::output::counted;
 use crate::registry::{SampledRecords, TopicPreview};
 
@@ -21,26 +21,26 @@ const TAIL_MIN: usize = 20;
 
 /// The records that a sink will read next, and the newest records of the topic.
 #[derive(Default)]
-pub(crate) struct Sample {
+pub(crate) struct TopicSample {
     next: Vec<Part>,
     newest: Vec<Part>,
     /// The partitions that have a stored offset.
     started: BTreeSet<TopicPartition>,
 }
 
-impl Sample {
+impl TopicSample {
     /// Reads up to `limit` records at the sink's position in each partition. The newest records are read if
     /// `with_newest` is set, or if no record is waiting. Returns `None` if the topic does not exist.
     pub(crate) async fn read(
-        context: &Context,
+        context: &CommandContext,
         monitor: &Monitor,
         sink: &SinkSection,
         topic: &str,
         limit: usize,
         with_newest: bool,
-    ) -> Result<Option<Self>, Failed> {
+    ) -> Result<Option<Self>, CliError> {
         let kafka = &context.config.kafka;
-        let failed = |error| cluster::at(kafka, &error);
+        let failed = |error| cluster::kafka_error(kafka, &error);
         let Some((id, logs)) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
         let stored = stored_offsets(context, sink, topic, &id).await;
         let starts = match stored.is_empty() {
@@ -99,7 +99,7 @@ impl Sample {
 /// Returns the stored offsets that apply to this topic. There are none before `migrate`, and the callers
 /// report an unavailable database when they open the sink.
 async fn stored_offsets(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     topic_id: &str,
@@ -117,19 +117,19 @@ async fn start_offsets(
     kafka: &KafkaSection,
     sink: &SinkSection,
     logs: &[(TopicPartition, Ends)],
-) -> Result<BTreeMap<TopicPartition, i64>, Failed> {
+) -> Result<BTreeMap<TopicPartition, i64>, CliError> {
     let places: Vec<TopicPartition> = logs.iter().map(|(place, _)| place.clone()).collect();
     if let Some(group) = &sink.start_group {
         let committed = monitor.committed(group, &places).await.map(BTreeMap::from_iter);
         return committed.map_err(|error| {
-            Failed::preflight(format!("cannot read the offsets of group {group}: {error}"))
+            CliError::preflight(format!("cannot read the offsets of group {group}: {error}"))
         });
     }
     let found = match sink.start {
         StartPolicy::Earliest => return Ok(BTreeMap::new()),
         StartPolicy::Latest => vec![None; logs.len()],
         StartPolicy::Timestamp(time) => {
-            monitor.at_time(&places, time).await.map_err(|error| cluster::at(kafka, &error))?
+            monitor.at_time(&places, time).await.map_err(|error| cluster::kafka_error(kafka, &error))?
         }
     };
     let start = |((place, ends), found): (&(TopicPartition, Ends), Option<i64>)| {
@@ -140,15 +140,16 @@ async fn start_offsets(
 
 /// Reads the record at an offset and up to `limit - 1` records after it. Refuses if there is no such record.
 pub(crate) async fn records_at(
-    context: &Context,
+    context: &CommandContext,
     monitor: &Monitor,
     sink: &SinkSection,
     place: &TopicPartition,
     offset: i64,
     limit: usize,
-) -> Result<Vec<Part>, Failed> {
+) -> Result<Vec<Part>, CliError> {
     let kafka = &context.config.kafka;
-    let missing = |reason: String| Failed::refused(format!("there is no record {place}@{offset}: {reason}"));
+    let missing =
+        |reason: String| CliError::refused(format!("there is no record {place}@{offset}: {reason}"));
     let logs = partitions(monitor, kafka, &place.topic).await?;
     let (_, logs) = logs.ok_or_else(|| missing("the topic does not exist".to_owned()))?;
     let Some((_, ends)) = logs.iter().find(|(candidate, _)| candidate == place) else {
@@ -162,7 +163,7 @@ pub(crate) async fn records_at(
     }
     let wanted = [(place.clone(), Ends { log_start: offset, ..*ends })];
     let parts = monitor.first_records(&sink.group, &wanted, limit).await;
-    let parts = parts.map_err(|error| cluster::at(kafka, &error))?;
+    let parts = parts.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let first = parts.iter().flat_map(Part::records).next().map(|record| record.offset());
     if first == Some(offset) {
         return Ok(parts);
@@ -179,11 +180,11 @@ pub(crate) async fn oldest_and_newest(
     sink: &SinkSection,
     topic: &str,
     limit: usize,
-) -> Result<Option<Vec<Part>>, Failed> {
+) -> Result<Option<Vec<Part>>, CliError> {
     let Some((_, mut partitions)) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
     partitions.retain(|(_, ends)| ends.log_start < ends.last_stable);
     let each = limit.div_ceil(partitions.len().max(1)).max(super::check::SAMPLED);
-    let failed = |error| cluster::at(kafka, &error);
+    let failed = |error| cluster::kafka_error(kafka, &error);
     let mut parts = monitor.first_records(&sink.group, &partitions, each).await.map_err(failed)?;
     for (place, ends) in &mut partitions {
         let read = parts.iter().find(|part| part.topic_partition() == place);
@@ -199,9 +200,11 @@ async fn partitions(
     monitor: &Monitor,
     kafka: &KafkaSection,
     topic: &str,
-) -> Result<Option<(Arc<str>, Vec<(TopicPartition, Ends)>)>, Failed> {
-    let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::at(kafka, &error))?;
-    let Some((id, count)) = facts.into_iter().next().and_then(|facts| cluster::present(facts).ok()) else {
+) -> Result<Option<(Arc<str>, Vec<(TopicPartition, Ends)>)>, CliError> {
+    let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
+    let Some((id, count)) =
+        facts.into_iter().next().and_then(|facts| cluster::id_and_partition_count(facts).ok())
+    else {
         return Ok(None);
     };
     let places = cluster::partitions(topic, count);
@@ -237,17 +240,18 @@ fn alternate<'p>(
 
 /// Returns the number of distinct top-level fields in the records, and what the sink would write for them.
 pub(crate) async fn previewed(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     records: Vec<Record<'_>>,
 ) -> Result<(usize, TopicPreview), SinkError> {
     let sampled = SampledRecords { fields: fields(&records), records };
-    let kind = context.registry.of(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
-    let previewed = kind.preview(sink, &who(), topic, &sampled).await.map_err(|error| match error {
-        SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
-        bad => bad,
-    })?;
+    let kind = context.registry.connector(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
+    let previewed =
+        kind.preview(sink, &operator_name(), topic, &sampled).await.map_err(|error| match error {
+            SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
+            bad => bad,
+        })?;
     Ok((sampled.fields.len(), previewed))
 }
 

@@ -58,26 +58,30 @@ impl CommandFixture {
         Self { file: File::new(stem), kafka }
     }
 
-    async fn run(&self, line: &str) -> Result<Exit, Failed> {
+    async fn run(&self, line: &str) -> Result<Exit, CliError> {
         self.run_with("", line).await
     }
 
     /// Runs a command line. `more` has additional options for the target.
-    async fn run_with(&self, more: &str, line: &str) -> Result<Exit, Failed> {
+    async fn run_with(&self, more: &str, line: &str) -> Result<Exit, CliError> {
         let text = format!(
             "[kafka]\nbrokers = \"{}\"\n[sinks.o]\ntopics = [\"t\"]\n[sinks.o.target]\nkind = \"rows\"\nurl = \"{}\"\n{more}",
             self.kafka.brokers(),
             self.file.url()
         );
-        let mut registry = Registry::default();
+        let mut registry = ConnectorRegistry::default();
         registry.add::<Sqlite, NoOpSink>();
         let kinds = registry.kinds();
         let known = Known { kafka: &Librdkafka, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
         registry.check(&config)?;
         let words = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();
-        crate::dispatch(Context { config, registry, output: Output { json: false } }, words.command, false)
-            .await
+        crate::dispatch(
+            CommandContext { config, registry, output: ResultPrinter { json: false } },
+            words.command,
+            false,
+        )
+        .await
     }
 
     fn store(&self) -> Sqlite {

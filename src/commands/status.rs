@@ -7,11 +7,11 @@ mod text;
 use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
-use self::remote::Endpoint;
-use self::report::Report;
-use super::Context;
-use crate::exit::{Exit, Failed};
-use crate::output::{Output, now_ms, timestamp};
+use self::remote::StatusEndpoint;
+use self::report::StatusReport;
+use super::CommandContext;
+use crate::exit::{CliError, Exit};
+use crate::output::{ResultPrinter, now_ms, timestamp};
 use crate::terminal::{Terminal, escaped};
 
 /// The time between two reports of `--watch`.
@@ -20,7 +20,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct Status {
+pub(crate) struct StatusArgs {
     /// Repeat every two seconds until interrupted. With --json, print one line each time
     #[arg(long)]
     pub(crate) watch: bool,
@@ -35,28 +35,28 @@ pub(crate) struct Status {
     pub(crate) url: Option<String>,
 }
 
-pub(crate) async fn run(context: &Context, status: &Status) -> Result<Exit, Failed> {
-    show(async || Report::collect(context).await, status, context.output).await
+pub(crate) async fn run(context: &CommandContext, status: &StatusArgs) -> Result<Exit, CliError> {
+    show(async || StatusReport::collect(context).await, status, context.output).await
 }
 
 /// Runs `status --url`, which needs no configuration.
-pub(crate) fn run_remote(status: &Status, output: Output) -> Result<Exit, Failed> {
-    let endpoint = Endpoint::parse(status.url.as_deref().unwrap_or_default())?;
+pub(crate) fn run_remote(status: &StatusArgs, output: ResultPrinter) -> Result<Exit, CliError> {
+    let endpoint = StatusEndpoint::parse(status.url.as_deref().unwrap_or_default())?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+    let runtime = runtime.map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
     runtime.block_on(show(async || endpoint.report().await, status, output))
 }
 
 async fn show(
-    collect: impl AsyncFn() -> Result<Report, Failed>,
-    status: &Status,
-    output: Output,
-) -> Result<Exit, Failed> {
+    collect: impl AsyncFn() -> Result<StatusReport, CliError>,
+    status: &StatusArgs,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     if status.watch {
         return watch(collect, output).await;
     }
     let report = collect().await.map_err(|failed| match failed.exit {
-        Exit::Preflight if status.check => Failed::refused(failed.message),
+        Exit::Preflight if status.check => CliError::refused(failed.message),
         _ => failed,
     })?;
     let mut text = text::render(&report, Terminal::stdout());
@@ -72,7 +72,10 @@ async fn show(
 }
 
 /// Prints a report again and again. An outage is shown in place of the report, and does not end the command.
-async fn watch(collect: impl AsyncFn() -> Result<Report, Failed>, output: Output) -> Result<Exit, Failed> {
+async fn watch(
+    collect: impl AsyncFn() -> Result<StatusReport, CliError>,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     loop {
         let text = match (collect().await, output.json) {
             (Err(failed), _) if failed.exit != Exit::Preflight => return Err(failed),
@@ -83,9 +86,11 @@ async fn watch(collect: impl AsyncFn() -> Result<Report, Failed>, output: Output
         };
         match writeln!(std::io::stdout(), "{text}") {
             Ok(()) => tokio::time::sleep(WATCH_INTERVAL).await,
-            // The reader has seen enough.
+            // A closed pipe means that its reader wants no more output.
             Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => return Ok(Exit::Done),
-            Err(error) => return Err(Failed::preflight(format!("cannot write to standard output: {error}"))),
+            Err(error) => {
+                return Err(CliError::preflight(format!("cannot write to standard output: {error}")));
+            }
         }
     }
 }

@@ -8,8 +8,8 @@ use oncesink::tables::{Alteration, none_dropped};
 use oncesink::{Part, Record, command_hints};
 use serde::Serialize;
 
-use super::{Context, at, cluster, sample};
-use crate::exit::{Exit, Failed};
+use super::{CommandContext, cluster, sample, sink_error};
+use crate::exit::{CliError, Exit};
 use crate::output::counted;
 use crate::registry::TopicPreview;
 
@@ -26,10 +26,10 @@ struct TableDdl {
 }
 
 /// Reads the oldest and the newest records of each topic of a sink.
-async fn samples(context: &Context, sink: &SinkSection) -> Result<Vec<(String, Vec<Part>)>, Failed> {
+async fn samples(context: &CommandContext, sink: &SinkSection) -> Result<Vec<(String, Vec<Part>)>, CliError> {
     let kafka = &context.config.kafka;
     let (monitor, mut samples) = (cluster::monitor(kafka)?, Vec::new());
-    for topic in cluster::topics(&monitor, sink).await.map_err(|error| cluster::at(kafka, &error))? {
+    for topic in cluster::topics(&monitor, sink).await.map_err(|error| cluster::kafka_error(kafka, &error))? {
         let parts = sample::oldest_and_newest(&monitor, kafka, sink, &topic, SAMPLED).await?;
         samples.push((topic.to_string(), parts.unwrap_or_default()));
     }
@@ -41,7 +41,10 @@ fn comment(text: &str) -> String {
 }
 
 /// Implements `preview --ddl`. If several topics share a table, the first topic determines its definition.
-pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> Result<Exit, Failed> {
+pub(super) async fn preview(
+    context: &CommandContext,
+    mut sinks: Vec<&SinkSection>,
+) -> Result<Exit, CliError> {
     if sinks.iter().any(|sink| crate::offline::connector(sink).is_ok()) {
         sinks.retain(|sink| crate::offline::connector(sink).is_ok());
     }
@@ -53,7 +56,7 @@ pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> 
             let tables = sink.schemas.answer(&records, || dry.ddl(&keys, &topic, &records)).await;
             let tables = tables.unwrap_or_else(|failure| Err(failure.to_string()));
             let tables =
-                tables.map_err(|why| Failed::preflight(format!("{}: topic {topic}: {why}", sink.name)))?;
+                tables.map_err(|why| CliError::preflight(format!("{}: topic {topic}: {why}", sink.name)))?;
             let rows = if tables.is_empty() { ", none of which has a row to infer columns from" } else { "" };
             text +=
                 &comment(&format!("{}: {} of {topic}{rows}", sink.name, counted(records.len(), "record")));
@@ -81,7 +84,7 @@ pub(super) async fn preview(context: &Context, mut sinks: Vec<&SinkSection>) -> 
 /// Returns the statements that a sink would run on its tables, for `migrate --print`, or `None` if the sink
 /// does not manage its tables. An error becomes a SQL comment, so that the internal tables are printed even
 /// if Kafka is unavailable.
-pub(super) async fn migration_text(context: &Context, sink: &SinkSection) -> Option<String> {
+pub(super) async fn migration_text(context: &CommandContext, sink: &SinkSection) -> Option<String> {
     crate::offline::connector(sink).ok()?;
     sink.sink_config::<Keys>().ok().filter(Keys::manage_tables)?;
     let text = pending_statements(context, sink).await.unwrap_or_else(|failed| {
@@ -99,7 +102,7 @@ pub(super) async fn migration_text(context: &Context, sink: &SinkSection) -> Opt
     )
 }
 
-async fn pending_statements(context: &Context, sink: &SinkSection) -> Result<String, Failed> {
+async fn pending_statements(context: &CommandContext, sink: &SinkSection) -> Result<String, CliError> {
     let (mut printed, mut text) = (Vec::<Alteration>::new(), String::new());
     for (topic, parts) in samples(context, sink).await? {
         let previewed = previewed(context, sink, &topic, &parts).await?;
@@ -121,20 +124,22 @@ async fn pending_statements(context: &Context, sink: &SinkSection) -> Result<Str
 }
 
 async fn previewed(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     parts: &[Part],
-) -> Result<TopicPreview, Failed> {
+) -> Result<TopicPreview, CliError> {
     let previewed =
         sample::previewed(context, sink, topic, parts.iter().flat_map(Part::records).collect()).await;
-    previewed.map(|(_, previewed)| previewed).map_err(|error| Failed::preflight(format!("{topic}: {error}")))
+    previewed
+        .map(|(_, previewed)| previewed)
+        .map_err(|error| CliError::preflight(format!("{topic}: {error}")))
 }
 
 /// Returns a remark for each statement that `run` would execute first, or the reason why it could not execute
 /// one. This is a part of `check`.
 pub(super) async fn check_pending_statements(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     first: &TopicPreview,
@@ -169,20 +174,20 @@ pub(super) async fn check_pending_statements(
 /// Allows the sink to create the dropped tables of a topic again, after a `reset` of the whole topic. Returns
 /// one line of text for each such table.
 pub(super) async fn forget_dropped(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
-) -> Result<Vec<String>, Failed> {
+) -> Result<Vec<String>, CliError> {
     let store = context.store(sink)?;
     let Ok(tables) = store.tables() else { return Ok(Vec::new()) };
-    let mut in_use = tables.in_use().await.map_err(|failure| at(sink, failure))?;
+    let mut in_use = tables.in_use().await.map_err(|failure| sink_error(sink, failure))?;
     in_use.retain(|(of, _)| of == topic);
     if in_use.is_empty() {
         return Ok(Vec::new());
     }
     let mut gone = previewed(context, sink, topic, &[]).await?.managed;
     gone.retain(|one| !one.exists && in_use.iter().any(|(_, table)| *table == one.table));
-    tables.note(&gone).await.map_err(|failure| at(sink, failure))?;
+    tables.note(&gone).await.map_err(|failure| sink_error(sink, failure))?;
     Ok(gone
         .iter()
         .map(|one| format!("{}: table {} was dropped and will be created again", sink.name, one.table))

@@ -16,11 +16,11 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
 use crate::arguments::ChildProcessArgs;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 
 /// Returns a command that starts this program without the variables that override configuration options.
 /// Those describe the user's own cluster and database, which the demo must not contact.
-pub(super) fn command() -> Result<Command, Failed> {
+pub(super) fn command() -> Result<Command, CliError> {
     let mut command = Command::new(executable()?);
     for (name, _) in std::env::vars_os() {
         if name.to_str().is_some_and(|name| name.starts_with("ONCESINK_") && name.contains("__")) {
@@ -31,35 +31,35 @@ pub(super) fn command() -> Result<Command, Failed> {
 }
 
 /// Returns the path of the running executable.
-fn executable() -> Result<PathBuf, Failed> {
+fn executable() -> Result<PathBuf, CliError> {
     std::env::current_exe()
-        .map_err(|error| Failed::preflight(format!("cannot find the oncesink executable: {error}")))
+        .map_err(|error| CliError::preflight(format!("cannot find the oncesink executable: {error}")))
 }
 
 /// Arranges for this process to be killed when its parent dies, and then executes `oncesink` with the given
 /// arguments.
-pub(super) fn exec_as_child(arguments: &ChildProcessArgs) -> Result<Exit, Failed> {
+pub(super) fn exec_as_child(arguments: &ChildProcessArgs) -> Result<Exit, CliError> {
     die_with_parent(arguments.parent)?;
     let error: Result<Infallible, _> = Err(Command::new(executable()?).args(&arguments.command).exec());
     error.map_or_else(
-        |error| Err(Failed::preflight(format!("starting oncesink: {error}"))),
+        |error| Err(CliError::preflight(format!("starting oncesink: {error}"))),
         |never| match never {},
     )
 }
 
 #[cfg(target_os = "linux")]
-fn die_with_parent(parent: i32) -> Result<(), Failed> {
+fn die_with_parent(parent: i32) -> Result<(), CliError> {
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)
-        .map_err(|error| Failed::preflight(format!("cannot set the parent-death signal: {error}")))?;
+        .map_err(|error| CliError::preflight(format!("cannot set the parent-death signal: {error}")))?;
     // The parent may have died before the parent-death signal was set.
     if nix::unistd::getppid() == Pid::from_raw(parent) {
         return Ok(());
     }
-    Err(Failed::preflight("the demo that started this process has exited"))
+    Err(CliError::preflight("the demo that started this process has exited"))
 }
 
 #[cfg(not(target_os = "linux"))]
-fn die_with_parent(_parent: i32) -> Result<(), Failed> {
+fn die_with_parent(_parent: i32) -> Result<(), CliError> {
     Ok(())
 }
 
@@ -81,15 +81,15 @@ pub(super) struct ChildProcess {
 impl ChildProcess {
     /// Starts `oncesink` with these arguments. Its standard output and standard error go to the two log
     /// files.
-    pub(super) fn start(arguments: &[String], log: (File, File)) -> Result<Self, Failed> {
+    pub(super) fn start(arguments: &[String], log: (File, File)) -> Result<Self, CliError> {
         let mut command = command()?;
         command.args(["demo", "child", "--parent", &std::process::id().to_string(), "--"]).args(arguments);
         command.stdin(Stdio::null()).stdout(log.0).stderr(log.1);
         let child = command
             .spawn()
-            .map_err(|error| Failed::preflight(format!("cannot start a child process: {error}")))?;
+            .map_err(|error| CliError::preflight(format!("cannot start a child process: {error}")))?;
         let pid = i32::try_from(child.id())
-            .map_err(|_| Failed::preflight("the child's process id is out of range"))?;
+            .map_err(|_| CliError::preflight("the child's process id is out of range"))?;
         Ok(Self { pid: Pid::from_raw(pid), ended: None })
     }
 

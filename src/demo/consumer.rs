@@ -13,7 +13,7 @@ use super::progress::ConsumerProgress;
 use super::schedule::{INSIDE_MIN, KillCounts, KillSchedule};
 use super::tables::SqliteWatcher;
 use super::workload::{DemoTable, RECORDS};
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 /// How long to wait for an open transaction when a kill must interrupt one.
@@ -44,9 +44,9 @@ pub(super) struct DemoConsumer<'a> {
 
 /// The point that a child process has reached.
 enum ConsumerMilestone {
-    /// It has written the number of rows after which it is to be killed.
+    /// The child has written the number of rows after which it is to be killed.
     KillPoint,
-    /// It has read all orders and exited.
+    /// The child has read all orders and exited.
     EndOfTopic,
 }
 
@@ -67,7 +67,11 @@ impl<'a> DemoConsumer<'a> {
     }
 
     /// Starts the consumer, and kills and restarts it according to the schedule until it has read all orders.
-    pub(super) fn run(&self, schedule: &KillSchedule, bar: &ConsumerProgress) -> Result<KillCounts, Failed> {
+    pub(super) fn run(
+        &self,
+        schedule: &KillSchedule,
+        bar: &ConsumerProgress,
+    ) -> Result<KillCounts, CliError> {
         let mut killed = KillCounts::default();
         loop {
             let mut child = ChildProcess::start(&self.arguments, (self.files.log()?, self.files.log()?))?;
@@ -99,7 +103,7 @@ impl<'a> DemoConsumer<'a> {
         began: i64,
         target: Option<i64>,
         bar: &ConsumerProgress,
-    ) -> Result<ConsumerMilestone, Failed> {
+    ) -> Result<ConsumerMilestone, CliError> {
         let (mut rows, mut since) = (began, Instant::now());
         loop {
             let ended = child.ended();
@@ -122,9 +126,9 @@ impl<'a> DemoConsumer<'a> {
         }
     }
 
-    fn error(&self, what: &str) -> Failed {
+    fn error(&self, what: &str) -> CliError {
         let name = if self.shows_duplicates { "the naive consumer" } else { "oncesink run" };
-        Failed::refused(format!("{name} {what}; see {LOG} for its output"))
+        CliError::refused(format!("{name} {what}; see {LOG} for its output"))
     }
 }
 

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use super::orders;
-use super::progress::grouped;
 use super::schedule::{INSIDE_MIN, KILLS_MIN, KillCounts, KillSchedule};
+use crate::output::grouped;
 
 /// The rows of one database, compared with the orders in the topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use super::tables;
 use super::workload::{DemoTable, DemoWorkload};
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// The database that oncesink writes.
 pub(super) const DATABASE: &str = "demo.db";
@@ -33,19 +33,19 @@ pub(super) struct DemoFiles {
     _lock: File,
 }
 
-fn failed(name: &str, error: &std::io::Error) -> Failed {
-    Failed::preflight(format!("{name}: {error}"))
+fn failed(name: &str, error: &std::io::Error) -> CliError {
+    CliError::preflight(format!("{name}: {error}"))
 }
 
-fn foreign_file_error(name: &str) -> Failed {
-    Failed::preflight(format!(
+fn foreign_file_error(name: &str) -> CliError {
+    CliError::preflight(format!(
         "{name} already exists and was not created by the demo. Run the demo in another directory"
     ))
 }
 
 impl DemoFiles {
     /// Creates the files, and replaces those of an earlier demo.
-    pub(super) fn prepare(load: &DemoWorkload) -> Result<Self, Failed> {
+    pub(super) fn prepare(load: &DemoWorkload) -> Result<Self, CliError> {
         let text = match std::fs::read_to_string(CONFIGURATION) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -61,7 +61,7 @@ impl DemoFiles {
         }
         let lock = OpenOptions::new().create(true).append(true).open(CONFIGURATION);
         let lock = lock.map_err(|error| failed(CONFIGURATION, &error))?;
-        lock.try_lock().map_err(|_| Failed::preflight("another demo is running in this directory"))?;
+        lock.try_lock().map_err(|_| CliError::preflight("another demo is running in this directory"))?;
         for (name, table) in [DATABASE, NAIVE_DATABASE].into_iter().zip(&load.tables) {
             for suffix in FILE_SUFFIXES {
                 remove(&format!("{name}{suffix}"))?;
@@ -73,7 +73,7 @@ impl DemoFiles {
     }
 
     /// Writes the sink's configuration file.
-    pub(super) fn configure(&self, text: &str) -> Result<(), Failed> {
+    pub(super) fn configure(&self, text: &str) -> Result<(), CliError> {
         // Overwrite the file in place, because the lock is held on this file and not on its name.
         let written = OpenOptions::new().write(true).truncate(true).open(CONFIGURATION);
         written
@@ -82,7 +82,7 @@ impl DemoFiles {
     }
 
     /// Opens the log file for appending, so that a child process can write to it.
-    pub(super) fn log(&self) -> Result<File, Failed> {
+    pub(super) fn log(&self) -> Result<File, CliError> {
         OpenOptions::new().create(true).append(true).open(LOG).map_err(|error| failed(LOG, &error))
     }
 }
@@ -114,7 +114,7 @@ target = {{ kind = \"sqlite\", url = \"sqlite:{DATABASE}\" }}
     )
 }
 
-fn remove(name: &str) -> Result<(), Failed> {
+fn remove(name: &str) -> Result<(), CliError> {
     match std::fs::remove_file(name) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(failed(name, &error)),
         _ => Ok(()),

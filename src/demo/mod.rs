@@ -32,8 +32,8 @@ use self::progress::ProgressDisplay;
 use self::schedule::KillSchedule;
 use self::workload::{DemoTable, DemoWorkload};
 use crate::arguments::{DemoArgs, DemoCommand};
-use crate::exit::{Exit, Failed};
-use crate::output::Output;
+use crate::exit::{CliError, Exit};
+use crate::output::{ResultPrinter, grouped};
 
 /// The most records in one transaction of either consumer. The Java consumer polls the same number at a time.
 /// With few orders the batches are smaller, so that there are enough transactions to interrupt.
@@ -41,7 +41,7 @@ const BATCH_MAX: i64 = 500;
 const BATCHES_MIN: i64 = 100;
 
 /// Runs the demo or one of its subcommands.
-pub(crate) fn run(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
+pub(crate) fn run(demo: &DemoArgs, output: ResultPrinter) -> Result<Exit, CliError> {
     match &demo.command {
         None => run_comparison(demo, output),
         Some(DemoCommand::Query { sql }) => query::run(Path::new(DATABASE), sql, output),
@@ -50,7 +50,7 @@ pub(crate) fn run(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
     }
 }
 
-fn run_comparison(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
+fn run_comparison(demo: &DemoArgs, output: ResultPrinter) -> Result<Exit, CliError> {
     let load = match &demo.records {
         Some(path) => DemoWorkload::from_file(path, demo.orders)?,
         None => DemoWorkload::orders(demo.orders),
@@ -65,7 +65,7 @@ fn run_comparison(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
         let words = format!(
             "Source: embedded Kafka broker, topic {name}, {PARTITIONS} partitions, {} {name}\n\
              Target: SQLite file {DATABASE}, with no unique key that could hide a duplicate",
-            progress::grouped(schedule.orders)
+            grouped(schedule.orders)
         );
         output.print(&(), &[&load.notes[..], &[words]].concat().join("\n"))?;
     }
@@ -91,27 +91,28 @@ fn run_comparison(demo: &DemoArgs, output: Output) -> Result<Exit, Failed> {
     let look = if demo.records.is_some() { "records LIMIT 5" } else { "kafka_offsets" };
     let lines = outcome.table() + &format!("Inspect the result: {command} query \"SELECT * FROM {look}\"\n");
     output.print(&json!(outcome), &lines)?;
-    outcome.validate(&schedule).map_err(Failed::refused)?;
+    outcome.validate(&schedule).map_err(CliError::refused)?;
     Ok(Exit::Done)
 }
 
-fn joined<T>(side: std::thread::Result<Result<T, Failed>>) -> Result<T, Failed> {
-    side.unwrap_or_else(|_| Err(Failed::refused("a thread of the demo panicked")))
+fn joined<T>(side: std::thread::Result<Result<T, CliError>>) -> Result<T, CliError> {
+    side.unwrap_or_else(|_| Err(CliError::refused("a thread of the demo panicked")))
 }
 
 /// Creates the offsets table by running `oncesink migrate`, as a user would.
-fn migrate(files: &DemoFiles) -> Result<(), Failed> {
+fn migrate(files: &DemoFiles) -> Result<(), CliError> {
     let mut command = child::command()?;
     command.args(["--config", file::CONFIGURATION, "migrate"]).stdout(files.log()?).stderr(files.log()?);
-    let status = command.status().map_err(|error| Failed::preflight(format!("oncesink migrate: {error}")))?;
+    let status =
+        command.status().map_err(|error| CliError::preflight(format!("oncesink migrate: {error}")))?;
     if status.success() {
         return Ok(());
     }
-    Err(Failed::preflight(format!("oncesink migrate failed with {status}; see {} for details", file::LOG)))
+    Err(CliError::preflight(format!("oncesink migrate failed with {status}; see {} for details", file::LOG)))
 }
 
-fn count_rows(schedule: &KillSchedule, demo_table: DemoTable) -> Result<DemoResult, Failed> {
-    let count = |name: &str| -> Result<RowTally, Failed> {
+fn count_rows(schedule: &KillSchedule, demo_table: DemoTable) -> Result<DemoResult, CliError> {
+    let count = |name: &str| -> Result<RowTally, CliError> {
         Ok(RowTally::from_ids(&tables::ids(Path::new(name), demo_table)?, schedule.orders))
     };
     Ok(DemoResult {

@@ -23,7 +23,7 @@ use super::orders::PARTITIONS;
 use super::tables;
 use super::workload::{ORDERS, RECORDS};
 use crate::arguments::NaiveConsumerArgs;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 
 /// The number of transactions that one fetch fills.
 const BATCHES_PER_FETCH: usize = 4;
@@ -56,13 +56,13 @@ struct FetchedRecords {
 }
 
 /// Copies all records of the topic into the database, and then exits.
-pub(super) fn run(naive: &NaiveConsumerArgs) -> Result<Exit, Failed> {
+pub(super) fn run(naive: &NaiveConsumerArgs) -> Result<Exit, CliError> {
     let path = Path::new(NAIVE_DATABASE);
     let runtime = tables::runtime()?;
     // Flush each commit to disk, as the sink does.
     let options = tables::options(path).synchronous(SqliteSynchronous::Full);
     let mut connection = runtime.block_on(options.connect()).map_err(|error| tables::failed(path, &error))?;
-    let kafka = |error: KafkaError| Failed::preflight(format!("embedded Kafka broker: {error}"));
+    let kafka = |error: KafkaError| CliError::preflight(format!("embedded Kafka broker: {error}"));
     let topic = if naive.whole { RECORDS.name } else { ORDERS.name };
     let consumer = consumer(&naive.brokers, topic).map_err(kafka)?;
     let mut left = unfinished_partitions(&consumer, topic).map_err(kafka)?;

@@ -4,7 +4,7 @@
 use oncesink::kafka::MockCluster;
 
 use super::workload::{DemoWorkload, ORDERS};
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 pub(super) const PARTITIONS: i32 = 6;
 
@@ -40,8 +40,8 @@ pub(super) fn order(number: i64) -> String {
 }
 
 /// Starts a mock cluster in this process, and produces all records to its partitions round-robin.
-pub(super) fn produce(load: &DemoWorkload) -> Result<MockCluster, Failed> {
-    let failed = |error| Failed::preflight(format!("embedded Kafka broker: {error}"));
+pub(super) fn produce(load: &DemoWorkload) -> Result<MockCluster, CliError> {
+    let failed = |error| CliError::preflight(format!("embedded Kafka broker: {error}"));
     let cluster = MockCluster::start().map_err(failed)?;
     cluster.create_topic(load.demo_table.name, PARTITIONS).map_err(failed)?;
     for ((number, value), partition) in (0..).zip(&load.values).zip((0..PARTITIONS).cycle()) {

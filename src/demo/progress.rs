@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
 use std::time::Duration;
 
 use super::schedule::{KillCounts, KillSchedule};
+use crate::output::grouped;
 
 const DRAW_INTERVAL: Duration = Duration::from_millis(100);
 const CELLS: i64 = 20;
@@ -88,31 +89,9 @@ impl ProgressDisplay {
     }
 }
 
-/// Formats a number with commas as thousands separators.
-pub(super) fn grouped(number: i64) -> String {
-    let digits = number.unsigned_abs().to_string();
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    if number < 0 { format!("-{text}") } else { text }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn thousands_are_grouped() {
-        for (number, text) in
-            [(0, "0"), (999, "999"), (1_000, "1,000"), (63_118, "63,118"), (-1_234_567, "-1,234,567")]
-        {
-            assert_eq!(grouped(number), text);
-        }
-    }
 
     #[test]
     fn the_bars_have_their_shape() {

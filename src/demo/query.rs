@@ -10,19 +10,19 @@ use oncesink::sqlx::{self, Column, ConnectOptions, Connection, Row, TypeInfo, Va
 use serde_json::{Value, json};
 
 use super::tables;
-use crate::exit::{Exit, Failed};
-use crate::output::Output;
+use crate::exit::{CliError, Exit};
+use crate::output::ResultPrinter;
 use crate::terminal::Terminal;
 
-pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed> {
+pub(super) fn run(path: &Path, sql: &str, output: ResultPrinter) -> Result<Exit, CliError> {
     if !path.exists() {
         let name = path.display();
-        return Err(Failed::refused(format!(
+        return Err(CliError::refused(format!(
             "there is no {name} in this directory. To create it, run: oncesink demo"
         )));
     }
     if !is_single(sql) {
-        return Err(Failed::refused("give only one statement at a time"));
+        return Err(CliError::refused("give only one statement at a time"));
     }
     let rows = tables::runtime()?.block_on(async {
         let mut connection = tables::options(path).read_only(true).connect().await?;
@@ -30,7 +30,7 @@ pub(super) fn run(path: &Path, sql: &str, output: Output) -> Result<Exit, Failed
         connection.close().await?;
         Ok::<_, sqlx::Error>(rows)
     });
-    let rows = rows.map_err(|error| Failed::refused(error_message(&error)))?;
+    let rows = rows.map_err(|error| CliError::refused(error_message(&error)))?;
     let names: Vec<String> = rows
         .first()
         .map(|row| row.columns().iter().map(|column| column.name().to_owned()).collect())

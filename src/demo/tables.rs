@@ -9,7 +9,7 @@ use oncesink::sqlx::{self, ConnectOptions, Connection};
 use tokio::runtime::Runtime;
 
 use super::workload::DemoTable;
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// The `application_id` that marks a SQLite file as created by the demo. It spells `once` in ASCII.
 pub(super) const APPLICATION_ID: i64 = 0x6f6e_6365;
@@ -17,15 +17,15 @@ pub(super) const APPLICATION_ID: i64 = 0x6f6e_6365;
 /// How long to wait for another connection's checkpoint. A checkpoint takes far less time.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) fn failed(path: &Path, error: &sqlx::Error) -> Failed {
-    Failed::preflight(format!("{}: {error}", path.display()))
+pub(super) fn failed(path: &Path, error: &sqlx::Error) -> CliError {
+    CliError::preflight(format!("{}: {error}", path.display()))
 }
 
-pub(super) fn runtime() -> Result<Runtime, Failed> {
+pub(super) fn runtime() -> Result<Runtime, CliError> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))
+        .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))
 }
 
 /// Returns the connection options for a SQLite file of the demo.
@@ -34,7 +34,7 @@ pub(super) fn options(path: &Path) -> SqliteConnectOptions {
 }
 
 /// Creates a SQLite file and runs the statement that creates its table.
-pub(super) fn create(path: &Path, table: &str) -> Result<(), Failed> {
+pub(super) fn create(path: &Path, table: &str) -> Result<(), CliError> {
     let made = runtime()?.block_on(async {
         let mut connection =
             options(path).create_if_missing(true).journal_mode(SqliteJournalMode::Wal).connect().await?;
@@ -47,7 +47,7 @@ pub(super) fn create(path: &Path, table: &str) -> Result<(), Failed> {
 }
 
 /// Returns whether an existing file was created by a demo.
-pub(super) fn is_marked(path: &Path) -> Result<bool, Failed> {
+pub(super) fn is_marked(path: &Path) -> Result<bool, CliError> {
     let mark = runtime()?.block_on(async {
         let mut connection = options(path).read_only(true).connect().await?;
         let mark: i64 = sqlx::query_scalar("PRAGMA application_id").fetch_one(&mut connection).await?;
@@ -59,7 +59,7 @@ pub(super) fn is_marked(path: &Path) -> Result<bool, Failed> {
 }
 
 /// Returns the ids of all rows.
-pub(super) fn ids(path: &Path, DemoTable { name, id }: DemoTable) -> Result<Vec<String>, Failed> {
+pub(super) fn ids(path: &Path, DemoTable { name, id }: DemoTable) -> Result<Vec<String>, CliError> {
     let ids = runtime()?.block_on(async {
         let mut connection = options(path).read_only(true).connect().await?;
         let ids = sqlx::query_scalar(&format!("SELECT {id} FROM {name}")).fetch_all(&mut connection).await?;
@@ -80,7 +80,7 @@ pub(super) struct SqliteWatcher {
 }
 
 impl SqliteWatcher {
-    pub(super) fn open(path: &Path, demo_table: DemoTable) -> Result<Self, Failed> {
+    pub(super) fn open(path: &Path, demo_table: DemoTable) -> Result<Self, CliError> {
         let runtime = runtime()?;
         let (reader, lock_probe) = (options(path), options(path).busy_timeout(Duration::ZERO));
         let connected =
@@ -90,21 +90,21 @@ impl SqliteWatcher {
     }
 
     /// Returns the number of committed rows. No row is ever deleted, so the highest rowid equals the count.
-    pub(super) fn rows(&mut self) -> Result<i64, Failed> {
+    pub(super) fn rows(&mut self) -> Result<i64, CliError> {
         self.number(&format!("SELECT COALESCE(MAX(rowid), 0) FROM {}", self.demo_table.name))
     }
 
     /// Returns the number of rows that repeat an earlier row's id.
-    pub(super) fn duplicates(&mut self) -> Result<i64, Failed> {
+    pub(super) fn duplicates(&mut self) -> Result<i64, CliError> {
         self.number(&format!(
             "SELECT COUNT(*) - COUNT(DISTINCT {}) FROM {}",
             self.demo_table.id, self.demo_table.name
         ))
     }
 
-    fn number(&mut self, sql: &str) -> Result<i64, Failed> {
+    fn number(&mut self, sql: &str) -> Result<i64, CliError> {
         let number = self.runtime.block_on(sqlx::query_scalar(sql).fetch_one(&mut self.reader));
-        number.map_err(|error| Failed::preflight(format!("cannot count the rows: {error}")))
+        number.map_err(|error| CliError::preflight(format!("cannot count the rows: {error}")))
     }
 
     /// Returns whether another connection holds the write lock, which means that it has a write transaction

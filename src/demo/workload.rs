@@ -15,9 +15,9 @@ use serde_json::value::RawValue;
 
 use super::file;
 use super::orders::{self, PARTITIONS};
-use super::progress::grouped;
-use crate::exit::Failed;
+use crate::exit::CliError;
 use crate::json_file::{self, JsonFileEntry};
+use crate::output::grouped;
 
 /// The most bytes that are produced to one partition. The mock broker keeps 5 MB, and silently drops older
 /// records.
@@ -63,8 +63,8 @@ impl DemoWorkload {
     }
 
     /// Reads the records of a file, and repeats them until there are `count` records.
-    pub(super) fn from_file(path: &Path, count: i64) -> Result<Self, Failed> {
-        let wrong = |why| Failed::configuration(format!("{}: {why}", path.display()));
+    pub(super) fn from_file(path: &Path, count: i64) -> Result<Self, CliError> {
+        let wrong = |why| CliError::configuration(format!("{}: {why}", path.display()));
         let count = usize::try_from(count).unwrap_or(0);
         let mut entries: Vec<JsonFileEntry> =
             json_file::read(path, "--records")?.into_iter().flat_map(elements).collect();
@@ -139,7 +139,7 @@ fn single_row_values<'e>(
     records: &[Record<'_>],
     sql: &str,
     section: &str,
-) -> Result<Vec<&'e str>, Failed> {
+) -> Result<Vec<&'e str>, CliError> {
     let kinds = crate::Command::bundled().registry.kinds();
     let text = file::configuration("not-yet:1", 1, RECORDS, section);
     let config = Config::parse(
@@ -148,7 +148,7 @@ fn single_row_values<'e>(
         &Environment::default(),
         &Known { kafka: &Librdkafka, kinds: &kinds },
     )?;
-    let tables = dry::tables(sql, file::DATABASE, DRY.target()).map_err(Failed::preflight)?;
+    let tables = dry::tables(sql, file::DATABASE, DRY.target()).map_err(CliError::preflight)?;
     let mut values = Vec::new();
     for (entry, effects) in
         entries.iter().zip(crate::offline::trial(&config.sinks[0], &tables, RECORDS.name, records)?.effects)
@@ -158,7 +158,10 @@ fn single_row_values<'e>(
                 SinkError::Bad(bad) => bad.into_iter().map(|bad| bad.message).collect(),
                 other => other.to_string(),
             };
-            Failed::configuration(format!("{}: bad record: {why}. Remove it to run the demo", entry.location))
+            CliError::configuration(format!(
+                "{}: bad record: {why}. Remove it to run the demo",
+                entry.location
+            ))
         })?;
         values.extend((effects.len() == 1).then(|| entry.json.get()));
     }

@@ -4,19 +4,19 @@ use oncesink::store::pauses::{Pauses, Scope};
 use oncesink::{TopicPartition, command_hints};
 use serde::{Deserialize, Serialize};
 
-use super::Advice;
+use super::SuggestedCommand;
 
 /// A pause of a whole topic or sink. It also applies to partitions that appear later.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct WidePause {
+pub(crate) struct TopicOrSinkPause {
     /// `None` if the whole sink is paused.
     pub(crate) topic: Option<String>,
     pub(crate) reason: String,
-    /// The command that ends it.
+    /// The command that ends the pause.
     pub(crate) command: String,
 }
 
-impl WidePause {
+impl TopicOrSinkPause {
     /// Returns the pauses of topics and of the sink, the widest first.
     pub(crate) fn all(pauses: &Pauses, sink: &str, is_only_sink: bool) -> Vec<Self> {
         let wide = pauses.iter().filter_map(|(scope, reason)| {
@@ -38,12 +38,12 @@ impl WidePause {
     }
 
     /// Returns whether the advice for a partition is to end this pause.
-    pub(crate) fn is_ended_by(&self, advice: Option<&Advice>) -> bool {
+    pub(crate) fn is_ended_by(&self, advice: Option<&SuggestedCommand>) -> bool {
         advice.is_some_and(|advice| advice.command == self.command)
     }
 
-    pub(crate) fn advice(&self, purpose: &str) -> Advice {
-        Advice::new(purpose, self.command.clone())
+    pub(crate) fn advice(&self, purpose: &str) -> SuggestedCommand {
+        SuggestedCommand::new(purpose, self.command.clone())
     }
 }
 

@@ -34,14 +34,14 @@ fn group(partitions: &[i32]) -> GroupMembers {
     group
 }
 
-fn diagnosed(row: &StatusRow, topic_id: &str, group: Option<&GroupMembers>) -> Diagnosis {
+fn diagnosed(row: &StatusRow, topic_id: &str, group: Option<&GroupMembers>) -> PartitionDiagnosis {
     let topic = TopicState::Exists { id: Some(topic_id.into()), partitions: 1 };
     let (sink, row, topic, ends) = (Some("s"), Some(row), Some(&topic), Some(&ENDS));
-    diagnose(&Facts { sink, row, topic, ends, group, ..Facts::new(&place()) })
+    diagnose(&PartitionFacts { sink, row, topic, ends, group, ..PartitionFacts::new(&place()) })
 }
 
 /// Returns the suggested command without the program and the options that every command has.
-fn command(diagnosis: &Diagnosis) -> &str {
+fn command(diagnosis: &PartitionDiagnosis) -> &str {
     let command = diagnosis.advice.as_ref().map_or(" ", |advice| &advice.command);
     let (_, arguments) = command.split_once(' ').unwrap();
     arguments.split(" --config").next().unwrap().trim_end_matches(" --reason \"...\"")
@@ -53,34 +53,46 @@ fn a_partition_is_running_only_if_a_member_of_a_stable_group_has_it() {
         (GroupMembers::default(), group(&[0]), group(&[1]), group(&[]));
     rebalancing.is_rebalancing = true;
     for (stored, group, expected) in [
-        ("running", Some(&mine), State::Running),
-        ("running", Some(&empty), State::NoProcess),
-        ("running", Some(&other), State::NoProcess),
-        ("running", Some(&rebalancing), State::Rebalancing),
-        ("running", None, State::Unknown),
-        ("blocked", Some(&mine), State::Blocked),
-        ("blocked", Some(&empty), State::NoProcess),
-        ("waiting", Some(&mine), State::Claiming),
-        ("ended", Some(&mine), State::NoProcess),
-        ("paused", Some(&empty), State::Paused),
+        ("running", Some(&mine), PartitionState::Running),
+        ("running", Some(&empty), PartitionState::NoProcess),
+        ("running", Some(&other), PartitionState::NoProcess),
+        ("running", Some(&rebalancing), PartitionState::Rebalancing),
+        ("running", None, PartitionState::Unknown),
+        ("blocked", Some(&mine), PartitionState::Blocked),
+        ("blocked", Some(&empty), PartitionState::NoProcess),
+        ("waiting", Some(&mine), PartitionState::Claiming),
+        ("ended", Some(&mine), PartitionState::NoProcess),
+        ("paused", Some(&empty), PartitionState::Paused),
     ] {
         let diagnosis = diagnosed(&row(7, stored, ""), "one", group);
         assert_eq!((diagnosis.state, diagnosis.lag), (expected, Some(13)), "{stored} in {group:?}");
         assert_eq!(serde_json::json!(expected), expected.word());
     }
     let (row, stalled_for) = (row(7, "running", ""), Some(Duration::from_secs(3)));
-    let stalled =
-        diagnose(&Facts { row: Some(&row), group: Some(&mine), stalled_for, ..Facts::new(&place()) });
-    assert_eq!((stalled.state, stalled.state.is_flowing()), (State::Stalled, false));
+    let stalled = diagnose(&PartitionFacts {
+        row: Some(&row),
+        group: Some(&mine),
+        stalled_for,
+        ..PartitionFacts::new(&place())
+    });
+    assert_eq!((stalled.state, stalled.state.is_flowing()), (PartitionState::Stalled, false));
 }
 
 #[test]
 fn the_lag_before_the_first_run_is_measured_from_the_start_position() {
     let (place, empty) = (place(), GroupMembers::default());
-    let facts = Facts { start: Some(5), ends: Some(&ENDS), group: Some(&empty), ..Facts::new(&place) };
+    let facts = PartitionFacts {
+        start: Some(5),
+        ends: Some(&ENDS),
+        group: Some(&empty),
+        ..PartitionFacts::new(&place)
+    };
     let diagnosis = diagnose(&facts);
-    assert_eq!((diagnosis.state, diagnosis.lag, command(&diagnosis)), (State::NoProcess, Some(15), "run"));
-    assert_eq!(diagnose(&Facts { start: None, ..facts }).lag, None);
+    assert_eq!(
+        (diagnosis.state, diagnosis.lag, command(&diagnosis)),
+        (PartitionState::NoProcess, Some(15), "run")
+    );
+    assert_eq!(diagnose(&PartitionFacts { start: None, ..facts }).lag, None);
 }
 
 #[test]
@@ -112,15 +124,19 @@ fn each_kind_of_halt_gets_the_command_that_ends_it() {
 fn a_partition_that_was_paused_with_its_topic_is_resumed_with_it() {
     let (place, mut pauses) = (place(), Pauses::default());
     pauses.set(&Scope::Topic("t".into()), Some("migration".to_owned()));
-    let wide_pauses = WidePause::all(&pauses, "s", false);
-    let facts =
-        Facts { sink: Some("s"), pauses: Some(&pauses), wide_pauses: &wide_pauses, ..Facts::new(&place) };
+    let wide_pauses = TopicOrSinkPause::all(&pauses, "s", false);
+    let facts = PartitionFacts {
+        sink: Some("s"),
+        pauses: Some(&pauses),
+        wide_pauses: &wide_pauses,
+        ..PartitionFacts::new(&place)
+    };
     let (together, alone) = (row(7, "paused", "migration"), row(7, "paused", "another reason"));
     for (row, expected) in
         [(None, "resume s t"), (Some(&together), "resume s t"), (Some(&alone), "resume s t/0")]
     {
-        let diagnosis = diagnose(&Facts { row, ..facts });
-        assert_eq!((diagnosis.state, command(&diagnosis)), (State::Paused, expected));
+        let diagnosis = diagnose(&PartitionFacts { row, ..facts });
+        assert_eq!((diagnosis.state, command(&diagnosis)), (PartitionState::Paused, expected));
     }
 }
 
@@ -128,8 +144,12 @@ fn a_partition_that_was_paused_with_its_topic_is_resumed_with_it() {
 fn a_topic_that_left_the_configuration_is_wanted_only_while_a_member_has_it() {
     let (place, row, topics) = (place(), row(7, "running", ""), Topics::parse(["u"]).unwrap());
     for (group, is_wanted) in [(group(&[]), false), (group(&[0]), true)] {
-        let facts =
-            Facts { row: Some(&row), group: Some(&group), configured: Some(&topics), ..Facts::new(&place) };
+        let facts = PartitionFacts {
+            row: Some(&row),
+            group: Some(&group),
+            configured: Some(&topics),
+            ..PartitionFacts::new(&place)
+        };
         assert_eq!(diagnose(&facts).is_wanted, is_wanted);
     }
 }

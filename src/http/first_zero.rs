@@ -14,9 +14,9 @@ pub(super) const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
 
 /// Reports each dead letter series as 0 at its first scrape. It holds the series that have been scraped.
 #[derive(Default)]
-pub(super) struct FirstZero(Mutex<HashSet<String>>);
+pub(super) struct FirstScrapeZero(Mutex<HashSet<String>>);
 
-impl FirstZero {
+impl FirstScrapeZero {
     pub(super) fn apply(&self, text: &str) -> String {
         let mut scraped = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut shown = String::with_capacity(text.len());

@@ -12,65 +12,68 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 
-use super::{TEXT, verdict};
-use crate::overview::Board;
-use crate::overview::snapshot::{Partition, Sink, Snapshot};
+use super::{TEXT, probe_response};
+use crate::overview::LatestSnapshot;
+use crate::overview::snapshot::{PartitionStatus, SinkStatus, StatusSnapshot};
 
 const NO_SNAPSHOT: &str = "there is no current data, because the database or Kafka is slow to answer";
 
-pub(crate) fn routes(board: Arc<Board>) -> Router {
+pub(crate) fn routes(latest_snapshot: Arc<LatestSnapshot>) -> Router {
     Router::new()
         .route("/metrics", get(metrics))
-        .route("/healthz", get(|| async { verdict(Ok(()), &[]) }))
+        .route("/healthz", get(|| async { probe_response(Ok(()), &[]) }))
         .route("/readyz", get(readyz))
-        .with_state(board)
+        .with_state(latest_snapshot)
 }
 
-async fn metrics(State(board): State<Arc<Board>>) -> Response {
-    match board.current().await {
+async fn metrics(State(latest_snapshot): State<Arc<LatestSnapshot>>) -> Response {
+    match latest_snapshot.current().await {
         Some(snapshot) => ([(header::CONTENT_TYPE, TEXT)], render(&snapshot)).into_response(),
-        None => verdict(Err(NO_SNAPSHOT.to_owned()), &[]).into_response(),
+        None => probe_response(Err(NO_SNAPSHOT.to_owned()), &[]).into_response(),
     }
 }
 
-async fn readyz(State(board): State<Arc<Board>>) -> (StatusCode, String) {
-    let Some(snapshot) = board.current().await else { return verdict(Err(NO_SNAPSHOT.to_owned()), &[]) };
+async fn readyz(State(latest_snapshot): State<Arc<LatestSnapshot>>) -> (StatusCode, String) {
+    let Some(snapshot) = latest_snapshot.current().await else {
+        return probe_response(Err(NO_SNAPSHOT.to_owned()), &[]);
+    };
     let errors: Vec<String> = (snapshot.connections.iter())
         .filter_map(|connection| Some(format!("{}: {}", connection.target, connection.error.as_ref()?)))
         .collect();
-    verdict(if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }, &[])
+    probe_response(if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }, &[])
 }
 
 /// The name and the help text of a gauge.
-type Gauge = (&'static str, &'static str);
+type GaugeDescription = (&'static str, &'static str);
 
-const UP: Gauge =
+const UP: GaugeDescription =
     ("oncesink_monitor_up", "1 if this system (Kafka or a database) answered the latest poll, otherwise 0.");
-const LAG_RECORDS: Gauge = ("oncesink_group_lag_records", "High watermark minus stored offset.");
-const LAG_SECONDS: Gauge =
+const LAG_RECORDS: GaugeDescription = ("oncesink_group_lag_records", "High watermark minus stored offset.");
+const LAG_SECONDS: GaugeDescription =
     ("oncesink_group_lag_seconds", "Age of the first record not yet stored; 0 when there is no lag.");
-const STORED: Gauge = ("oncesink_group_stored_offset", "Next offset to read, as stored in the database.");
-const HIGH_WATERMARK: Gauge =
+const STORED: GaugeDescription =
+    ("oncesink_group_stored_offset", "Next offset to read, as stored in the database.");
+const HIGH_WATERMARK: GaugeDescription =
     ("oncesink_group_high_watermark_offset", "The offset that the next produced record will get.");
-const STATE: Gauge = (
+const STATE: GaugeDescription = (
     "oncesink_group_partition_state",
     "1 for the series whose state label is the current state of the partition.",
 );
-const MEMBERS: Gauge = ("oncesink_group_members", "Live members of the consumer group.");
-const DEAD_LETTERS: Gauge =
+const MEMBERS: GaugeDescription = ("oncesink_group_members", "Live members of the consumer group.");
+const DEAD_LETTERS: GaugeDescription =
     ("oncesink_group_dead_letters", "Dead letters that have been neither replayed nor discarded.");
-const OUTBOX_EVENTS: Gauge = ("oncesink_group_outbox_events", "Rows in the outbox of a relay.");
-const OUTBOX_SECONDS: Gauge =
+const OUTBOX_EVENTS: GaugeDescription = ("oncesink_group_outbox_events", "Rows in the outbox of a relay.");
+const OUTBOX_SECONDS: GaugeDescription =
     ("oncesink_group_outbox_seconds", "Age of the first row in the outbox of a relay; 0 when it is empty.");
 
-fn render(snapshot: &Snapshot) -> String {
+fn render(snapshot: &StatusSnapshot) -> String {
     let mut text = String::new();
     let connections = snapshot.connections.iter().map(|connection| {
         (labels(&[("side", connection.side.name()), ("target", &connection.target)]), u8::from(connection.up))
     });
     family(&mut text, UP, connections);
 
-    let mut partitions: Vec<(String, &Partition)> = Vec::new();
+    let mut partitions: Vec<(String, &PartitionStatus)> = Vec::new();
     for sink in &snapshot.sinks {
         partitions.extend(sink.partitions.iter().map(|partition| {
             let number = partition.partition.to_string();
@@ -80,7 +83,7 @@ fn render(snapshot: &Snapshot) -> String {
             )
         }));
     }
-    let of_partitions = |value: fn(&Partition) -> Option<f64>| {
+    let of_partitions = |value: fn(&PartitionStatus) -> Option<f64>| {
         partitions.iter().filter_map(move |(labels, partition)| Some((labels.clone(), value(partition)?)))
     };
     family(&mut text, LAG_RECORDS, of_partitions(|partition| Some(partition.lag_records? as f64)));
@@ -95,7 +98,7 @@ fn render(snapshot: &Snapshot) -> String {
         partitions.iter().map(|(labels, partition)| (format!("{labels},state=\"{}\"", partition.state), 1));
     family(&mut text, STATE, states);
 
-    let of_groups = |value: fn(&Sink) -> Option<i64>| {
+    let of_groups = |value: fn(&SinkStatus) -> Option<i64>| {
         snapshot.sinks.iter().filter_map(move |sink| Some((labels(&[("group", &sink.group)]), value(sink)?)))
     };
     family(&mut text, MEMBERS, of_groups(|sink| i64::try_from(sink.members?).ok()));
@@ -108,7 +111,11 @@ fn render(snapshot: &Snapshot) -> String {
     text
 }
 
-fn family(text: &mut String, (name, help): Gauge, series: impl Iterator<Item = (String, impl Display)>) {
+fn family(
+    text: &mut String,
+    (name, help): GaugeDescription,
+    series: impl Iterator<Item = (String, impl Display)>,
+) {
     for (index, (labels, value)) in series.enumerate() {
         if index == 0 {
             let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} gauge\n");
@@ -129,7 +136,7 @@ mod tests {
 
     use super::*;
     use crate::overview::assess::tests::troubled;
-    use crate::overview::snapshot::Outbox;
+    use crate::overview::snapshot::OutboxStatus;
 
     #[test]
     fn labels_are_escaped() {
@@ -141,7 +148,7 @@ mod tests {
     #[test]
     fn the_reference_lists_every_metric() {
         let mut snapshot = troubled("s");
-        snapshot.sinks[0].outbox = Some(Outbox {
+        snapshot.sinks[0].outbox = Some(OutboxStatus {
             table: String::new(),
             waiting_events: 1,
             oldest_event_seconds: Some(1),

@@ -19,11 +19,13 @@ use minijinja::{Environment, context};
 use serde::Serialize;
 use tokio::sync::Mutex;
 
-use self::chart::Chart;
-use crate::output::timestamp;
-use crate::overview::Board;
-use crate::overview::snapshot::{Kind, Level, Point, Side, Sink, Snapshot};
-use crate::overview::wording::{counted, duration, grouped};
+use self::chart::SvgChart;
+use crate::output::{counted, grouped, timestamp};
+use crate::overview::LatestSnapshot;
+use crate::overview::snapshot::{
+    ConnectionKind, GroupKind, HistoryPoint, Severity, SinkStatus, StatusSnapshot,
+};
+use crate::overview::wording::duration;
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; \
     connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -40,22 +42,22 @@ const ASSETS: [(&str, &str, &str); 3] = [
 /// What the page shows for a value that is not known.
 const UNKNOWN: &str = "–";
 
-struct Page {
-    board: Arc<Board>,
-    html: Cache,
-    json: Cache,
+struct StatusPageState {
+    latest_snapshot: Arc<LatestSnapshot>,
+    html: RenderedPageCache,
+    json: RenderedPageCache,
 }
 
 /// The most recently rendered snapshot.
 #[derive(Default)]
-struct Cache(Mutex<Option<(Arc<Snapshot>, Bytes)>>);
+struct RenderedPageCache(Mutex<Option<(Arc<StatusSnapshot>, Bytes)>>);
 
-impl Cache {
+impl RenderedPageCache {
     /// Rendering runs on the blocking pool, so that a large page does not delay the sinks of this process.
     async fn get(
         &self,
-        snapshot: Arc<Snapshot>,
-        render: fn(&Snapshot) -> Result<String, String>,
+        snapshot: Arc<StatusSnapshot>,
+        render: fn(&StatusSnapshot) -> Result<String, String>,
     ) -> Result<Bytes, String> {
         let mut cached = self.0.lock().await;
         if let Some((rendered, body)) = &*cached
@@ -71,17 +73,21 @@ impl Cache {
     }
 }
 
-pub(crate) fn routes(board: Arc<Board>) -> Router {
+pub(crate) fn routes(latest_snapshot: Arc<LatestSnapshot>) -> Router {
     let mut routes = Router::new().route("/", get(html)).route("/status", get(json));
     for (path, content_type, text) in ASSETS {
         let asset = move || async move { respond(StatusCode::OK, content_type, Ok(Bytes::from(text))) };
         routes = routes.route(path, get(asset));
     }
-    routes.with_state(Arc::new(Page { board, html: Cache::default(), json: Cache::default() }))
+    routes.with_state(Arc::new(StatusPageState {
+        latest_snapshot,
+        html: RenderedPageCache::default(),
+        json: RenderedPageCache::default(),
+    }))
 }
 
-async fn html(State(page): State<Arc<Page>>) -> Response {
-    match page.board.current().await {
+async fn html(State(page): State<Arc<StatusPageState>>) -> Response {
+    match page.latest_snapshot.current().await {
         Some(snapshot) => {
             respond(StatusCode::OK, HTML, page.html.get(snapshot, |snapshot| render(Some(snapshot))).await)
         }
@@ -89,12 +95,13 @@ async fn html(State(page): State<Arc<Page>>) -> Response {
     }
 }
 
-async fn json(State(page): State<Arc<Page>>) -> Response {
-    let Some(snapshot) = page.board.current().await else {
+async fn json(State(page): State<Arc<StatusPageState>>) -> Response {
+    let Some(snapshot) = page.latest_snapshot.current().await else {
         let body = Bytes::from(r#"{"error":"there is no current data yet; try again"}"#);
         return respond(StatusCode::SERVICE_UNAVAILABLE, JSON, Ok(body));
     };
-    let render = |snapshot: &Snapshot| serde_json::to_string(snapshot).map_err(|error| error.to_string());
+    let render =
+        |snapshot: &StatusSnapshot| serde_json::to_string(snapshot).map_err(|error| error.to_string());
     respond(StatusCode::OK, JSON, page.json.get(snapshot, render).await)
 }
 
@@ -115,7 +122,7 @@ fn respond(status: StatusCode, content_type: &'static str, body: Result<Bytes, S
     }
 }
 
-fn render(snapshot: Option<&Snapshot>) -> Result<String, String> {
+fn render(snapshot: Option<&StatusSnapshot>) -> Result<String, String> {
     let or_unknown = |text: Option<String>| text.unwrap_or_else(|| UNKNOWN.to_owned());
     let mut environment = Environment::new();
     environment.add_filter("number", move |value: Option<f64>| or_unknown(value.map(number)));
@@ -130,28 +137,32 @@ fn render(snapshot: Option<&Snapshot>) -> Result<String, String> {
     environment.render_named_str("page.html", TEMPLATE, values).map_err(|error| error.to_string())
 }
 
-fn values(snapshot: &Snapshot) -> minijinja::Value {
+fn values(snapshot: &StatusSnapshot) -> minijinja::Value {
     let (now, history) = (snapshot.collected_at_ms, &snapshot.flow.history);
-    let lag = |point: &Point| point.lag_records.map(|lag| lag as f64);
-    let extras =
-        |sink: &Sink| SinkExtras { chart: Chart::new(&sink.flow.history, now, lag), legend: legend(sink) };
-    let sink_extras: Vec<SinkExtras> = snapshot.sinks.iter().map(extras).collect();
-    let is_complete =
-        snapshot.connections.iter().all(|connection| connection.up || connection.side == Side::Kafka);
+    let lag = |point: &HistoryPoint| point.lag_records.map(|lag| lag as f64);
+    let extras = |sink: &SinkStatus| SinkChartAndLegend {
+        chart: SvgChart::new(&sink.flow.history, now, lag),
+        legend: legend(sink),
+    };
+    let sink_extras: Vec<SinkChartAndLegend> = snapshot.sinks.iter().map(extras).collect();
+    let is_complete = snapshot
+        .connections
+        .iter()
+        .all(|connection| connection.up || connection.side == ConnectionKind::Kafka);
     context! {
         status => Serde(snapshot),
         stale_after_ms => snapshot.stale_after_ms,
         is_complete => is_complete,
         extent => extent(snapshot),
-        lag_chart => Serde(Chart::new(history, now, lag)),
-        rate_chart => Serde(Chart::new(history, now, |point| point.records_per_second)),
+        lag_chart => Serde(SvgChart::new(history, now, lag)),
+        rate_chart => Serde(SvgChart::new(history, now, |point| point.records_per_second)),
         sink_extras => Serde(sink_extras),
     }
 }
 
 #[derive(Serialize)]
-struct SinkExtras {
-    chart: Chart,
+struct SinkChartAndLegend {
+    chart: SvgChart,
     legend: Vec<LegendEntry>,
 }
 
@@ -163,10 +174,10 @@ struct LegendEntry {
     partitions: usize,
 }
 
-fn legend(sink: &Sink) -> Vec<LegendEntry> {
-    let mut counts: BTreeMap<(Level, bool, &str), usize> = BTreeMap::new();
+fn legend(sink: &SinkStatus) -> Vec<LegendEntry> {
+    let mut counts: BTreeMap<(Severity, bool, &str), usize> = BTreeMap::new();
     for partition in &sink.partitions {
-        let is_behind = partition.is_behind && partition.level == Level::Ok;
+        let is_behind = partition.is_behind && partition.level == Severity::Ok;
         *counts.entry((partition.level, is_behind, partition.state.word())).or_default() += 1;
     }
     let entries = counts.into_iter().rev().map(|((level, is_behind, state), partitions)| LegendEntry {
@@ -178,16 +189,16 @@ fn legend(sink: &Sink) -> Vec<LegendEntry> {
 }
 
 /// Describes how much is being watched, such as `2 sinks · 1 relay · 12 partitions`.
-fn extent(snapshot: &Snapshot) -> String {
+fn extent(snapshot: &StatusSnapshot) -> String {
     let of_kind = |kind| snapshot.sinks.iter().filter(|sink| sink.kind == kind).count();
     let counts = [
-        (of_kind(Kind::Sink), "sink"),
-        (of_kind(Kind::Relay), "relay"),
-        (of_kind(Kind::Consumer), "consumer"),
+        (of_kind(GroupKind::Sink), "sink"),
+        (of_kind(GroupKind::Relay), "relay"),
+        (of_kind(GroupKind::Consumer), "consumer"),
         (snapshot.sinks.iter().map(|sink| sink.partitions.len()).sum(), "partition"),
     ];
     let parts = counts.into_iter().filter(|(count, _)| *count > 0);
-    parts.map(|(count, noun)| counted(count as i64, noun)).collect::<Vec<_>>().join(" · ")
+    parts.map(|(count, noun)| counted(grouped(count as i64), noun)).collect::<Vec<_>>().join(" · ")
 }
 
 /// A small rate keeps one decimal, so that a slow topic does not look idle.

@@ -11,7 +11,7 @@ mod tests;
 
 use serde::Deserialize;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// The contents of `options.toml`. The first section is the top level of the configuration file.
 #[derive(Deserialize)]
@@ -78,9 +78,9 @@ enum OptionValueType {
 }
 
 impl OptionCatalog {
-    fn read() -> Result<Self, Failed> {
+    fn read() -> Result<Self, CliError> {
         toml::from_str(include_str!("options.toml"))
-            .map_err(|error| Failed::preflight(format!("the built-in list of options is invalid: {error}")))
+            .map_err(|error| CliError::preflight(format!("the built-in list of options is invalid: {error}")))
     }
 
     fn section(&self, title: &str) -> Option<&OptionSection> {

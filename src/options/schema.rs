@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value, json};
 
 use super::{OptionCatalog, OptionDescription, OptionSection, OptionValueType, anchor, paragraphs};
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// The first lines of a generated configuration. They tell an editor where the schema is.
 pub(crate) const DIRECTIVE: &str = "#:schema ./oncesink.schema.json\n\n";
@@ -17,8 +17,8 @@ const FILE_NAME: &str = "oncesink.schema.json";
 /// Matches a string that contains `${env:...}` or `${file:...}`.
 const REFERENCE: &str = r"\$\{(env|file):";
 
-/// Returns the schema.
-pub(crate) fn schema() -> Result<Value, Failed> {
+/// Returns the JSON Schema of the configuration file.
+pub(crate) fn schema() -> Result<Value, CliError> {
     let options = OptionCatalog::read()?;
     let mut sections = options.sections.iter();
     let mut root = sections.next().map_or_else(|| json!({}), section);

@@ -8,52 +8,53 @@ use oncesink::kafka::NextRecord;
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics};
 
-use super::brokers::Cluster;
-use super::databases::Stored;
-use super::history::{self, History, Reading};
+use super::brokers::ClusterView;
+use super::databases::StoredGroup;
+use super::history::{self, LagHistory, LagReading};
 use super::problems;
 use super::snapshot::{
-    Connection, DeadLetters, Event, Flow, Kind, Level, Outbox, Partition, Point, Sink, Snapshot, Trend,
+    ConnectionStatus, DeadLetterCount, GroupKind, HistoryPoint, LagAndThroughput, LagTrend, OperatorEvent,
+    OutboxStatus, PartitionStatus, Severity, SinkStatus, StatusSnapshot,
 };
-use crate::diagnosis::pauses::WidePause;
-use crate::diagnosis::{Facts, State, diagnose};
-use crate::start_positions::Start;
+use crate::diagnosis::pauses::TopicOrSinkPause;
+use crate::diagnosis::{PartitionFacts, PartitionState, diagnose};
+use crate::start_positions::PredictedStart;
 
 /// A partition is stalled if readable records have waited this long, plus the sink's linger, for a commit.
 const STALLED_AFTER: Duration = Duration::from_secs(60);
 const EVENTS_SHOWN: usize = 10;
 
 /// The reasons that this process gives for not making progress, each with its partition if it has one.
-pub(super) type Stalls = Vec<(Option<TopicPartition>, String)>;
+pub(super) type ProcessStalls = Vec<(Option<TopicPartition>, String)>;
 
 /// Everything that was read for one snapshot.
 #[derive(Debug, Default)]
-pub(super) struct Observation {
+pub(super) struct RawObservation {
     pub(super) at_ms: i64,
-    pub(super) connections: Vec<Connection>,
-    pub(super) groups: Vec<Stored>,
+    pub(super) connections: Vec<ConnectionStatus>,
+    pub(super) groups: Vec<StoredGroup>,
     /// `None` if the brokers did not answer.
-    pub(super) cluster: Option<Cluster>,
+    pub(super) cluster: Option<ClusterView>,
     /// By consumer group. It has an entry for every sink that runs in this process.
-    pub(super) stalls: HashMap<String, Stalls>,
-    pub(super) dead_letters: Vec<DeadLetters>,
-    pub(super) events: Vec<Event>,
+    pub(super) stalls: HashMap<String, ProcessStalls>,
+    pub(super) dead_letters: Vec<DeadLetterCount>,
+    pub(super) events: Vec<OperatorEvent>,
 }
 
 /// For a consumer group and a partition with readable records: the stored offset, and since when.
-type Waiting = HashMap<(String, TopicPartition), (i64, i64)>;
+type UnchangedOffsets = HashMap<(String, TopicPartition), (i64, i64)>;
 
 /// Remembers what is needed from earlier observations.
-pub(super) struct Assessor {
+pub(super) struct SnapshotBuilder {
     served_by: &'static str,
     process: String,
     interval: Duration,
     stale_after: Duration,
-    history: History,
-    waiting: Waiting,
+    history: LagHistory,
+    waiting: UnchangedOffsets,
 }
 
-impl Assessor {
+impl SnapshotBuilder {
     pub(super) fn new(served_by: &'static str, interval: Duration, stale_after: Duration) -> Self {
         let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_else(|_| "host".to_owned());
         let process = format!("{}/{}", host.trim(), std::process::id());
@@ -62,22 +63,22 @@ impl Assessor {
             process,
             interval,
             stale_after,
-            history: History::default(),
-            waiting: Waiting::new(),
+            history: LagHistory::default(),
+            waiting: UnchangedOffsets::new(),
         }
     }
 
-    pub(super) fn add_local_readings(&mut self, at_ms: i64, readings: HashMap<String, Reading>) {
+    pub(super) fn add_local_readings(&mut self, at_ms: i64, readings: HashMap<String, LagReading>) {
         self.history.add(at_ms, readings);
         self.waiting.clear();
     }
 
-    pub(super) fn assess(&mut self, mut seen: Observation) -> Snapshot {
-        let no_answer = Cluster::default();
+    pub(super) fn assess(&mut self, mut seen: RawObservation) -> StatusSnapshot {
+        let no_answer = ClusterView::default();
         let cluster = seen.cluster.as_ref().unwrap_or(&no_answer);
         let earlier = std::mem::take(&mut self.waiting);
-        let mut clock = Clock { now_ms: seen.at_ms, earlier: &earlier, waiting: &mut self.waiting };
-        let mut sinks: Vec<Sink> =
+        let mut clock = StallTimer { now_ms: seen.at_ms, earlier: &earlier, waiting: &mut self.waiting };
+        let mut sinks: Vec<SinkStatus> =
             seen.groups.iter().map(|stored| sink(stored, cluster, &mut clock)).collect();
         distinguish_names(&mut sinks);
         self.history.add(seen.at_ms, sinks.iter().map(|sink| (sink.group.clone(), reading(sink))).collect());
@@ -87,7 +88,7 @@ impl Assessor {
             add_trend(sink, &self.history);
             let found =
                 problems::of_sink(sink, stored, seen.cluster.as_ref(), seen.stalls.get(&stored.group));
-            sink.level = found.iter().map(|problem| problem.level).fold(sink.level, Level::max);
+            sink.level = found.iter().map(|problem| problem.level).fold(sink.level, Severity::max);
             all_problems.extend(found);
         }
         all_problems.sort_by_key(|problem| Reverse(problem.level));
@@ -95,7 +96,7 @@ impl Assessor {
 
         for sink in &sinks {
             let outbox = sink.outbox.as_ref().filter(|outbox| outbox.dead_events > 0);
-            seen.dead_letters.extend(outbox.map(|outbox| DeadLetters {
+            seen.dead_letters.extend(outbox.map(|outbox| DeadLetterCount {
                 group: sink.group.clone(),
                 topic: outbox.table.clone(),
                 reason: "dead_event".to_owned(),
@@ -109,7 +110,7 @@ impl Assessor {
         let flow = total(&sinks);
         let (level, summary) = problems::summary(&seen.connections, &sinks, &all_problems, flow.trend);
         let millis = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-        Snapshot {
+        StatusSnapshot {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             served_by: self.served_by.to_owned(),
             process: self.process.clone(),
@@ -129,13 +130,13 @@ impl Assessor {
 }
 
 /// Measures how long stored offsets stay the same while records are waiting.
-struct Clock<'c> {
+struct StallTimer<'c> {
     now_ms: i64,
-    earlier: &'c Waiting,
-    waiting: &'c mut Waiting,
+    earlier: &'c UnchangedOffsets,
+    waiting: &'c mut UnchangedOffsets,
 }
 
-impl Clock<'_> {
+impl StallTimer<'_> {
     fn waited(&mut self, row: &StatusRow) -> Duration {
         let key = (row.group.clone(), row.place.clone());
         let unchanged = self.earlier.get(&key).filter(|(offset, _)| *offset == row.offset);
@@ -148,8 +149,8 @@ impl Clock<'_> {
 /// Returns each partition of a group with its row, and the offset at which the group reads next. A partition
 /// without a row is included, because a sink that is down cannot add the rows of new partitions.
 pub(super) fn positions<'s>(
-    stored: &'s Stored,
-    cluster: &Cluster,
+    stored: &'s StoredGroup,
+    cluster: &ClusterView,
 ) -> Vec<(TopicPartition, Option<&'s StatusRow>, Option<i64>)> {
     let rows = stored.rows.as_deref().unwrap_or_default();
     let mut all: BTreeMap<_, _> =
@@ -160,7 +161,7 @@ pub(super) fn positions<'s>(
             // are read from the beginning.
             let start = match cluster.starts.get(&stored.group) {
                 Some(starts) => starts.as_ref().ok().and_then(|starts| starts.get(&place).copied()),
-                None => Some(Start::Earliest),
+                None => Some(PredictedStart::Earliest),
             };
             let start = start.zip(cluster.ends_of(&place)).map(|(start, ends)| start.offset(ends));
             all.entry(place).or_insert((None, start));
@@ -169,22 +170,30 @@ pub(super) fn positions<'s>(
     all.into_iter().map(|(place, (row, offset))| (place, row, offset)).collect()
 }
 
-fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
+fn sink(stored: &StoredGroup, cluster: &ClusterView, clock: &mut StallTimer<'_>) -> SinkStatus {
     let positions = positions(stored, cluster).into_iter();
     let name = stored.name.as_deref();
-    let pauses =
-        WidePause::all(&stored.pauses, name.unwrap_or_default(), stored.is_only_sink || name.is_none());
+    let pauses = TopicOrSinkPause::all(
+        &stored.pauses,
+        name.unwrap_or_default(),
+        stored.is_only_sink || name.is_none(),
+    );
     let topics = stored.section.as_ref().and_then(|section| Topics::parse(&section.topics).ok());
     let assess = |(place, row, start): (TopicPartition, Option<&StatusRow>, Option<i64>)| {
-        let facts =
-            Facts { row, start, wide_pauses: &pauses, configured: topics.as_ref(), ..Facts::new(&place) };
+        let facts = PartitionFacts {
+            row,
+            start,
+            wide_pauses: &pauses,
+            configured: topics.as_ref(),
+            ..PartitionFacts::new(&place)
+        };
         partition(stored, cluster, clock, &facts)
     };
-    let mut partitions: Vec<Partition> = positions.filter_map(assess).collect();
+    let mut partitions: Vec<PartitionStatus> = positions.filter_map(assess).collect();
     partitions.sort_by_key(|partition| Reverse(partition.level));
     let outbox = stored.section.as_ref().and_then(|section| {
         let backlog = stored.outbox.as_ref()?.as_ref().ok()?;
-        Some(Outbox {
+        Some(OutboxStatus {
             table: section.relay()?.outbox.table.clone(),
             waiting_events: backlog.events,
             oldest_event_seconds: backlog
@@ -194,8 +203,8 @@ fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
             dead_events: backlog.dead,
         })
     });
-    let mut flow = Flow::default();
-    if stored.kind == Kind::Relay {
+    let mut flow = LagAndThroughput::default();
+    if stored.kind == GroupKind::Relay {
         // The lag of its ledger says nothing about the events that are waiting.
         flow.lag_records = outbox.as_ref().map(|outbox| outbox.waiting_events);
         flow.lag_seconds = outbox.as_ref().and_then(|outbox| Some(outbox.oldest_event_seconds? as f64));
@@ -208,9 +217,9 @@ fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
             oldest(partitions.iter().map(|partition| (partition.lag_records, partition.lag_seconds)));
     }
     let worst = partitions.iter().map(|partition| (Reverse(partition.level), partition.state)).min();
-    let (Reverse(level), state) = worst.unwrap_or((Reverse(Level::Warning), State::Unknown));
+    let (Reverse(level), state) = worst.unwrap_or((Reverse(Severity::Warning), PartitionState::Unknown));
     let members = cluster.members.get(&stored.group).and_then(|members| members.as_ref().ok());
-    Sink {
+    SinkStatus {
         name: stored.name.clone().unwrap_or_else(|| stored.group.clone()),
         kind: stored.kind,
         group: stored.group.clone(),
@@ -226,7 +235,7 @@ fn sink(stored: &Stored, cluster: &Cluster, clock: &mut Clock<'_>) -> Sink {
 }
 
 /// Adds the consumer group to each name that several sinks have, as they do while a table is rebuilt.
-fn distinguish_names(sinks: &mut [Sink]) {
+fn distinguish_names(sinks: &mut [SinkStatus]) {
     let names: Vec<String> = sinks.iter().map(|sink| sink.name.clone()).collect();
     for sink in sinks {
         if names.iter().filter(|name| **name == sink.name).count() > 1 {
@@ -244,11 +253,11 @@ fn oldest(lags: impl Iterator<Item = (Option<i64>, Option<f64>)> + Clone) -> Opt
 /// Completes the facts of a partition and diagnoses it. Returns `None` for the remaining offset of a topic
 /// that the sink is not expected to read any more.
 fn partition(
-    stored: &Stored,
-    cluster: &Cluster,
-    clock: &mut Clock<'_>,
-    facts: &Facts<'_>,
-) -> Option<Partition> {
+    stored: &StoredGroup,
+    cluster: &ClusterView,
+    clock: &mut StallTimer<'_>,
+    facts: &PartitionFacts<'_>,
+) -> Option<PartitionStatus> {
     let (place, row, offset) = (facts.place, facts.row, facts.start);
     let ends = cluster.ends_of(place);
     let unread = offset.and_then(|offset| cluster.unread(place, offset));
@@ -264,7 +273,7 @@ fn partition(
         STALLED_AFTER + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
     let running = row.filter(|row| has_records && has_owner && row.state.as_deref() == Some("running"));
     let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
-    let mut found = diagnose(&Facts {
+    let mut found = diagnose(&PartitionFacts {
         sink: stored.name.as_deref(),
         is_row_deleted: row.is_none()
             && stored.recorded.get(&*place.topic).is_some_and(|count| place.partition < *count),
@@ -273,26 +282,26 @@ fn partition(
         ends,
         group: members,
         stalled_for,
-        can_dead_letter: stored.kind == Kind::Sink
+        can_dead_letter: stored.kind == GroupKind::Sink
             && stored.section.as_ref().is_none_or(|section| section.target.cluster().is_none()),
         ..*facts
     });
     if !found.is_wanted {
         return None;
     }
-    let mut level = Level::of(found.state);
-    if stored.kind == Kind::Consumer {
+    let mut level = Severity::of(found.state);
+    if stored.kind == GroupKind::Consumer {
         // Our commands do not apply to another program, and it never claims a partition.
         (found.advice, found.alternatives) = (None, Vec::new());
         match (found.state, stalled_for) {
-            (State::Claiming, _) => (found.state, level) = (State::Running, Level::Ok),
-            (State::Unknown, Some(waited)) => {
-                found.state = State::Stalled;
+            (PartitionState::Claiming, _) => (found.state, level) = (PartitionState::Running, Severity::Ok),
+            (PartitionState::Unknown, Some(waited)) => {
+                found.state = PartitionState::Stalled;
                 found.reason =
                     Some(format!("records are waiting, but none was committed for {} s", waited.as_secs()));
             }
-            (State::Unknown, None) if stored.is_unnamed && ends.is_some() => {
-                level = Level::Ok;
+            (PartitionState::Unknown, None) if stored.is_unnamed && ends.is_some() => {
+                level = Severity::Ok;
                 found.reason = Some("its consumer group is not known. Name it with --group".to_owned());
             }
             _ => {}
@@ -305,12 +314,12 @@ fn partition(
     });
     let member = members.and_then(|members| members.owner(place));
     let owner = match stored.kind {
-        Kind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),
+        GroupKind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),
         // The row keeps the name of a process that is gone.
         _ if members.is_some_and(|members| member.is_none() && !members.is_rebalancing) => None,
         _ => row.and_then(|row| row.owner.clone()),
     };
-    Some(Partition {
+    Some(PartitionStatus {
         topic: place.topic.to_string(),
         partition: place.partition,
         level,
@@ -333,58 +342,65 @@ fn partition(
     })
 }
 
-fn reading(sink: &Sink) -> Reading {
+fn reading(sink: &SinkStatus) -> LagReading {
     let offsets = sink.partitions.iter().filter_map(|partition| partition.stored_offset);
-    Reading {
+    LagReading {
         lag: sink.flow.lag_records,
-        position: offsets.clone().reduce(i64::saturating_add).filter(|_| sink.kind != Kind::Relay),
+        position: offsets.clone().reduce(i64::saturating_add).filter(|_| sink.kind != GroupKind::Relay),
         partitions: offsets.count(),
         is_local: false,
     }
 }
 
-fn add_trend(sink: &mut Sink, history: &History) {
+fn add_trend(sink: &mut SinkStatus, history: &LagHistory) {
     let points = history.points(&sink.group, reading(sink).partitions);
     let flow = &mut sink.flow;
     flow.records_per_second = points.last().and_then(|point| point.records_per_second);
     (flow.trend, flow.catch_up_seconds) = history::trend(&points, flow.lag_seconds);
     flow.history = points;
-    let holds_records = |partition: &Partition| {
-        let lag = if sink.kind == Kind::Relay { flow.lag_records } else { partition.lag_records };
-        let may_move =
-            matches!(partition.state, State::Running | State::Claiming | State::Rebalancing | State::Unknown);
+    let holds_records = |partition: &PartitionStatus| {
+        let lag = if sink.kind == GroupKind::Relay { flow.lag_records } else { partition.lag_records };
+        let may_move = matches!(
+            partition.state,
+            PartitionState::Running
+                | PartitionState::Claiming
+                | PartitionState::Rebalancing
+                | PartitionState::Unknown
+        );
         !may_move && lag.is_some_and(|lag| lag > 0)
     };
     if sink.partitions.iter().any(holds_records) {
-        (flow.trend, flow.catch_up_seconds) = (Trend::NotMoving, None);
+        (flow.trend, flow.catch_up_seconds) = (LagTrend::NotMoving, None);
     }
 }
 
-fn total(sinks: &[Sink]) -> Flow {
+fn total(sinks: &[SinkStatus]) -> LagAndThroughput {
     // Without its configuration, the outbox of a relay is not watched at all.
-    let flows =
-        sinks.iter().filter(|sink| sink.kind != Kind::Relay || sink.outbox.is_some()).map(|sink| &sink.flow);
-    let point = |(index, first): (usize, &Point)| {
+    let flows = sinks
+        .iter()
+        .filter(|sink| sink.kind != GroupKind::Relay || sink.outbox.is_some())
+        .map(|sink| &sink.flow);
+    let point = |(index, first): (usize, &HistoryPoint)| {
         let points = flows.clone().filter_map(move |flow| flow.history.get(index));
-        Point {
+        HistoryPoint {
             at_ms: first.at_ms,
             lag_records: points.clone().filter_map(|point| point.lag_records).reduce(i64::saturating_add),
             records_per_second: points.filter_map(|point| point.records_per_second).reduce(|a, b| a + b),
         }
     };
-    let history: Vec<Point> =
+    let history: Vec<HistoryPoint> =
         sinks.first().iter().flat_map(|sink| &sink.flow.history).enumerate().map(point).collect();
     let lag_records = history.last().and_then(|point| point.lag_records);
     let trend = flows.clone().map(|flow| flow.trend).max().unwrap_or_default();
     let catch_up_seconds = flows.clone().filter_map(|flow| flow.catch_up_seconds).reduce(f64::max);
-    Flow {
+    LagAndThroughput {
         lag_records,
         lag_is_partial: lag_records.is_some()
             && flows.clone().any(|flow| flow.lag_is_partial || flow.lag_records.is_none()),
         lag_seconds: oldest(flows.clone().map(|flow| (flow.lag_records, flow.lag_seconds))),
         records_per_second: history.last().and_then(|point| point.records_per_second),
         trend,
-        catch_up_seconds: catch_up_seconds.filter(|_| trend == Trend::CatchingUp),
+        catch_up_seconds: catch_up_seconds.filter(|_| trend == LagTrend::CatchingUp),
         history,
     }
 }

@@ -9,10 +9,10 @@ use oncesink::TopicPartition;
 use oncesink::config::KafkaSection;
 use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, NextRecord, RecordTimes, TopicState};
 
-use super::databases::Stored;
-use super::snapshot::Kind;
+use super::databases::StoredGroup;
+use super::snapshot::GroupKind;
 use crate::commands::cluster;
-use crate::start_positions::{self, Start};
+use crate::start_positions::{self, PredictedStart};
 
 /// How many groups are described at once. Each request occupies a thread.
 const GROUPS_AT_ONCE: usize = 32;
@@ -20,22 +20,22 @@ const GROUPS_AT_ONCE: usize = 32;
 const TIMESTAMPS_LIMIT: Duration = Duration::from_secs(3);
 
 /// A partition and an offset in it.
-pub(super) type Position = (TopicPartition, i64);
+pub(super) type PartitionOffset = (TopicPartition, i64);
 
-/// The answers of the brokers.
+/// What the brokers reported about topics, partitions and consumer groups for one snapshot.
 #[derive(Debug, Default)]
-pub(super) struct Cluster {
+pub(super) struct ClusterView {
     /// The topics of each consumer group, including configured ones that have no stored offset yet.
     pub(super) subscriptions: HashMap<String, BTreeSet<Arc<str>>>,
     pub(super) topics: HashMap<Arc<str>, TopicState>,
     pub(super) ends: HashMap<TopicPartition, Result<Ends, String>>,
     pub(super) members: HashMap<String, Result<GroupMembers, String>>,
     /// For each configured group, where its partitions without a stored offset are going to start.
-    pub(super) starts: HashMap<String, Result<BTreeMap<TopicPartition, Start>, String>>,
-    pub(super) next_records: HashMap<Position, NextRecord>,
+    pub(super) starts: HashMap<String, Result<BTreeMap<TopicPartition, PredictedStart>, String>>,
+    pub(super) next_records: HashMap<PartitionOffset, NextRecord>,
 }
 
-impl Cluster {
+impl ClusterView {
     pub(super) fn ends_of(&self, place: &TopicPartition) -> Option<&Ends> {
         self.ends.get(place)?.as_ref().ok()
     }
@@ -49,14 +49,14 @@ impl Cluster {
     }
 
     /// Returns where a consumer at this offset reads next, unless nothing is readable there.
-    pub(super) fn unread(&self, place: &TopicPartition, offset: i64) -> Option<Position> {
+    pub(super) fn unread(&self, place: &TopicPartition, offset: i64) -> Option<PartitionOffset> {
         let ends = self.ends_of(place)?;
         let offset = offset.max(ends.log_start);
         (offset < ends.last_stable).then(|| (place.clone(), offset))
     }
 
     /// Returns what must stay the same for an earlier lookup to remain valid.
-    fn version(&self, place: &TopicPartition, found: NextRecord) -> Version {
+    fn version(&self, place: &TopicPartition, found: NextRecord) -> LookupValidity {
         let end = self.ends_of(place).filter(|_| found == NextRecord::Nothing).map(|ends| ends.last_stable);
         match self.topics.get(&place.topic) {
             Some(TopicState::Exists { id, .. }) => (id.clone(), end),
@@ -66,18 +66,18 @@ impl Cluster {
 }
 
 /// The id of the topic and, if no record was found, the last stable offset.
-type Version = (Option<String>, Option<i64>);
+type LookupValidity = (Option<String>, Option<i64>);
 
-/// The clients, which are created when they are first needed.
+/// The Kafka clients of the snapshot collector, which are created when they are first needed.
 #[derive(Default)]
-pub(super) struct Brokers {
+pub(super) struct BrokerClients {
     monitor: Option<Monitor>,
     times: Option<RecordTimes>,
     /// A partition that does not move is fetched only once.
-    looked_up: HashMap<Position, (NextRecord, Version)>,
+    looked_up: HashMap<PartitionOffset, (NextRecord, LookupValidity)>,
 }
 
-impl Brokers {
+impl BrokerClients {
     /// Closes the clients, which may block while they are dropped.
     pub(super) fn disconnect(&mut self) {
         let clients = std::mem::take(self);
@@ -87,7 +87,11 @@ impl Brokers {
     }
 
     /// Call this after the offsets were read, so that no stored offset is beyond the end of its partition.
-    pub(super) async fn read(&mut self, kafka: &KafkaSection, groups: &[Stored]) -> Result<Cluster, String> {
+    pub(super) async fn read(
+        &mut self,
+        kafka: &KafkaSection,
+        groups: &[StoredGroup],
+    ) -> Result<ClusterView, String> {
         let monitor = match &mut self.monitor {
             Some(monitor) => monitor,
             none => {
@@ -110,14 +114,14 @@ impl Brokers {
     /// Looks up the records at these positions. `group` is shown to the brokers, and is not joined.
     pub(super) async fn read_next_records(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ClusterView,
         group: &str,
-        wanted: BTreeSet<Position>,
+        wanted: BTreeSet<PartitionOffset>,
     ) {
         self.looked_up.retain(|position, (found, version)| {
             wanted.contains(position) && cluster.version(&position.0, *found) == *version
         });
-        let missing: Vec<Position> =
+        let missing: Vec<PartitionOffset> =
             wanted.into_iter().filter(|at| !self.looked_up.contains_key(at)).collect();
         if !missing.is_empty()
             && let Some(mut times) = self.times.take().or_else(|| self.connect_consumer(group))
@@ -140,12 +144,12 @@ impl Brokers {
 }
 
 /// A consumer has one position in each partition, so groups that share a partition need several passes.
-fn look_up(times: &mut RecordTimes, mut missing: Vec<Position>) -> Vec<(Position, NextRecord)> {
+fn look_up(times: &mut RecordTimes, mut missing: Vec<PartitionOffset>) -> Vec<(PartitionOffset, NextRecord)> {
     let deadline = Instant::now() + TIMESTAMPS_LIMIT;
     let mut found = Vec::new();
     while !missing.is_empty() && Instant::now() < deadline {
         let mut taken = BTreeSet::new();
-        let (pass, later): (Vec<Position>, _) =
+        let (pass, later): (Vec<PartitionOffset>, _) =
             missing.into_iter().partition(|(place, _)| taken.insert(place.clone()));
         let mut records = times.read(&pass, deadline.saturating_duration_since(Instant::now()));
         found.extend(pass.into_iter().filter_map(|at| records.remove(&at.0).map(|next| (at, next))));
@@ -154,12 +158,12 @@ fn look_up(times: &mut RecordTimes, mut missing: Vec<Position>) -> Vec<(Position
     found
 }
 
-async fn describe(monitor: &Monitor, groups: &[Stored]) -> Result<Cluster, MonitorError> {
-    let mut found = Cluster::default();
+async fn describe(monitor: &Monitor, groups: &[StoredGroup]) -> Result<ClusterView, MonitorError> {
+    let mut found = ClusterView::default();
     for stored in groups {
         let Some(rows) = &stored.rows else { continue };
         let mut topics: BTreeSet<Arc<str>> = rows.iter().map(|row| Arc::clone(&row.place.topic)).collect();
-        if let Some(section) = stored.section.as_ref().filter(|_| stored.kind != Kind::Consumer) {
+        if let Some(section) = stored.section.as_ref().filter(|_| stored.kind != GroupKind::Consumer) {
             topics.extend(cluster::topics(monitor, section).await?);
         }
         found.subscriptions.insert(stored.group.clone(), topics);
@@ -191,7 +195,10 @@ async fn describe(monitor: &Monitor, groups: &[Stored]) -> Result<Cluster, Monit
     Ok(found)
 }
 
-async fn members(monitor: &Monitor, groups: &[Stored]) -> BTreeMap<String, Result<GroupMembers, String>> {
+async fn members(
+    monitor: &Monitor,
+    groups: &[StoredGroup],
+) -> BTreeMap<String, Result<GroupMembers, String>> {
     let names: Vec<String> =
         groups.iter().filter(|stored| !stored.is_unnamed).map(|stored| stored.group.clone()).collect();
     let mut answers = Vec::new();

@@ -11,20 +11,20 @@ use oncesink::metrics::{Live, PartitionSeries};
 use oncesink::store::operator_rules::OffsetMeaning;
 use tokio::time::Instant;
 
-use super::assess::{Assessor, Observation, positions};
-use super::board::Board;
-use super::brokers::Brokers;
-use super::databases::{Source, Stored};
-use super::history::Reading;
-use super::snapshot::{Connection, Kind, Side, Snapshot};
-use crate::commands::Context;
+use super::assess::{RawObservation, SnapshotBuilder, positions};
+use super::brokers::BrokerClients;
+use super::databases::{OffsetsSource, StoredGroup};
+use super::history::LagReading;
+use super::latest_snapshot::LatestSnapshot;
+use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind, StatusSnapshot};
+use crate::commands::CommandContext;
 use crate::output::now_ms;
 
 /// Collecting may take this long when servers answer slowly or not at all.
 const SLOWEST_COLLECTION: Duration = Duration::from_secs(30);
 
 /// Which consumer groups are watched.
-pub(crate) enum Scope {
+pub(crate) enum MonitorScope {
     /// The sinks of this process, each with its consumer group. The database and the brokers are asked
     /// only while the page has a viewer.
     Process(Vec<(String, Arc<LiveSink>)>),
@@ -39,7 +39,7 @@ pub(crate) enum Scope {
     },
 }
 
-impl Scope {
+impl MonitorScope {
     pub(super) fn includes(&self, group: &str) -> bool {
         !matches!(self, Self::Tables { group: Some(only), .. } if only != group)
     }
@@ -63,60 +63,64 @@ impl Scope {
     }
 }
 
-pub(crate) struct Collector {
-    context: Context,
-    scope: Scope,
+pub(crate) struct SnapshotCollector {
+    context: CommandContext,
+    scope: MonitorScope,
     interval: Duration,
-    sources: Vec<Source>,
-    brokers: Brokers,
-    assessor: Assessor,
+    sources: Vec<OffsetsSource>,
+    brokers: BrokerClients,
+    assessor: SnapshotBuilder,
     /// The connections that were down at the last snapshot.
     down: HashSet<String>,
     has_explained_plain_table: bool,
 }
 
-impl Collector {
+impl SnapshotCollector {
     /// Starts the task, which runs until the runtime shuts down.
-    pub(crate) fn spawn(context: Context, scope: Scope, interval: Duration) -> Arc<Board> {
-        let served_by = if matches!(scope, Scope::Process(_)) { "run" } else { "monitor" };
+    pub(crate) fn spawn(
+        context: CommandContext,
+        scope: MonitorScope,
+        interval: Duration,
+    ) -> Arc<LatestSnapshot> {
+        let served_by = if matches!(scope, MonitorScope::Process(_)) { "run" } else { "monitor" };
         let collector = Self {
-            sources: Source::all(&context),
+            sources: OffsetsSource::all(&context),
             context,
             scope,
             interval,
-            brokers: Brokers::default(),
-            assessor: Assessor::new(served_by, interval, interval + SLOWEST_COLLECTION),
+            brokers: BrokerClients::default(),
+            assessor: SnapshotBuilder::new(served_by, interval, interval + SLOWEST_COLLECTION),
             down: HashSet::new(),
             has_explained_plain_table: false,
         };
-        let board = Arc::new(Board::default());
-        tokio::spawn(collector.run(Arc::clone(&board)));
-        board
+        let latest_snapshot = Arc::new(LatestSnapshot::default());
+        tokio::spawn(collector.run(Arc::clone(&latest_snapshot)));
+        latest_snapshot
     }
 
-    async fn run(mut self, board: Arc<Board>) {
+    async fn run(mut self, latest_snapshot: Arc<LatestSnapshot>) {
         loop {
             let next = Instant::now() + self.interval;
-            if matches!(self.scope, Scope::Tables { .. }) || board.is_watched() {
-                board.publish(self.collect().await);
+            if matches!(self.scope, MonitorScope::Tables { .. }) || latest_snapshot.is_watched() {
+                latest_snapshot.publish(self.collect().await);
                 // A slow server gets a pause even if the interval has already passed.
                 tokio::time::sleep_until(next.max(Instant::now() + self.interval / 4)).await;
             } else {
-                board.clear();
+                latest_snapshot.clear();
                 self.idle();
-                let _ = tokio::time::timeout_at(next, board.requested()).await;
+                let _ = tokio::time::timeout_at(next, latest_snapshot.requested()).await;
             }
         }
     }
 
     /// Keeps the charts going with what the process knows anyway, and holds no connection.
     fn idle(&mut self) {
-        self.sources.iter_mut().for_each(Source::disconnect);
+        self.sources.iter_mut().for_each(OffsetsSource::disconnect);
         self.brokers.disconnect();
         let sinks = self.context.config.sinks.iter().filter(|sink| sink.relay().is_none());
         let reading = |sink: &SinkSection| {
             let partitions = self.scope.local_partitions(&sink.group);
-            let reading = Reading {
+            let reading = LagReading {
                 lag: partitions.iter().map(|partition| partition.lag_records).sum(),
                 position: partitions.iter().map(|partition| partition.stored_offset).sum(),
                 partitions: partitions.len(),
@@ -128,10 +132,10 @@ impl Collector {
         self.assessor.add_local_readings(now_ms(), readings);
     }
 
-    async fn collect(&mut self) -> Snapshot {
+    async fn collect(&mut self) -> StatusSnapshot {
         let (context, scope) = (&self.context, &self.scope);
         let reads: Vec<_> = self.sources.iter_mut().map(|source| source.read(context, scope)).collect();
-        let mut seen = Observation::default();
+        let mut seen = RawObservation::default();
         let mut all_contents = join_all(reads).await;
         seen.at_ms = now_ms();
 
@@ -150,7 +154,7 @@ impl Collector {
             seen.dead_letters.extend(contents.dead_letters.into_iter().filter(|found| is_here(&found.group)));
             seen.events.extend(contents.events.into_iter().filter(|event| is_here(&event.group)));
             // A sink that writes to Kafka has no connection of its own, unless reading its offsets fails.
-            if contents.connection.side == Side::Database || !contents.connection.up {
+            if contents.connection.side == ConnectionKind::Database || !contents.connection.up {
                 add_connection(&mut seen.connections, contents.connection);
             }
         }
@@ -159,11 +163,12 @@ impl Collector {
         let answer = self.brokers.read(kafka, &seen.groups).await;
         let (target, error) = (kafka.brokers().to_owned(), answer.as_ref().err().cloned());
         if error.is_some() {
-            seen.connections.retain(|connection| connection.side != Side::Kafka);
+            seen.connections.retain(|connection| connection.side != ConnectionKind::Kafka);
         }
-        seen.connections.insert(0, Connection { side: Side::Kafka, target, up: error.is_none(), error });
+        seen.connections
+            .insert(0, ConnectionStatus { side: ConnectionKind::Kafka, target, up: error.is_none(), error });
         if let Ok(mut cluster) = answer {
-            let unread = |stored: &Stored| {
+            let unread = |stored: &StoredGroup| {
                 let positions = positions(stored, &cluster).into_iter();
                 Vec::from_iter(positions.filter_map(|(place, _, offset)| cluster.unread(&place, offset?)))
             };
@@ -179,8 +184,8 @@ impl Collector {
     }
 
     /// A running sink logs its own outages, so only the monitor logs them here.
-    fn log_changes(&mut self, seen: &Observation) {
-        let Scope::Tables { meaning, .. } = self.scope else { return };
+    fn log_changes(&mut self, seen: &RawObservation) {
+        let MonitorScope::Tables { meaning, .. } = self.scope else { return };
         for connection in &seen.connections {
             let name = format!("{} {}", connection.side.name(), connection.target);
             match &connection.error {
@@ -191,7 +196,9 @@ impl Collector {
                 _ => {}
             }
         }
-        if !self.has_explained_plain_table && seen.groups.iter().any(|stored| stored.kind == Kind::Consumer) {
+        if !self.has_explained_plain_table
+            && seen.groups.iter().any(|stored| stored.kind == GroupKind::Consumer)
+        {
             self.has_explained_plain_table = true;
             tracing::info!(
                 "the offsets table belongs to another consumer; last_offset is taken to be {}",
@@ -206,7 +213,7 @@ impl Collector {
 }
 
 /// Two offsets tables in one database share a connection, which is up only if both can be read.
-fn add_connection(connections: &mut Vec<Connection>, new: Connection) {
+fn add_connection(connections: &mut Vec<ConnectionStatus>, new: ConnectionStatus) {
     match connections.iter_mut().find(|known| known.target == new.target) {
         Some(known) if known.up => *known = new,
         Some(_) => {}

@@ -10,24 +10,24 @@ use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
 use oncesink::{Failure, TopicPartition};
 
-use super::collector::Scope;
-use super::observer::Observer;
-use super::snapshot::{Connection, DeadLetters, Event, Kind, Side};
-use crate::commands::Context;
+use super::collector::MonitorScope;
+use super::observer::StoreObserver;
+use super::snapshot::{ConnectionKind, ConnectionStatus, DeadLetterCount, GroupKind, OperatorEvent};
+use crate::commands::CommandContext;
 
 /// How long a database may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(8);
 
 /// What the database says about one consumer group.
 #[derive(Debug, Default)]
-pub(super) struct Stored {
+pub(super) struct StoredGroup {
     pub(super) group: String,
     /// Whether `group` is only a label, because a plain table does not name its consumer group.
     pub(super) is_unnamed: bool,
     /// The name of the sink or relay in its configuration file.
     pub(super) name: Option<String>,
-    pub(super) kind: Kind,
-    /// Its section in our own configuration file.
+    pub(super) kind: GroupKind,
+    /// The group's section in the configuration file of this process, if it has one.
     pub(super) section: Option<SinkSection>,
     pub(super) target: String,
     /// `None` if the offsets could not be read.
@@ -41,26 +41,26 @@ pub(super) struct Stored {
 }
 
 /// Everything that was read from one offsets table.
-pub(super) struct Contents {
-    pub(super) connection: Connection,
-    pub(super) groups: Vec<Stored>,
-    pub(super) dead_letters: Vec<DeadLetters>,
-    pub(super) events: Vec<Event>,
+pub(super) struct OffsetsTableContents {
+    pub(super) connection: ConnectionStatus,
+    pub(super) groups: Vec<StoredGroup>,
+    pub(super) dead_letters: Vec<DeadLetterCount>,
+    pub(super) events: Vec<OperatorEvent>,
 }
 
 /// One offsets table, or one store of another kind.
-pub(super) struct Source {
+pub(super) struct OffsetsSource {
     /// The sinks and relays that keep their offsets here. The first one says how to connect.
     sinks: Vec<SinkSection>,
-    observer: Option<Box<dyn Observer>>,
+    observer: Option<Box<dyn StoreObserver>>,
     /// The groups of the last answer, which stay on the page while the database is unavailable.
-    known: BTreeMap<String, (Option<String>, Kind, bool)>,
+    known: BTreeMap<String, (Option<String>, GroupKind, bool)>,
 }
 
-impl Source {
-    pub(super) fn all(context: &Context) -> Vec<Self> {
+impl OffsetsSource {
+    pub(super) fn all(context: &CommandContext) -> Vec<Self> {
         let has_table =
-            |sink: &SinkSection| context.registry.of(sink).is_ok_and(|kind| kind.has_offsets_table());
+            |sink: &SinkSection| context.registry.connector(sink).is_ok_and(|kind| kind.has_offsets_table());
         let mut sources: Vec<Self> = Vec::new();
         for sink in &context.config.sinks {
             let is_same = |other: &SinkSection| {
@@ -85,20 +85,25 @@ impl Source {
         }
     }
 
-    pub(super) async fn read(&mut self, context: &Context, scope: &Scope) -> Contents {
+    pub(super) async fn read(
+        &mut self,
+        context: &CommandContext,
+        scope: &MonitorScope,
+    ) -> OffsetsTableContents {
         let answer = tokio::time::timeout(TIMEOUT, self.survey(context, scope)).await;
         let answer = answer.unwrap_or_else(|_| Err(no_answer()));
         let first = &self.sinks[0];
-        let side = if first.target.cluster().is_some() { Side::Kafka } else { Side::Database };
+        let side =
+            if first.target.cluster().is_some() { ConnectionKind::Kafka } else { ConnectionKind::Database };
         let error = answer.as_ref().err().cloned();
-        let connection = Connection { side, target: first.target.shown(), up: error.is_none(), error };
+        let connection = ConnectionStatus { side, target: first.target.shown(), up: error.is_none(), error };
         let (mut dead_letters, mut events) = (Vec::new(), Vec::new());
         let (mut recorded, mut pauses) = (BTreeMap::new(), BTreeMap::new());
         let mut groups = match answer {
             Ok(mut survey) => {
                 (recorded, pauses) =
                     (std::mem::take(&mut survey.recorded), std::mem::take(&mut survey.pauses));
-                dead_letters.extend(survey.dead_letters.iter().map(|found| DeadLetters {
+                dead_letters.extend(survey.dead_letters.iter().map(|found| DeadLetterCount {
                     group: found.group.clone(),
                     topic: found.topic.clone(),
                     reason: found.reason.clone(),
@@ -120,7 +125,7 @@ impl Source {
                 stored.rows.get_or_insert_default();
             }
             if let Some(relay) = sink.relay() {
-                stored.kind = Kind::Relay;
+                stored.kind = GroupKind::Relay;
                 if let Some(observer) = &self.observer {
                     let backlog = tokio::time::timeout(TIMEOUT, observer.backlog(&relay.outbox)).await;
                     let backlog = backlog.map(|found| found.map_err(|failure| failure.to_string()));
@@ -128,63 +133,64 @@ impl Source {
                 }
             }
         }
-        if matches!(scope, Scope::Process(_)) {
+        if matches!(scope, MonitorScope::Process(_)) {
             groups.retain(|_, stored| stored.section.is_some());
             dead_letters.retain(|found| groups.contains_key(&found.group));
             events.retain(|event| groups.contains_key(&event.group));
         }
-        let remember = |(group, stored): (&String, &Stored)| {
+        let remember = |(group, stored): (&String, &StoredGroup)| {
             (group.clone(), (stored.name.clone(), stored.kind, stored.is_unnamed))
         };
         self.known = groups.iter().map(remember).collect();
         let target = &connection.target;
-        let groups = groups.into_iter().map(|(group, stored)| Stored {
+        let groups = groups.into_iter().map(|(group, stored)| StoredGroup {
             recorded: recorded.remove(&group).unwrap_or_default(),
             pauses: pauses.remove(&group).unwrap_or_default(),
             group,
             target: target.clone(),
             ..stored
         });
-        Contents { groups: groups.collect(), connection, dead_letters, events }
+        OffsetsTableContents { groups: groups.collect(), connection, dead_letters, events }
     }
 
-    async fn survey(&mut self, context: &Context, scope: &Scope) -> Result<Survey, String> {
+    async fn survey(&mut self, context: &CommandContext, scope: &MonitorScope) -> Result<Survey, String> {
         let sink = &self.sinks[0];
         let observer = match &mut self.observer {
             Some(observer) => observer,
             none => {
-                let kind = context.registry.of(sink).map_err(|failed| failed.message)?;
+                let kind = context.registry.connector(sink).map_err(|failed| failed.message)?;
                 none.insert(kind.observer(sink).map_err(|failure: Failure| failure.to_string())?)
             }
         };
         let only = match scope {
-            Scope::Process(_) => (self.sinks.len() == 1).then_some(sink.group.as_str()),
-            Scope::Tables { group, .. } => group.as_deref(),
+            MonitorScope::Process(_) => (self.sinks.len() == 1).then_some(sink.group.as_str()),
+            MonitorScope::Tables { group, .. } => group.as_deref(),
         };
         match (observer.survey(only).await, scope) {
-            (Err(CommandError::Unsupported(_)), Scope::Process(_)) => Ok(own_partitions(sink, scope)),
+            (Err(CommandError::Unsupported(_)), MonitorScope::Process(_)) => Ok(own_partitions(sink, scope)),
             (survey, _) => survey.map_err(|error| error.to_string()),
         }
     }
 
-    fn known_groups(&self) -> BTreeMap<String, Stored> {
-        let stored = |(name, kind, is_unnamed)| Stored { name, kind, is_unnamed, ..Stored::default() };
+    fn known_groups(&self) -> BTreeMap<String, StoredGroup> {
+        let stored =
+            |(name, kind, is_unnamed)| StoredGroup { name, kind, is_unnamed, ..StoredGroup::default() };
         self.known.iter().map(|(group, known)| (group.clone(), stored(known.clone()))).collect()
     }
 
-    fn groups_of(&self, survey: Survey, scope: &Scope) -> BTreeMap<String, Stored> {
-        let mut groups: BTreeMap<String, Stored> = BTreeMap::new();
+    fn groups_of(&self, survey: Survey, scope: &MonitorScope) -> BTreeMap<String, StoredGroup> {
+        let mut groups: BTreeMap<String, StoredGroup> = BTreeMap::new();
         for row in survey.rows.into_iter().filter(|row| scope.includes(&row.group)) {
             let stored = groups.entry(row.group.clone()).or_default();
             if row.place.topic.starts_with(LEDGER_PREFIX) {
-                stored.kind = Kind::Relay;
+                stored.kind = GroupKind::Relay;
             }
             // The column holds `NAME: TARGET`.
             let name = row.sink.as_deref().and_then(|sink| sink.split_once(": "));
             stored.name = stored.name.take().or(name.map(|(name, _)| name.to_owned()));
             stored.rows.get_or_insert_default().push(row);
         }
-        let Scope::Tables { group: named, meaning, .. } = scope else { return groups };
+        let MonitorScope::Tables { group: named, meaning, .. } = scope else { return groups };
         let mut seen = BTreeSet::new();
         for row in survey.plain_rows {
             let named = row.group.as_ref().or(named.as_ref());
@@ -192,7 +198,7 @@ impl Source {
             // A plain table may lack a primary key, and a series must not appear twice.
             if seen.insert((group.clone(), row.place.clone())) {
                 let stored = groups.entry(group.clone()).or_default();
-                (stored.kind, stored.is_unnamed) = (Kind::Consumer, named.is_none());
+                (stored.kind, stored.is_unnamed) = (GroupKind::Consumer, named.is_none());
                 let offset = row.offset.saturating_add(meaning.shortfall()).max(0);
                 stored.rows.get_or_insert_default().push(bare_row(group, row.place, offset, "running"));
             }
@@ -206,7 +212,7 @@ fn no_answer() -> String {
 }
 
 /// A store without `status` cannot list its offsets, so only the partitions of this process are known.
-fn own_partitions(sink: &SinkSection, scope: &Scope) -> Survey {
+fn own_partitions(sink: &SinkSection, scope: &MonitorScope) -> Survey {
     let mut survey = Survey::default();
     for series in scope.local_partitions(&sink.group) {
         let place = TopicPartition::new(series.topic, series.partition);

@@ -2,13 +2,13 @@
 
 use oncesink::store::controls;
 
-use super::snapshot::Event;
+use super::snapshot::OperatorEvent;
 
 /// Similar events that follow each other within this time are taken to come from one command.
 const ONE_COMMAND_MS: i64 = 3000;
 
 /// Combines the events of each command into one. The input and the output have the newest first.
-pub(super) fn combined(events: &[controls::Event]) -> Vec<Event> {
+pub(super) fn combined(events: &[controls::Event]) -> Vec<OperatorEvent> {
     let mut commands: Vec<Vec<&controls::Event>> = Vec::new();
     for event in events {
         match commands.iter_mut().rfind(|command| belongs_to(event, command)) {
@@ -29,7 +29,7 @@ fn belongs_to(event: &controls::Event, command: &[&controls::Event]) -> bool {
         && command.iter().all(|other| (&other.topic, other.partition) != (&event.topic, event.partition))
 }
 
-fn summary(command: &[&controls::Event]) -> Option<Event> {
+fn summary(command: &[&controls::Event]) -> Option<OperatorEvent> {
     let (newest, is_combined) = (command.first()?, command.len() > 1);
     let topic = newest.topic.as_ref().filter(|_| command.iter().all(|event| event.topic == newest.topic));
     let place = match (topic, newest.partition) {
@@ -37,7 +37,7 @@ fn summary(command: &[&controls::Event]) -> Option<Event> {
         (Some(topic), _) => topic.clone(),
         (None, _) => newest.group.clone(),
     };
-    Some(Event {
+    Some(OperatorEvent {
         at_ms: newest.at_ms,
         group: newest.group.clone(),
         place,

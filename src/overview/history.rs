@@ -2,12 +2,12 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::snapshot::{Point, Trend};
+use super::snapshot::{HistoryPoint, LagTrend};
 
 pub(crate) const KEPT_MS: i64 = 10 * 60_000;
 /// Throughput is averaged over this time, because offsets advance in batches.
 const RATE_MS: i64 = 10_000;
-/// The trend is taken from this much time.
+/// The length of the period from which the trend of the lag is derived.
 const TREND_MS: i64 = 30_000;
 /// A lag must have been observed for this long before it counts as not falling.
 const NOT_FALLING_MS: i64 = 20_000;
@@ -19,7 +19,7 @@ const IN_FLIGHT_SECONDS: f64 = 3.0;
 
 /// One measurement of a consumer group.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Reading {
+pub(super) struct LagReading {
     pub(super) lag: Option<i64>,
     /// The sum of the stored offsets. A relay has none, because its offsets do not count events.
     pub(super) position: Option<i64>,
@@ -30,11 +30,11 @@ pub(super) struct Reading {
 }
 
 #[derive(Default)]
-pub(super) struct History(VecDeque<(i64, HashMap<String, Reading>)>);
+pub(super) struct LagHistory(VecDeque<(i64, HashMap<String, LagReading>)>);
 
-impl History {
+impl LagHistory {
     /// Adds the readings of all consumer groups.
-    pub(super) fn add(&mut self, at_ms: i64, readings: HashMap<String, Reading>) {
+    pub(super) fn add(&mut self, at_ms: i64, readings: HashMap<String, LagReading>) {
         // The second condition applies after the clock was set back.
         self.0.retain(|(then, _)| at_ms - then <= KEPT_MS && *then < at_ms);
         self.0.push_back((at_ms, readings));
@@ -42,12 +42,12 @@ impl History {
 
     /// Returns one point for each time. A local reading is used only if the process had all partitions of the
     /// group, so that a chart never shows a part of the group as the whole.
-    pub(super) fn points(&self, group: &str, partitions: usize) -> Vec<Point> {
-        let covers_group = |reading: &&Reading| !reading.is_local || reading.partitions == partitions;
-        let readings: Vec<(i64, Reading)> = (self.0.iter())
+    pub(super) fn points(&self, group: &str, partitions: usize) -> Vec<HistoryPoint> {
+        let covers_group = |reading: &&LagReading| !reading.is_local || reading.partitions == partitions;
+        let readings: Vec<(i64, LagReading)> = (self.0.iter())
             .map(|(at, all)| (*at, all.get(group).filter(covers_group).copied().unwrap_or_default()))
             .collect();
-        let point = |(index, (at_ms, reading)): (usize, &(i64, Reading))| Point {
+        let point = |(index, (at_ms, reading)): (usize, &(i64, LagReading))| HistoryPoint {
             at_ms: *at_ms,
             lag_records: reading.lag,
             records_per_second: rate(&readings[..=index]),
@@ -57,7 +57,7 @@ impl History {
 }
 
 /// Returns the throughput at the last reading. It is not measured across a gap, a new partition or a rewind.
-fn rate(readings: &[(i64, Reading)]) -> Option<f64> {
+fn rate(readings: &[(i64, LagReading)]) -> Option<f64> {
     let ((now, last), earlier) = readings.split_last()?;
     let end = last.position?;
     let (mut since, mut start) = (*now, end);
@@ -80,13 +80,13 @@ pub(super) fn is_behind(lag: i64, lag_seconds: Option<f64>) -> bool {
 }
 
 /// Returns the trend at the last point, and the seconds until the lag is gone if it is falling.
-pub(super) fn trend(points: &[Point], lag_seconds: Option<f64>) -> (Trend, Option<f64>) {
+pub(super) fn trend(points: &[HistoryPoint], lag_seconds: Option<f64>) -> (LagTrend, Option<f64>) {
     let Some((last, lag)) = points.last().and_then(|last| Some((last, last.lag_records?))) else {
-        return (Trend::Unknown, None);
+        return (LagTrend::Unknown, None);
     };
     let in_flight = last.records_per_second.unwrap_or(0.0) * IN_FLIGHT_SECONDS;
     if !is_behind(lag, lag_seconds) || lag as f64 <= in_flight {
-        return (Trend::CaughtUp, None);
+        return (LagTrend::CaughtUp, None);
     }
     let mut recent: Vec<(i64, i64)> = Vec::new();
     for point in points.iter().rev() {
@@ -102,11 +102,11 @@ pub(super) fn trend(points: &[Point], lag_seconds: Option<f64>) -> (Trend, Optio
     let had_backlog = observed >= NOT_FALLING_MS && oldest.saturating_mul(2) >= lag;
     if peak > lag && !(had_backlog && oldest <= lag) {
         let seconds = lag as f64 * peak_age as f64 / 1000.0 / (peak - lag) as f64;
-        (Trend::CatchingUp, Some(seconds.ceil()))
+        (LagTrend::CatchingUp, Some(seconds.ceil()))
     } else if had_backlog || (observed >= TREND_MS && is_behind(0, lag_seconds)) {
-        (Trend::NotCatchingUp, None)
+        (LagTrend::NotCatchingUp, None)
     } else {
-        (Trend::Behind, None)
+        (LagTrend::Behind, None)
     }
 }
 
@@ -114,8 +114,8 @@ pub(super) fn trend(points: &[Point], lag_seconds: Option<f64>) -> (Trend, Optio
 mod tests {
     use super::*;
 
-    fn lags(lags: &[i64]) -> Vec<Point> {
-        let point = |(nth, lag): (i64, &i64)| Point {
+    fn lags(lags: &[i64]) -> Vec<HistoryPoint> {
+        let point = |(nth, lag): (i64, &i64)| HistoryPoint {
             at_ms: nth * 10_000,
             lag_records: Some(*lag),
             records_per_second: Some(100.0),
@@ -126,27 +126,27 @@ mod tests {
     #[test]
     fn the_time_to_catch_up_comes_from_how_fast_the_lag_falls() {
         for (history, expected) in [
-            (&[][..], (Trend::Unknown, None)),
-            (&[0, 900], (Trend::CaughtUp, None)),
-            (&[5000], (Trend::Behind, None)),
-            (&[8000, 7000, 6000], (Trend::CatchingUp, Some(60.0))),
-            (&[0, 0, 9000, 8000], (Trend::CatchingUp, Some(80.0))),
-            (&[0, 0, 0, 9000], (Trend::Behind, None)),
-            (&[5000, 5000, 5000], (Trend::NotCatchingUp, None)),
-            (&[5000, 7000, 9000, 8900], (Trend::NotCatchingUp, None)),
+            (&[][..], (LagTrend::Unknown, None)),
+            (&[0, 900], (LagTrend::CaughtUp, None)),
+            (&[5000], (LagTrend::Behind, None)),
+            (&[8000, 7000, 6000], (LagTrend::CatchingUp, Some(60.0))),
+            (&[0, 0, 9000, 8000], (LagTrend::CatchingUp, Some(80.0))),
+            (&[0, 0, 0, 9000], (LagTrend::Behind, None)),
+            (&[5000, 5000, 5000], (LagTrend::NotCatchingUp, None)),
+            (&[5000, 7000, 9000, 8900], (LagTrend::NotCatchingUp, None)),
         ] {
             assert_eq!(trend(&lags(history), None), expected, "{history:?}");
         }
-        assert_eq!(trend(&lags(&[400, 400, 400]), Some(90.0)).0, Trend::NotCatchingUp);
+        assert_eq!(trend(&lags(&[400, 400, 400]), Some(90.0)).0, LagTrend::NotCatchingUp);
     }
 
     #[test]
     fn throughput_is_not_measured_across_a_rewind_or_from_a_part_of_the_group() {
-        let mut history = History::default();
+        let mut history = LagHistory::default();
         let readings =
             [(100, 2, true), (300, 2, true), (350, 1, true), (500, 2, false), (0, 2, false), (50, 2, false)];
         for (second, (position, partitions, is_local)) in (0..).zip(readings) {
-            let reading = Reading { lag: Some(7), position: Some(position), partitions, is_local };
+            let reading = LagReading { lag: Some(7), position: Some(position), partitions, is_local };
             history.add(second * 1000, HashMap::from([("g".to_owned(), reading)]));
         }
         let points = history.points("g", 2);

@@ -14,7 +14,7 @@ use crate::operated::Operated;
 /// Reads a store without changing it.
 #[doc(hidden)]
 #[async_trait]
-pub trait Observer: Send + Sync {
+pub trait StoreObserver: Send + Sync {
     /// Reads the offsets of one consumer group, or of all groups that the store can see.
     async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError>;
 
@@ -25,7 +25,7 @@ pub trait Observer: Send + Sync {
 }
 
 #[async_trait]
-impl Observer for Postgres {
+impl StoreObserver for Postgres {
     async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
@@ -36,7 +36,7 @@ impl Observer for Postgres {
 }
 
 #[async_trait]
-impl Observer for Mysql {
+impl StoreObserver for Mysql {
     async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
@@ -47,20 +47,20 @@ impl Observer for Mysql {
 }
 
 #[async_trait]
-impl Observer for Sqlite {
+impl StoreObserver for Sqlite {
     async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 }
 
 /// Any other store, which knows only the offsets of its own consumer group.
-pub(crate) struct OwnGroup<S> {
+pub(crate) struct SingleGroupObserver<S> {
     pub(crate) store: S,
     pub(crate) group: String,
 }
 
 #[async_trait]
-impl<S: Operated> Observer for OwnGroup<S> {
+impl<S: Operated> StoreObserver for SingleGroupObserver<S> {
     async fn survey(&self, _: Option<&str>) -> Result<Survey, CommandError> {
         let mut survey = Survey::default();
         survey.rows = self.store.status(&self.group).await?;

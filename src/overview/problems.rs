@@ -5,35 +5,37 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink::kafka::TopicState;
 use oncesink::{TopicPartition, command_hints};
 
-use super::assess::Stalls;
-use super::brokers::Cluster;
-use super::databases::Stored;
-use super::snapshot::{Connection, Level, Partition, Problem, Side, Sink, Trend};
-use super::wording::{counted, grouped};
-use crate::diagnosis::pauses::WidePause;
-use crate::diagnosis::{Advice, State};
+use super::assess::ProcessStalls;
+use super::brokers::ClusterView;
+use super::databases::StoredGroup;
+use super::snapshot::{
+    ConnectionKind, ConnectionStatus, LagTrend, PartitionStatus, Severity, SinkStatus, StatusProblem,
+};
+use crate::diagnosis::pauses::TopicOrSinkPause;
+use crate::diagnosis::{PartitionState, SuggestedCommand};
+use crate::output::{counted, grouped};
 
 /// How many partitions are listed one by one before a shorter form is used.
 const LISTED: usize = 3;
 const PLACES_IN_A_COMMAND: usize = 12;
 
-pub(super) fn of_connections(connections: &[Connection]) -> Vec<Problem> {
-    let problem = |connection: &Connection| Problem {
-        level: Level::Critical,
+pub(super) fn of_connections(connections: &[ConnectionStatus]) -> Vec<StatusProblem> {
+    let problem = |connection: &ConnectionStatus| StatusProblem {
+        level: Severity::Critical,
         title: format!("Cannot read from {}, so the lag is unknown", connection.target),
         reason: connection.error.clone(),
-        ..Problem::default()
+        ..StatusProblem::default()
     };
     connections.iter().filter(|connection| !connection.up).map(problem).collect()
 }
 
 /// `cluster` is `None` if the brokers did not answer, and `stalls` if the sink does not run in this process.
 pub(super) fn of_sink(
-    sink: &Sink,
-    stored: &Stored,
-    cluster: Option<&Cluster>,
-    stalls: Option<&Stalls>,
-) -> Vec<Problem> {
+    sink: &SinkStatus,
+    stored: &StoredGroup,
+    cluster: Option<&ClusterView>,
+    stalls: Option<&ProcessStalls>,
+) -> Vec<StatusProblem> {
     let mut problems = of_states(sink, cluster);
     problems.extend(of_pauses(sink));
     if let Some(cluster) = cluster {
@@ -48,44 +50,44 @@ pub(super) fn of_sink(
         (None, Some(cluster)) => problems.extend(of_missing_topics(sink, cluster)),
         (None, None) => {}
     }
-    if problems.is_empty() && sink.flow.trend == Trend::NotCatchingUp {
+    if problems.is_empty() && sink.flow.trend == LagTrend::NotCatchingUp {
         let lag = grouped(sink.flow.lag_records.unwrap_or(0));
         let reason = format!(
             "the lag is {lag} and is not falling. Records arrive at least as fast as they are written"
         );
         problems.push(warning("The lag is not falling".to_owned(), &reason, Vec::new()));
     }
-    problems.into_iter().map(|problem| Problem { sink: Some(sink.name.clone()), ..problem }).collect()
+    problems.into_iter().map(|problem| StatusProblem { sink: Some(sink.name.clone()), ..problem }).collect()
 }
 
-fn warning(title: String, reason: &str, partitions: Vec<String>) -> Problem {
-    Problem {
-        level: Level::Warning,
+fn warning(title: String, reason: &str, partitions: Vec<String>) -> StatusProblem {
+    StatusProblem {
+        level: Severity::Warning,
         title,
         reason: Some(reason.to_owned()),
         partitions,
-        ..Problem::default()
+        ..StatusProblem::default()
     }
 }
 
-fn obstacle(title: String, reason: &str, partitions: Vec<String>) -> Problem {
-    Problem { is_obstacle: true, ..warning(title, reason, partitions) }
+fn obstacle(title: String, reason: &str, partitions: Vec<String>) -> StatusProblem {
+    StatusProblem { is_obstacle: true, ..warning(title, reason, partitions) }
 }
 
 /// Returns the pauses that no partition shows, because they only apply to partitions that appear later.
-fn of_pauses(sink: &Sink) -> Vec<Problem> {
-    let is_shown = |pause: &WidePause| {
+fn of_pauses(sink: &SinkStatus) -> Vec<StatusProblem> {
+    let is_shown = |pause: &TopicOrSinkPause| {
         sink.partitions.iter().any(|partition| pause.is_ended_by(partition.advice.as_ref()))
     };
-    let problems = sink.pauses.iter().filter(|pause| !is_shown(pause)).map(|pause| Problem {
-        level: Level::Notice,
+    let problems = sink.pauses.iter().filter(|pause| !is_shown(pause)).map(|pause| StatusProblem {
+        level: Severity::Notice,
         title: match &pause.topic {
             Some(topic) => format!("Topic {topic} is paused for new partitions"),
             None => "The sink is paused for new partitions".to_owned(),
         },
         reason: Some(pause.reason.clone()),
         fixes: vec![pause.advice("To end the pause")],
-        ..Problem::default()
+        ..StatusProblem::default()
     });
     problems.collect()
 }
@@ -94,55 +96,56 @@ fn of_pauses(sink: &Sink) -> Vec<Problem> {
 fn subject(partitions: &[String]) -> String {
     match partitions {
         [only] => only.clone(),
-        _ => counted(partitions.len() as i64, "partition"),
+        _ => counted(grouped(partitions.len() as i64), "partition"),
     }
 }
 
-fn sentence(subject: &str, count: usize, state: State) -> String {
+fn sentence(subject: &str, count: usize, state: PartitionState) -> String {
     let (is, has) = if count == 1 { ("is", "has") } else { ("are", "have") };
     match state {
-        State::NoProcess | State::NoTopic => format!("{subject} {has} {state}"),
-        State::Unknown => format!("The state of {subject} is unknown"),
-        State::Claiming => format!("{subject} {is} being claimed"),
+        PartitionState::NoProcess | PartitionState::NoTopic => format!("{subject} {has} {state}"),
+        PartitionState::Unknown => format!("The state of {subject} is unknown"),
+        PartitionState::Claiming => format!("{subject} {is} being claimed"),
         _ => format!("{subject} {is} {state}"),
     }
 }
 
-fn of_states(sink: &Sink, cluster: Option<&Cluster>) -> Vec<Problem> {
+fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProblem> {
     let members_error = cluster.and_then(|cluster| cluster.members.get(&sink.group)?.as_ref().err());
-    let mut similar: BTreeMap<(State, Option<&String>), Vec<&Partition>> = BTreeMap::new();
-    for partition in sink.partitions.iter().filter(|partition| partition.level > Level::Ok) {
+    let mut similar: BTreeMap<(PartitionState, Option<&String>), Vec<&PartitionStatus>> = BTreeMap::new();
+    for partition in sink.partitions.iter().filter(|partition| partition.level > Severity::Ok) {
         let reason = match partition.state {
-            // The connection is the problem.
-            State::Unknown if cluster.is_none() => continue,
-            State::Unknown => members_error.or(partition.state_reason.as_ref()),
+            // The failed connection to Kafka is already reported as a problem of its own.
+            PartitionState::Unknown if cluster.is_none() => continue,
+            PartitionState::Unknown => members_error.or(partition.state_reason.as_ref()),
             _ => partition.state_reason.as_ref(),
         };
         similar.entry((partition.state, reason)).or_default().push(partition);
     }
-    let problem = |((state, reason), affected): ((State, Option<&String>), Vec<&Partition>)| {
-        let partitions: Vec<String> = affected.iter().map(|partition| partition.name()).collect();
-        Problem {
-            level: Level::of(state),
-            sink: None,
-            title: sentence(&subject(&partitions), partitions.len(), state),
-            reason: reason.cloned(),
-            fixes: fixes(sink, &affected),
-            is_obstacle: false,
-            partitions,
-        }
-    };
+    let problem =
+        |((state, reason), affected): ((PartitionState, Option<&String>), Vec<&PartitionStatus>)| {
+            let partitions: Vec<String> = affected.iter().map(|partition| partition.name()).collect();
+            StatusProblem {
+                level: Severity::of(state),
+                sink: None,
+                title: sentence(&subject(&partitions), partitions.len(), state),
+                reason: reason.cloned(),
+                fixes: fixes(sink, &affected),
+                is_obstacle: false,
+                partitions,
+            }
+        };
     similar.into_iter().map(problem).collect()
 }
 
 /// Returns the commands for partitions that have the same problem, without listing one for each of many.
-fn fixes(sink: &Sink, affected: &[&Partition]) -> Vec<Advice> {
+fn fixes(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Vec<SuggestedCommand> {
     let Some(first) = affected.first() else { return Vec::new() };
     if affected.iter().all(|partition| partition.advice == first.advice) {
         return first.advice.iter().chain(&first.alternatives).cloned().collect();
     }
     let places = places(sink, affected);
-    let shared = |partition: &Partition| {
+    let shared = |partition: &PartitionStatus| {
         let all = partition.advice.iter().chain(&partition.alternatives);
         Vec::from_iter(all.filter_map(|advice| advice.for_places(&places)))
     };
@@ -152,32 +155,37 @@ fn fixes(sink: &Sink, affected: &[&Partition]) -> Vec<Advice> {
             return together;
         }
     }
-    let mut fixes: Vec<Advice> = affected.iter().filter_map(|partition| partition.advice.clone()).collect();
+    let mut fixes: Vec<SuggestedCommand> =
+        affected.iter().filter_map(|partition| partition.advice.clone()).collect();
     fixes.dedup();
     if fixes.len() > LISTED {
         fixes.truncate(1);
-        fixes.push(Advice::new("To list the commands for the others", command_hints::command("status")));
+        fixes.push(SuggestedCommand::new(
+            "To list the commands for the others",
+            command_hints::command("status"),
+        ));
     }
     fixes
 }
 
 /// Names the partitions for `resume`. A topic stands for many of its partitions, unless resuming the topic
 /// would also end another stop or pause.
-fn places(sink: &Sink, affected: &[&Partition]) -> Vec<String> {
+fn places(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Vec<String> {
     let mut topics: BTreeMap<&String, Vec<String>> = BTreeMap::new();
     for partition in affected {
         topics.entry(&partition.topic).or_default().push(partition.name());
     }
     let places = topics.into_iter().flat_map(|(topic, names)| {
         let of_topic = sink.partitions.iter().filter(|partition| partition.topic == *topic);
-        let halted = of_topic.filter(|partition| matches!(partition.state, State::Stopped | State::Paused));
+        let halted = of_topic
+            .filter(|partition| matches!(partition.state, PartitionState::Stopped | PartitionState::Paused));
         let is_all = halted.count() == names.len() && sink.pauses.is_empty();
         if is_all && names.len() > LISTED { vec![topic.clone()] } else { names }
     });
     places.collect()
 }
 
-fn of_unknown_lag(sink: &Sink, cluster: &Cluster) -> Vec<Problem> {
+fn of_unknown_lag(sink: &SinkStatus, cluster: &ClusterView) -> Vec<StatusProblem> {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for partition in sink.partitions.iter().filter(|partition| partition.lag_records.is_none()) {
         let place = TopicPartition::new(partition.topic.as_str(), partition.partition);
@@ -195,7 +203,7 @@ fn of_unknown_lag(sink: &Sink, cluster: &Cluster) -> Vec<Problem> {
 }
 
 /// Returns the configured topics that have neither partitions nor stored offsets.
-fn of_missing_topics(sink: &Sink, cluster: &Cluster) -> Vec<Problem> {
+fn of_missing_topics(sink: &SinkStatus, cluster: &ClusterView) -> Vec<StatusProblem> {
     let shown: BTreeSet<&str> = sink.partitions.iter().map(|partition| partition.topic.as_str()).collect();
     let topics = cluster.subscriptions.get(&sink.group).into_iter().flatten();
     let problems = topics.filter(|topic| !shown.contains(&***topic)).map(|topic| {
@@ -209,7 +217,7 @@ fn of_missing_topics(sink: &Sink, cluster: &Cluster) -> Vec<Problem> {
 }
 
 /// Returns what this process reports, except for partitions that already have a problem.
-fn of_stalls(stalls: &Stalls, known: &[Problem]) -> Vec<Problem> {
+fn of_stalls(stalls: &ProcessStalls, known: &[StatusProblem]) -> Vec<StatusProblem> {
     let known: BTreeSet<&String> = known.iter().flat_map(|problem| &problem.partitions).collect();
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (place, reason) in stalls {
@@ -221,7 +229,9 @@ fn of_stalls(stalls: &Stalls, known: &[Problem]) -> Vec<Problem> {
     let problem = |(reason, partitions): (&str, Vec<String>)| {
         let title = match partitions.len() {
             0 => "This process is blocked".to_owned(),
-            count => format!("{} in this process", sentence(&subject(&partitions), count, State::Blocked)),
+            count => {
+                format!("{} in this process", sentence(&subject(&partitions), count, PartitionState::Blocked))
+            }
         };
         obstacle(title, reason, partitions)
     };
@@ -230,35 +240,36 @@ fn of_stalls(stalls: &Stalls, known: &[Problem]) -> Vec<Problem> {
 
 /// Returns the level and the headline of the page. `problems` must be sorted by their level.
 pub(super) fn summary(
-    connections: &[Connection],
-    sinks: &[Sink],
-    problems: &[Problem],
-    trend: Trend,
-) -> (Level, String) {
+    connections: &[ConnectionStatus],
+    sinks: &[SinkStatus],
+    problems: &[StatusProblem],
+    trend: LagTrend,
+) -> (Severity, String) {
     let is_down = |side| connections.iter().any(|connection| connection.side == side && !connection.up);
-    let level = problems.first().map_or(Level::Ok, |problem| problem.level);
+    let level = problems.first().map_or(Severity::Ok, |problem| problem.level);
     let partitions = || sinks.iter().flat_map(|sink| &sink.partitions);
-    let mut counts: BTreeMap<State, usize> = BTreeMap::new();
+    let mut counts: BTreeMap<PartitionState, usize> = BTreeMap::new();
     for partition in partitions().filter(|partition| partition.level == level) {
         *counts.entry(partition.state).or_default() += 1;
     }
     // Of equally severe states, the headline names the one that affects the most partitions.
     let worst = counts.into_iter().rev().max_by_key(|(_, count)| *count);
-    let (level, headline) = match (is_down(Side::Kafka), is_down(Side::Database), problems.first()) {
-        (true, true, _) => (level, "Kafka and the database are unavailable"),
-        (true, false, _) => (level, "Kafka is unavailable"),
-        (false, true, _) => (level, "The database is unavailable"),
-        (false, false, Some(first)) => {
-            let Some((state, count)) = worst else { return (level, first.title.clone()) };
-            return (level, sentence(&counted(count as i64, "partition"), count, state));
-        }
-        _ if partitions().next().is_none() => (Level::Notice, "No offset is stored yet"),
-        _ if trend == Trend::CatchingUp => (Level::Notice, "Catching up"),
-        _ if trend == Trend::Behind => (Level::Notice, "Records are waiting"),
-        _ if partitions().all(|partition| partition.state.is_flowing()) => {
-            (Level::Ok, "Everything is flowing")
-        }
-        _ => (Level::Ok, "No problem was found"),
-    };
+    let (level, headline) =
+        match (is_down(ConnectionKind::Kafka), is_down(ConnectionKind::Database), problems.first()) {
+            (true, true, _) => (level, "Kafka and the database are unavailable"),
+            (true, false, _) => (level, "Kafka is unavailable"),
+            (false, true, _) => (level, "The database is unavailable"),
+            (false, false, Some(first)) => {
+                let Some((state, count)) = worst else { return (level, first.title.clone()) };
+                return (level, sentence(&counted(grouped(count as i64), "partition"), count, state));
+            }
+            _ if partitions().next().is_none() => (Severity::Notice, "No offset is stored yet"),
+            _ if trend == LagTrend::CatchingUp => (Severity::Notice, "Catching up"),
+            _ if trend == LagTrend::Behind => (Severity::Notice, "Records are waiting"),
+            _ if partitions().all(|partition| partition.state.is_flowing()) => {
+                (Severity::Ok, "Everything is flowing")
+            }
+            _ => (Severity::Ok, "No problem was found"),
+        };
     (level, headline.to_owned())
 }

@@ -4,12 +4,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::commands::cluster::TopicNow;
-use crate::diagnosis::pauses::WidePause;
-use crate::diagnosis::{Advice, State};
+use crate::commands::cluster::StoredTopicStatus;
+use crate::diagnosis::pauses::TopicOrSinkPause;
+use crate::diagnosis::{PartitionState, SuggestedCommand};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Snapshot {
+pub(crate) struct StatusSnapshot {
     pub(crate) version: String,
     /// `run` or `monitor`.
     pub(crate) served_by: String,
@@ -19,25 +19,25 @@ pub(crate) struct Snapshot {
     pub(crate) interval_ms: u64,
     /// A snapshot that has not been replaced after this time is not served.
     pub(crate) stale_after_ms: u64,
-    pub(crate) level: Level,
+    pub(crate) level: Severity,
     /// The headline of the page.
     pub(crate) summary: String,
-    pub(crate) connections: Vec<Connection>,
+    pub(crate) connections: Vec<ConnectionStatus>,
     /// The most severe problems come first.
-    pub(crate) problems: Vec<Problem>,
+    pub(crate) problems: Vec<StatusProblem>,
     /// The totals of all sinks and relays.
-    pub(crate) flow: Flow,
-    pub(crate) sinks: Vec<Sink>,
+    pub(crate) flow: LagAndThroughput,
+    pub(crate) sinks: Vec<SinkStatus>,
     /// The most frequent reasons come first.
-    pub(crate) dead_letters: Vec<DeadLetters>,
+    pub(crate) dead_letters: Vec<DeadLetterCount>,
     /// The newest events come first.
-    pub(crate) events: Vec<Event>,
+    pub(crate) events: Vec<OperatorEvent>,
 }
 
-/// How much attention something needs.
+/// How much attention a partition, a sink or a problem needs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Level {
+pub(crate) enum Severity {
     #[default]
     Ok,
     Notice,
@@ -45,13 +45,16 @@ pub(crate) enum Level {
     Critical,
 }
 
-impl Level {
-    pub(crate) fn of(state: State) -> Self {
+impl Severity {
+    pub(crate) fn of(state: PartitionState) -> Self {
         match state {
-            State::Running => Self::Ok,
-            State::Paused | State::Rebalancing | State::Claiming => Self::Notice,
-            State::Blocked | State::Stalled | State::NoTopic | State::Unknown => Self::Warning,
-            State::Stopped | State::Refused | State::NoProcess => Self::Critical,
+            PartitionState::Running => Self::Ok,
+            PartitionState::Paused | PartitionState::Rebalancing | PartitionState::Claiming => Self::Notice,
+            PartitionState::Blocked
+            | PartitionState::Stalled
+            | PartitionState::NoTopic
+            | PartitionState::Unknown => Self::Warning,
+            PartitionState::Stopped | PartitionState::Refused | PartitionState::NoProcess => Self::Critical,
         }
     }
 
@@ -67,12 +70,12 @@ impl Level {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Side {
+pub(crate) enum ConnectionKind {
     Kafka,
     Database,
 }
 
-impl Side {
+impl ConnectionKind {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Kafka => "kafka",
@@ -82,8 +85,8 @@ impl Side {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Connection {
-    pub(crate) side: Side,
+pub(crate) struct ConnectionStatus {
+    pub(crate) side: ConnectionKind,
     /// The brokers, or the URL of the database without its user, password and parameters.
     pub(crate) target: String,
     pub(crate) up: bool,
@@ -91,14 +94,14 @@ pub(crate) struct Connection {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Problem {
-    pub(crate) level: Level,
+pub(crate) struct StatusProblem {
+    pub(crate) level: Severity,
     pub(crate) sink: Option<String>,
     pub(crate) title: String,
     pub(crate) reason: Option<String>,
     /// The affected partitions, as `TOPIC/PARTITION`.
     pub(crate) partitions: Vec<String>,
-    pub(crate) fixes: Vec<Advice>,
+    pub(crate) fixes: Vec<SuggestedCommand>,
     /// Whether it keeps a sink from working although the state of no partition shows it.
     pub(crate) is_obstacle: bool,
 }
@@ -106,7 +109,7 @@ pub(crate) struct Problem {
 /// Where the lag is heading. The total of several sinks is the greatest of their trends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Trend {
+pub(crate) enum LagTrend {
     CaughtUp,
     #[default]
     Unknown,
@@ -119,20 +122,20 @@ pub(crate) enum Trend {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Flow {
+pub(crate) struct LagAndThroughput {
     /// For a relay, this is the number of events in its outbox.
     pub(crate) lag_records: Option<i64>,
     /// Whether `lag_records` leaves out partitions whose lag is unknown.
     pub(crate) lag_is_partial: bool,
     pub(crate) lag_seconds: Option<f64>,
     pub(crate) records_per_second: Option<f64>,
-    pub(crate) trend: Trend,
+    pub(crate) trend: LagTrend,
     pub(crate) catch_up_seconds: Option<f64>,
-    pub(crate) history: Vec<Point>,
+    pub(crate) history: Vec<HistoryPoint>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Point {
+pub(crate) struct HistoryPoint {
     pub(crate) at_ms: i64,
     pub(crate) lag_records: Option<i64>,
     pub(crate) records_per_second: Option<f64>,
@@ -140,7 +143,7 @@ pub(crate) struct Point {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Kind {
+pub(crate) enum GroupKind {
     #[default]
     Sink,
     Relay,
@@ -148,27 +151,27 @@ pub(crate) enum Kind {
     Consumer,
 }
 
-/// One consumer group.
+/// The status of one consumer group, which is a sink, a relay or another consumer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Sink {
+pub(crate) struct SinkStatus {
     pub(crate) name: String,
-    pub(crate) kind: Kind,
+    pub(crate) kind: GroupKind,
     pub(crate) group: String,
-    /// Where its offsets are stored.
+    /// The database or cluster in which the group's offsets are stored.
     pub(crate) target: String,
-    pub(crate) level: Level,
+    pub(crate) level: Severity,
     /// The state of the partition that needs the most attention.
-    pub(crate) state: State,
+    pub(crate) state: PartitionState,
     pub(crate) members: Option<usize>,
-    pub(crate) flow: Flow,
-    pub(crate) outbox: Option<Outbox>,
-    pub(crate) pauses: Vec<WidePause>,
+    pub(crate) flow: LagAndThroughput,
+    pub(crate) outbox: Option<OutboxStatus>,
+    pub(crate) pauses: Vec<TopicOrSinkPause>,
     /// The partitions that need attention come first.
-    pub(crate) partitions: Vec<Partition>,
+    pub(crate) partitions: Vec<PartitionStatus>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Outbox {
+pub(crate) struct OutboxStatus {
     pub(crate) table: String,
     pub(crate) waiting_events: i64,
     pub(crate) oldest_event_seconds: Option<i64>,
@@ -176,18 +179,18 @@ pub(crate) struct Outbox {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Partition {
+pub(crate) struct PartitionStatus {
     pub(crate) topic: String,
     pub(crate) partition: i32,
-    pub(crate) level: Level,
-    pub(crate) state: State,
+    pub(crate) level: Severity,
+    pub(crate) state: PartitionState,
     pub(crate) state_reason: Option<String>,
     /// The state in the offsets table. A process that dies cannot update it.
     pub(crate) stored_state: Option<String>,
     pub(crate) stored_state_reason: Option<String>,
-    pub(crate) advice: Option<Advice>,
-    pub(crate) alternatives: Vec<Advice>,
-    pub(crate) topic_now: TopicNow,
+    pub(crate) advice: Option<SuggestedCommand>,
+    pub(crate) alternatives: Vec<SuggestedCommand>,
+    pub(crate) topic_now: StoredTopicStatus,
     pub(crate) stored_offset: Option<i64>,
     pub(crate) high_watermark_offset: Option<i64>,
     pub(crate) lag_records: Option<i64>,
@@ -201,14 +204,14 @@ pub(crate) struct Partition {
     pub(crate) new_dead_letters: i64,
 }
 
-impl Partition {
+impl PartitionStatus {
     pub(crate) fn name(&self) -> String {
         format!("{}/{}", self.topic, self.partition)
     }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct DeadLetters {
+pub(crate) struct DeadLetterCount {
     pub(crate) group: String,
     pub(crate) topic: String,
     pub(crate) reason: String,
@@ -216,7 +219,7 @@ pub(crate) struct DeadLetters {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Event {
+pub(crate) struct OperatorEvent {
     pub(crate) at_ms: i64,
     pub(crate) group: String,
     /// `TOPIC/PARTITION`, `TOPIC`, or the consumer group if the event applies to a whole sink.

@@ -1,21 +1,4 @@
-//! Formats numbers and durations for the status page.
-
-/// Separates thousands with commas.
-pub(crate) fn grouped(number: i64) -> String {
-    let digits = number.unsigned_abs().to_string();
-    let mut text = String::from(if number < 0 { "-" } else { "" });
-    for (position, digit) in digits.chars().enumerate() {
-        if position > 0 && (digits.len() - position).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-pub(crate) fn counted(count: i64, noun: &str) -> String {
-    crate::output::counted(grouped(count), noun)
-}
+//! Formats durations for the status page.
 
 /// Uses at most two units, as in `3 min 20 s`.
 pub(crate) fn duration(seconds: f64) -> String {
@@ -36,8 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_and_durations_are_readable() {
-        assert_eq!([0, 999, 1000, -1_234_567].map(grouped), ["0", "999", "1,000", "-1,234,567"]);
+    fn durations_are_readable() {
         assert_eq!(
             [-3.0, 59.6, 200.0, 610.0, 3900.0, 40_000.0, 260_000.0].map(duration),
             ["0 s", "1 min", "3 min 20 s", "10 min", "1 h 5 min", "11 h", "3 days"]

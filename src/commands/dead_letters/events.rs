@@ -14,15 +14,15 @@ use serde_json::{Value, json};
 
 use super::list::{bytes, cell, columns};
 use crate::arguments::DeadLettersCommand;
-use crate::commands::{Context, at, cluster};
-use crate::exit::{Exit, Failed};
+use crate::commands::{CommandContext, cluster, sink_error};
+use crate::exit::{CliError, Exit};
 
 /// How many of the events that cannot be replayed the text output names.
 const LISTED_MAX: usize = 10;
 
 /// The dead events of one relay that a command line selects.
 pub(super) struct SelectedDeadEvents<'c> {
-    context: &'c Context,
+    context: &'c CommandContext,
     sink: &'c SinkSection,
     relay: &'c RelaySection,
     /// Positions and topics. An empty list selects all events.
@@ -37,7 +37,7 @@ struct ReplayObstacle {
 
 impl<'c> SelectedDeadEvents<'c> {
     /// Returns `None` unless the command names a relay, or the configuration has nothing but one relay.
-    pub(super) fn named_by(context: &'c Context, command: &'c DeadLettersCommand) -> Option<Self> {
+    pub(super) fn named_by(context: &'c CommandContext, command: &'c DeadLettersCommand) -> Option<Self> {
         let words = match command {
             DeadLettersCommand::Show { letter } => letter,
             DeadLettersCommand::List { filter, .. } | DeadLettersCommand::Replay { filter, .. } => {
@@ -57,10 +57,10 @@ impl<'c> SelectedDeadEvents<'c> {
         Some(Self { context, sink, relay: sink.relay()?, selectors })
     }
 
-    pub(super) async fn run(&self, command: &DeadLettersCommand) -> Result<Exit, Failed> {
+    pub(super) async fn run(&self, command: &DeadLettersCommand) -> Result<Exit, CliError> {
         let name = &self.sink.name;
         if let Some(option) = option_for_sinks(command) {
-            return Err(Failed::refused(format!(
+            return Err(CliError::refused(format!(
                 "{name} is a relay, and {option} applies only to sinks. Select dead events by position or by topic"
             )));
         }
@@ -68,7 +68,7 @@ impl<'c> SelectedDeadEvents<'c> {
             DeadLettersCommand::List { limit, .. } => self.list(*limit as usize).await,
             DeadLettersCommand::Show { .. } => self.show().await,
             DeadLettersCommand::Replay { force, .. } => self.replay(*force).await,
-            DeadLettersCommand::Discard(_) => Err(Failed::refused(format!(
+            DeadLettersCommand::Discard(_) => Err(CliError::refused(format!(
                 "{name} is a relay, and its dead events have no status. To give one up, delete its row from \
                  oncesink_dead_events"
             ))),
@@ -76,12 +76,12 @@ impl<'c> SelectedDeadEvents<'c> {
     }
 
     /// Returns all dead events of the relay. A selector that matches none of them is probably a typo.
-    async fn load(&self) -> Result<Vec<DeadEvent>, Failed> {
+    async fn load(&self) -> Result<Vec<DeadEvent>, CliError> {
         let all = self.context.relay(self.sink)?.dead_events(&self.relay.outbox).await;
-        let all = all.map_err(|failure| at(self.sink, failure))?;
+        let all = all.map_err(|failure| sink_error(self.sink, failure))?;
         match self.selectors.iter().find(|word| !all.iter().any(|dead| self.matches(word, dead))) {
             None => Ok(all),
-            Some(word) => Err(Failed::refused(format!(
+            Some(word) => Err(CliError::refused(format!(
                 "{}: {word:?} is neither the position nor the topic of a dead event. See: {}",
                 self.sink.name,
                 command(format_args!("dead-letters list {}", self.sink.name))
@@ -114,7 +114,7 @@ impl<'c> SelectedDeadEvents<'c> {
         })
     }
 
-    async fn list(&self, limit: usize) -> Result<Exit, Failed> {
+    async fn list(&self, limit: usize) -> Result<Exit, CliError> {
         let mut selected = self.load().await?;
         selected.retain(|dead| self.selects(dead));
         let mut counts = BTreeMap::<_, usize>::new();
@@ -136,11 +136,11 @@ impl<'c> SelectedDeadEvents<'c> {
         Ok(Exit::Done)
     }
 
-    async fn show(&self) -> Result<Exit, Failed> {
+    async fn show(&self) -> Result<Exit, CliError> {
         let name = &self.sink.name;
         if !matches!(self.selectors, [word] if word.parse::<i64>().is_ok()) {
             let example = command(format_args!("dead-letters show {name} 17"));
-            return Err(Failed::configuration(format!(
+            return Err(CliError::configuration(format!(
                 "name one dead event by its position, as in: {example}"
             )));
         }
@@ -153,7 +153,8 @@ impl<'c> SelectedDeadEvents<'c> {
             shown["type"] = json!(dead.event.event_type);
             shown["headers"] = json!(dead.event.headers.as_deref().map(bytes));
             shown["key"] = json!(dead.event.aggregate_id.as_deref().map(bytes));
-            shown["value"] = json!(payload.map_err(|failure| at(self.sink, failure))?.as_deref().map(bytes));
+            shown["value"] =
+                json!(payload.map_err(|failure| sink_error(self.sink, failure))?.as_deref().map(bytes));
             let members = ["position", "event_id", "reason", "topic", "type", "headers", "key", "value"];
             blocks.push(members.map(|member| format!("{member:<10} {}\n", cell(&shown, member))).concat());
             events.push(shown);
@@ -162,7 +163,7 @@ impl<'c> SelectedDeadEvents<'c> {
         Ok(Exit::Done)
     }
 
-    async fn replay(&self, force: bool) -> Result<Exit, Failed> {
+    async fn replay(&self, force: bool) -> Result<Exit, CliError> {
         let all = self.load().await?;
         let unusable = self.unusable_topics(&all).await?;
         let (mut rows, mut left) = (Vec::new(), Vec::new());
@@ -184,7 +185,7 @@ impl<'c> SelectedDeadEvents<'c> {
             0
         } else {
             let replayed = self.context.relay(self.sink)?.replay(&self.relay.outbox, &rows).await;
-            replayed.map_err(|failure| at(self.sink, failure))?
+            replayed.map_err(|failure| sink_error(self.sink, failure))?
         };
         self.report(replayed, &left)?;
         Ok(match (replayed, left.len()) {
@@ -195,14 +196,16 @@ impl<'c> SelectedDeadEvents<'c> {
     }
 
     /// Returns why each topic cannot be used. A replayed event for such a topic would block the relay.
-    async fn unusable_topics(&self, all: &[DeadEvent]) -> Result<HashMap<Arc<str>, String>, Failed> {
+    async fn unusable_topics(&self, all: &[DeadEvent]) -> Result<HashMap<Arc<str>, String>, CliError> {
         let selected = all.iter().filter(|dead| self.selects(dead));
         let topics: BTreeSet<Arc<str>> = selected.filter_map(|dead| Some(self.topic(dead)?.into())).collect();
         let kafka = &self.context.config.kafka;
         let facts = cluster::monitor(kafka)?.topics(&Vec::from_iter(topics)).await;
-        let facts = facts.map_err(|error| cluster::at(kafka, &error))?.into_iter();
+        let facts = facts.map_err(|error| cluster::kafka_error(kafka, &error))?.into_iter();
         let unusable = facts.filter(|facts| !matches!(facts.state, TopicState::Exists { .. }));
-        Ok(unusable.filter_map(|facts| Some((facts.name.clone(), cluster::present(facts).err()?))).collect())
+        Ok(unusable
+            .filter_map(|facts| Some((facts.name.clone(), cluster::id_and_partition_count(facts).err()?)))
+            .collect())
     }
 
     fn obstacle(
@@ -227,7 +230,7 @@ impl<'c> SelectedDeadEvents<'c> {
         Some(ReplayObstacle { code, message })
     }
 
-    fn report(&self, replayed: usize, left: &[(i64, ReplayObstacle)]) -> Result<(), Failed> {
+    fn report(&self, replayed: usize, left: &[(i64, ReplayObstacle)]) -> Result<(), CliError> {
         let name = &self.sink.name;
         let named = left.iter().take(LISTED_MAX);
         let mut lines: Vec<String> =

@@ -10,12 +10,12 @@ use oncesink::letters::{self, EVERY_OFFSET, Letter};
 use serde_json::{Value, json};
 
 use super::{SelectedDeadLetters, invalid_dead_letter_error};
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::output::timestamp;
 use crate::terminal::{Terminal, escaped};
 
 impl SelectedDeadLetters<'_> {
-    pub(super) async fn list(&self, limit: usize) -> Result<Exit, Failed> {
+    pub(super) async fn list(&self, limit: usize) -> Result<Exit, CliError> {
         let (mut counts, mut places) = (BTreeMap::<_, i64>::new(), BTreeSet::new());
         for count in self.with_sink_context(self.letters.count(&self.selection).await)? {
             *counts.entry((count.place.topic.to_string(), count.reason, count.column)).or_default() +=
@@ -48,7 +48,7 @@ impl SelectedDeadLetters<'_> {
         Ok(Exit::Done)
     }
 
-    pub(super) async fn show(&self) -> Result<Exit, Failed> {
+    pub(super) async fn show(&self) -> Result<Exit, CliError> {
         let [(topic, Some(partition), Some(offset))] = &self.selection.places[..] else {
             return Err(invalid_dead_letter_error("show"));
         };
@@ -58,7 +58,7 @@ impl SelectedDeadLetters<'_> {
         let contents = self.with_sink_context(self.letters.contents(&place, &[*offset]).await)?;
         let part = self.with_sink_context(letters::records(&place, &contents))?;
         let Some((letter, record)) = found.first().zip(part.records().next()) else {
-            return Err(Failed::refused(format!(
+            return Err(CliError::refused(format!(
                 "{}: {place}@{offset} was deleted just now",
                 self.sink.name
             )));

@@ -9,12 +9,12 @@ use oncesink::config::SinkSection;
 use oncesink::letters::{Letters, NEW, Selection};
 use serde_json::json;
 
-use super::{Context, answer, at};
+use super::{CommandContext, sink_error, store_result};
 use crate::arguments::{DeadLetterFilterArgs, DeadLettersCommand, DiscardArgs};
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::place;
 
-pub(crate) async fn run(context: &Context, command: &DeadLettersCommand) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) -> Result<Exit, CliError> {
     if let Some(events) = events::SelectedDeadEvents::named_by(context, command) {
         return events.run(command).await;
     }
@@ -31,7 +31,7 @@ pub(crate) async fn run(context: &Context, command: &DeadLettersCommand) -> Resu
         }
     };
     let store = context.store(sink)?;
-    let letters = answer(sink, store.letters())?;
+    let letters = store_result(sink, store.letters())?;
     let dead_letters = SelectedDeadLetters { context, sink, letters: &*letters, selection };
     dead_letters.require_known().await?;
     match command {
@@ -48,16 +48,16 @@ pub(crate) async fn run(context: &Context, command: &DeadLettersCommand) -> Resu
 ///
 /// `--reason` is the explanation, as for `skip` and `reset`, unless `--why` supplies that. A reason code is
 /// refused as an explanation: it was probably meant as a filter, and ignoring it would discard too much.
-fn code_and_text(discard: &DiscardArgs) -> Result<(Option<&str>, &str), Failed> {
+fn code_and_text(discard: &DiscardArgs) -> Result<(Option<&str>, &str), CliError> {
     let is_code = |text: &str| BadRecord::codes().any(|code| code == text);
     match (discard.reason.as_deref(), discard.why.as_deref()) {
-        (Some(code), None) if is_code(code) => Err(Failed::configuration(format!(
+        (Some(code), None) if is_code(code) => Err(CliError::configuration(format!(
             "--reason is an explanation, but {code} is a reason code. To discard the dead letters with \
              this code, use --code {code} --reason \"...\""
         ))),
         (Some(text), None) | (None, Some(text)) => Ok((None, text)),
         (Some(code), Some(text)) if is_code(code) && discard.filter.code.is_none() => Ok((Some(code), text)),
-        _ => Err(Failed::configuration(
+        _ => Err(CliError::configuration(
             "give one explanation with --reason, and select dead letters by reason code with --code",
         )),
     }
@@ -65,7 +65,7 @@ fn code_and_text(discard: &DiscardArgs) -> Result<(Option<&str>, &str), Failed> 
 
 /// The dead letters of one sink that a command line selects.
 struct SelectedDeadLetters<'c> {
-    context: &'c Context,
+    context: &'c CommandContext,
     sink: &'c SinkSection,
     letters: &'c dyn Letters,
     selection: Selection,
@@ -73,7 +73,7 @@ struct SelectedDeadLetters<'c> {
 
 impl SelectedDeadLetters<'_> {
     /// Refuses an unknown topic or offset, so that a typo does not look like an empty selection.
-    async fn require_known(&self) -> Result<(), Failed> {
+    async fn require_known(&self) -> Result<(), CliError> {
         for named in &self.selection.places {
             let why = match named {
                 (topic, Some(partition), Some(offset)) => {
@@ -89,13 +89,15 @@ impl SelectedDeadLetters<'_> {
             if self.with_sink_context(self.letters.count(&alone).await)?.is_empty() {
                 let name = &self.sink.name;
                 let list = oncesink::command_hints::command(format_args!("dead-letters list {name}"));
-                return Err(Failed::refused(format!("{name}: {why}. To list the dead letters, run: {list}")));
+                return Err(CliError::refused(format!(
+                    "{name}: {why}. To list the dead letters, run: {list}"
+                )));
             }
         }
         Ok(())
     }
 
-    async fn discard(&self, why: &str) -> Result<Exit, Failed> {
+    async fn discard(&self, why: &str) -> Result<Exit, CliError> {
         let (sink, count) =
             (&self.sink.name, self.with_sink_context(self.letters.discard(&self.selection, why).await)?);
         self.context
@@ -104,17 +106,17 @@ impl SelectedDeadLetters<'_> {
         Ok(Exit::Done)
     }
 
-    fn with_sink_context<T>(&self, answer: Result<T, oncesink::Failure>) -> Result<T, Failed> {
-        answer.map_err(|failure| at(self.sink, failure))
+    fn with_sink_context<T>(&self, answer: Result<T, oncesink::Failure>) -> Result<T, CliError> {
+        answer.map_err(|failure| sink_error(self.sink, failure))
     }
 }
 
 fn filtered_selection<'c>(
-    context: &'c Context,
+    context: &'c CommandContext,
     filter: &DeadLetterFilterArgs,
     code: Option<&str>,
     status: &str,
-) -> Result<(&'c SinkSection, Selection), Failed> {
+) -> Result<(&'c SinkSection, Selection), CliError> {
     let (sink, mut selection) = parse_selection(context, &filter.places)?;
     selection.reason = filter.code.as_deref().or(code).map(str::to_owned);
     selection.column.clone_from(&filter.column);
@@ -124,9 +126,9 @@ fn filtered_selection<'c>(
 
 /// Parses `[SINK] PLACE...` into a selection. A partition may be followed by `@OFFSET`, as in the log.
 fn parse_selection<'c>(
-    context: &'c Context,
+    context: &'c CommandContext,
     words: &[String],
-) -> Result<(&'c SinkSection, Selection), Failed> {
+) -> Result<(&'c SinkSection, Selection), CliError> {
     let split = |word: &String| match word.split_once('@') {
         None => Ok((word.clone(), None)),
         Some((place, offset)) => match offset.parse::<i64>() {
@@ -136,7 +138,7 @@ fn parse_selection<'c>(
     };
     let (words, offsets): (Vec<String>, Vec<Option<i64>>) =
         words.iter().map(split).collect::<Result<_, _>>()?;
-    let (sink, places) = place::several(&words, &context.config)?;
+    let (sink, places) = place::parse_selectors(&words, &context.config)?;
     let offsets = offsets.into_iter().skip(words.len() - places.len());
     let mut selection = Selection::default();
     selection.places.extend(
@@ -145,8 +147,8 @@ fn parse_selection<'c>(
     Ok((sink, selection))
 }
 
-fn invalid_dead_letter_error(what: &str) -> Failed {
-    Failed::configuration(format!(
+fn invalid_dead_letter_error(what: &str) -> CliError {
+    CliError::configuration(format!(
         "{what}: specify a dead letter as TOPIC/PARTITION@OFFSET, for example orders/3@18271"
     ))
 }

@@ -9,34 +9,34 @@ use oncesink::letters::{Permissions, Report};
 use serde_json::{Value, json};
 
 use super::SelectedDeadLetters;
-use crate::commands::{answer, at, who};
-use crate::exit::{Exit, Failed};
-use crate::progress::Progress;
+use crate::commands::{operator_name, sink_error, store_result};
+use crate::exit::{CliError, Exit};
+use crate::progress::ProgressReporter;
 
 /// How many dead letters the text output names for each reason that prevents a replay.
 const LISTED_MAX: usize = 5;
 
 impl SelectedDeadLetters<'_> {
-    pub(super) async fn replay(&self, force: bool, write_again: bool) -> Result<Exit, Failed> {
+    pub(super) async fn replay(&self, force: bool, write_again: bool) -> Result<Exit, CliError> {
         let Self { context, sink, selection, .. } = self;
         let mut permissions = Permissions::default();
         (permissions.force, permissions.write_again) = (force, write_again);
-        let kind = context.registry.of(sink)?;
-        let (handled, who) = (Arc::new(AtomicU64::new(0)), who());
-        let counts = self.letters.count(selection).await.map_err(|failure| at(sink, failure))?;
+        let kind = context.registry.connector(sink)?;
+        let (handled, who) = (Arc::new(AtomicU64::new(0)), operator_name());
+        let counts = self.letters.count(selection).await.map_err(|failure| sink_error(sink, failure))?;
         let pending = counts.iter().map(|count| count.letters.unsigned_abs()).sum();
-        let progress = Progress::start("replaying", "dead letters", Some(pending));
+        let progress = ProgressReporter::start("replaying", "dead letters", Some(pending));
         let replay = kind.replay(&context.config.kafka, sink, &who, selection, permissions, handled.clone());
         let report = progress.follow(replay, || (handled.load(Ordering::Relaxed), None)).await;
-        let mut report = answer(sink, report)?;
+        let mut report = store_result(sink, report)?;
         let replayed = report.replayed;
         if let Some(failure) = report.failure.take() {
             let message = format!(
                 "{}; at least {replayed} replayed before the error. Fix the cause and run the same \
                  command again. It will not write any record twice",
-                at(sink, failure)
+                sink_error(sink, failure)
             );
-            return Err(Failed::new(Exit::Fatal, message));
+            return Err(CliError::new(Exit::Fatal, message));
         }
         let left = report.left.iter().map(|((place, offset), obstacle)| {
             json!({

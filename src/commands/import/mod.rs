@@ -33,10 +33,10 @@ use self::draft::ConfigDraft;
 use self::read::ConnectFileRole;
 use self::settings::ConnectorSettings;
 use crate::arguments::ImportArgs;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::options::schema;
-use crate::output::Output;
-use crate::registry::Registry;
+use crate::output::ResultPrinter;
+use crate::registry::ConnectorRegistry;
 use crate::terminal::Terminal;
 
 /// The vendor of the JDBC sink connector that is imported.
@@ -50,9 +50,9 @@ enum ConnectorVendor {
 pub(crate) fn run(
     import: &ImportArgs,
     path: &Path,
-    registry: &Registry,
-    output: Output,
-) -> Result<Exit, Failed> {
+    registry: &ConnectorRegistry,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     let mut settings = read::file(&import.connector, ConnectFileRole::Connector)?;
     if let Some(worker) = &import.worker {
         settings.inherit(read::file(worker, ConnectFileRole::Worker)?);
@@ -78,8 +78,8 @@ pub(crate) fn run(
 fn translate(
     settings: &mut ConnectorSettings,
     brokers: Option<&str>,
-    registry: &Registry,
-) -> Result<String, Failed> {
+    registry: &ConnectorRegistry,
+) -> Result<String, CliError> {
     let vendor = vendor(settings).ok_or_else(|| settings.refusals())?;
     let mut draft = ConfigDraft::default();
     kafka::translate(settings, &mut draft, brokers);
@@ -95,9 +95,9 @@ fn translate(
     let known = Known { kafka: &Librdkafka, kinds: &registry.kinds() };
     // The secrets need not be available on the machine that runs the import.
     let environment = settings.variables().map(|name| (name.to_owned(), "secret".to_owned())).collect();
-    let config = Config::parse(&text, "the new file", &environment, &known).map_err(Failed::from);
+    let config = Config::parse(&text, "the new file", &environment, &known).map_err(CliError::from);
     config.and_then(|config| registry.check(&config)).map_err(|failed| {
-        Failed::configuration(format!(
+        CliError::configuration(format!(
             "these settings result in an invalid configuration, so nothing was written:\n{failed}"
         ))
     })?;
@@ -128,12 +128,13 @@ fn vendor(settings: &mut ConnectorSettings) -> Option<ConnectorVendor> {
 }
 
 /// Creates the configuration file. Only its owner can read it, because it may contain passwords.
-fn create(path: &Path, text: &str) -> Result<(), Failed> {
+fn create(path: &Path, text: &str) -> Result<(), CliError> {
     let failed = |error: std::io::Error| match error.kind() {
-        ErrorKind::AlreadyExists => {
-            Failed::refused(format!("{} already exists. Specify another file with --config", path.display()))
-        }
-        _ => Failed::preflight(format!("{} cannot be written: {error}", path.display())),
+        ErrorKind::AlreadyExists => CliError::refused(format!(
+            "{} already exists. Specify another file with --config",
+            path.display()
+        )),
+        _ => CliError::preflight(format!("{} cannot be written: {error}", path.display())),
     };
     let mut file =
         std::fs::File::options().write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::settings::ConnectorSettings;
 use super::strimzi;
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// What a file configures. One YAML file can have both.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -16,12 +16,12 @@ pub(super) enum ConnectFileRole {
     Worker,
 }
 
-pub(super) fn file(path: &Path, role: ConnectFileRole) -> Result<ConnectorSettings, Failed> {
+pub(super) fn file(path: &Path, role: ConnectFileRole) -> Result<ConnectorSettings, CliError> {
     let name = path.display().to_string();
     if !path.exists() || path.is_dir() {
-        return Err(Failed::configuration(format!("{name}: no such file")));
+        return Err(CliError::configuration(format!("{name}: no such file")));
     }
-    text(&Config::text(path)?, &name, role).map_err(Failed::configuration)
+    text(&Config::text(path)?, &name, role).map_err(CliError::configuration)
 }
 
 pub(super) fn text(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// The prefix with which a connector overrides the properties of its consumers.
 pub(super) const OVERRIDE: &str = "consumer.override.";
@@ -178,11 +178,11 @@ impl ConnectorSettings {
         self.outcomes.values().any(|one| one.verdict == REFUSED)
     }
 
-    pub(super) fn refusals(&self) -> Failed {
+    pub(super) fn refusals(&self) -> CliError {
         let refused = self.outcomes.values().filter(|one| one.verdict == REFUSED);
         let lines: String =
             refused.map(|one| format!("\n{}: {}: {}", one.at, one.setting, one.says)).collect();
-        Failed::configuration(format!(
+        CliError::configuration(format!(
             "some settings cannot be imported, so nothing was written. Change or remove them in a copy \
              of the file, and import the copy:{lines}"
         ))

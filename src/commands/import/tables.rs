@@ -9,7 +9,7 @@ use super::settings::ConnectorSettings;
 use super::transforms::TransformChain;
 
 const MAPPING: &str = "topics.to.tables.mapping";
-/// Postgres cuts longer names off.
+/// The maximum length of an identifier. Postgres truncates longer names.
 const POSTGRES_NAME_MAX: usize = 63;
 
 /// The connector's rules for deriving a table name from a topic name.

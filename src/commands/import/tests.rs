@@ -6,7 +6,8 @@ use super::*;
 
 const BASE: &str = "name=Orders Sink\nconnector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=orders\nconnection.url=jdbc:postgresql://db/shop\n";
 
-/// Returns the generated file and the outcome of each setting. `@` in a transform stands for Apache's package.
+/// Returns the generated file and the outcome of each setting. `@` in a transform stands for Apache's
+/// package.
 fn imported(more: &str) -> Result<(String, String), String> {
     let more = more
         .replace("@Json", "org.apache.kafka.connect.json.JsonConverter")
@@ -158,7 +159,7 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         (jaas, "sasl.username = \"app\"\nsasl.password = \"hunter2\""),
     ] {
         let (text, outcomes) = imported(more).expect(more);
-        assert!(text.contains(line) && !outcomes.contains("hunter2"), "{more}: {text}{verdicts}");
+        assert!(text.contains(line) && !outcomes.contains("hunter2"), "{more}: {text}{outcomes}");
     }
     assert!(
         imported("schema.evolution=basic").unwrap().0.contains("create = true\nunknown_fields = \"add\"")
@@ -240,7 +241,7 @@ fn converters_with_a_registry_become_its_section() {
         ),
     ] {
         let (text, outcomes) = with(more).expect(more);
-        assert!(text.contains(lines) && !outcomes.contains("hunter2"), "{more}: {text}{verdicts}");
+        assert!(text.contains(lines) && !outcomes.contains("hunter2"), "{more}: {text}{outcomes}");
     }
     let keys = "insert.mode=upsert\nprimary.key.mode=record_key\nkey.converter=io.confluent.connect.avro.AvroConverter\nkey.converter.schema.registry.url=https://a";
     assert!(with(&format!("{keys},https://b")).is_ok());

@@ -11,7 +11,8 @@ use super::unwrap::{CLASS as UNWRAP, OLD_CLASS as OLD_UNWRAP};
 
 const APACHE: &str = "org.apache.kafka.connect.transforms.";
 const IS_TOMBSTONE: &str = "org.apache.kafka.connect.transforms.predicates.RecordIsTombstone";
-/// Marks the entry of `TransformChain::columns` that holds `__deleted`, under whatever name that field has by then.
+/// Marks the entry of `TransformChain::columns` that holds `__deleted`, under whatever name that field has by
+/// then.
 pub(super) const SOFT: &str = "soft";
 
 /// What a connector's transforms do to a Debezium delete event.
@@ -50,9 +51,9 @@ pub(super) struct TransformChain {
     pub(super) changes_headers: bool,
     /// The delimiter that joins the names of nested fields.
     pub(super) flatten: Option<String>,
-    /// The key is made of these fields of the value.
+    /// The fields of the value from which `ValueToKey` builds the key.
     pub(super) value_key: Vec<String>,
-    /// The key is this field of the key.
+    /// The field that `ExtractField$Key` extracts from the record's key.
     pub(super) key_field: Option<String>,
     /// The key is wrapped in a structure whose only field has this name.
     pub(super) key_wrapper: Option<String>,

@@ -6,7 +6,7 @@
 use super::transforms::{DeleteEventHandling, SOFT, TransformChain, TransformEquivalent, TransformOptions};
 
 pub(super) const CLASS: &str = "io.debezium.transforms.ExtractNewRecordState";
-/// Its name before Debezium 0.10.
+/// The transform's class name before Debezium 0.10.
 pub(super) const OLD_CLASS: &str = "io.debezium.transforms.UnwrapFromEnvelope";
 const MODE: &str = "delete.tombstone.handling.mode";
 

@@ -12,8 +12,8 @@ use oncesink::sqlx::{self, Executor};
 use oncesink::{CommitFailure, Failure, Statements};
 
 use super::topics::SampledTopic;
-use crate::commands::{after, answer, at, who};
-use crate::exit::Failed;
+use crate::commands::{operator_name, sink_error, store_result, with_completed_steps};
+use crate::exit::CliError;
 use crate::operated::Operated;
 
 /// Statements that create tables.
@@ -37,7 +37,7 @@ impl<'s> DdlScript<'s> {
 }
 
 /// Creates the internal tables and runs the scripts. Returns one line of text for each change.
-pub(super) async fn tables(sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, Failed> {
+pub(super) async fn tables(sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError> {
     match crate::offline::connector(sink)?.target() {
         Target::Postgres => {
             create::<Postgres>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
@@ -60,9 +60,9 @@ async fn create<S: Operated>(
     scripts: &[DdlScript<'_>],
     commits: bool,
     execute: impl AsyncFn(&mut S::Tx, &str) -> sqlx::Result<()>,
-) -> Result<Vec<String>, Failed> {
-    let store = S::of(sink, &sink.group, &who()).map_err(|failure| at(sink, failure))?;
-    let mut done = answer(sink, store.migrate(None).await)?;
+) -> Result<Vec<String>, CliError> {
+    let store = S::of(sink, &sink.group, &operator_name()).map_err(|failure| sink_error(sink, failure))?;
+    let mut done = store_result(sink, store.migrate(None).await)?;
     let ours = done.len();
     let outcome = async {
         let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
@@ -88,6 +88,8 @@ async fn create<S: Operated>(
     };
     match outcome.await {
         Ok(()) => Ok(done),
-        Err(failure) => Err(after(if commits { &done } else { &done[..ours] }, at(sink, failure))),
+        Err(failure) => {
+            Err(with_completed_steps(if commits { &done } else { &done[..ours] }, sink_error(sink, failure)))
+        }
     }
 }

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use oncesink::command_hints::command;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// Fails if one of the files exists. [`NewFilesGuard::write`] would also fail, but only after the topics were
 /// sampled.
-pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), Failed> {
+pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), CliError> {
     match paths.iter().find(|path| path.symlink_metadata().is_ok()) {
-        Some(path) => Err(Failed::refused(format!(
+        Some(path) => Err(CliError::refused(format!(
             "{} already exists. Move it, or specify another file with --config",
             path.display()
         ))),
@@ -34,12 +34,12 @@ impl ExistingInitFiles {
 
     /// Refuses a configuration that this run would not write, because its tables may belong in another
     /// database. Lines of comments are ignored, since their notes change with the sample.
-    pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), Failed> {
+    pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), CliError> {
         let is_option = |line: &&str| !line.is_empty() && !line.starts_with('#');
         if self.config.lines().filter(is_option).eq(config.lines().filter(is_option)) {
             return Ok(());
         }
-        Err(Failed::refused(format!(
+        Err(CliError::refused(format!(
             "{} already exists, and differs from what this command would write. To keep it, run {} in the \
              database and then {}. To start again, remove both files",
             path.display(),
@@ -54,9 +54,9 @@ impl ExistingInitFiles {
 pub(super) struct NewFilesGuard(Vec<PathBuf>);
 
 impl NewFilesGuard {
-    pub(super) fn write(&mut self, path: &Path, text: &str) -> Result<(), Failed> {
+    pub(super) fn write(&mut self, path: &Path, text: &str) -> Result<(), CliError> {
         let failed = |error| {
-            Failed::preflight(format!(
+            CliError::preflight(format!(
                 "{}: cannot be written: {error}; specify another file with --config",
                 path.display()
             ))

@@ -19,9 +19,9 @@ use self::create::DdlScript;
 use self::files::{ExistingInitFiles, NewFilesGuard};
 use self::target::{PASSWORD, TargetOption};
 use self::topics::SampledTopic;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::options::schema;
-use crate::output::Output;
+use crate::output::ResultPrinter;
 use crate::terminal::Terminal;
 
 #[derive(Debug, clap::Args)]
@@ -65,7 +65,12 @@ pub(crate) fn tables_beside(config: &Path) -> PathBuf {
     config.with_extension("sql")
 }
 
-pub(crate) fn run(init: &InitArgs, path: &Path, known: &Known<'_>, output: Output) -> Result<Exit, Failed> {
+pub(crate) fn run(
+    init: &InitArgs,
+    path: &Path,
+    known: &Known<'_>,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     let sql_path = tables_beside(path);
     let earlier = if init.create { ExistingInitFiles::read(path, &sql_path) } else { None };
     if earlier.is_none() {
@@ -73,7 +78,7 @@ pub(crate) fn run(init: &InitArgs, path: &Path, known: &Known<'_>, output: Outpu
     }
     let target = TargetOption::from_url(&init.target, known)?;
     let runtime = tokio::runtime::Runtime::new()
-        .map_err(|error| Failed::preflight(format!("cannot start threads: {error}")))?;
+        .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
     // Sinks and relays that the environment defines belong to another configuration file.
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
@@ -150,10 +155,10 @@ fn next_steps(init: &InitArgs, target: &TargetOption, sql: &Path) -> Vec<String>
 }
 
 /// Maps the sample records with the generated configuration and SQL, and adds a note if any record is bad.
-fn note_bad_records(sink: &SinkSection, topic: &mut SampledTopic) -> Result<(), Failed> {
+fn note_bad_records(sink: &SinkSection, topic: &mut SampledTopic) -> Result<(), CliError> {
     let tables =
         dry::tables(&topic.proposal.sql, "the new tables", crate::offline::connector(sink)?.target())
-            .map_err(Failed::preflight)?;
+            .map_err(CliError::preflight)?;
     let trial = crate::offline::trial(sink, &tables, &topic.name, &topic.records())?;
     let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();
     topic.proposal.notes.extend(bad.first().map(|first| {

@@ -6,7 +6,7 @@ use oncesink::plan::capability;
 use oncesink::plan::dry::toml_string;
 use percent_encoding::percent_decode_str;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 
 /// The environment variable that the generated file refers to instead of a password.
 pub(super) const PASSWORD: &str = "DATABASE_PASSWORD";
@@ -20,8 +20,8 @@ pub(crate) struct TargetOption {
 }
 
 impl TargetOption {
-    pub(crate) fn from_url(url: &str, known: &Known<'_>) -> Result<Self, Failed> {
-        let wrong = |why: String| Failed::configuration(format!("--target: {why}"));
+    pub(crate) fn from_url(url: &str, known: &Known<'_>) -> Result<Self, CliError> {
+        let wrong = |why: String| CliError::configuration(format!("--target: {why}"));
         let resolved = Secret::parse(url).map_err(wrong)?;
         let scheme = resolved.expose().split(':').next().unwrap_or_default();
         let kinds = || {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::InitArgs;
 use crate::commands::tables::SAMPLED;
 use crate::commands::{cluster, sample};
-use crate::exit::Failed;
+use crate::exit::CliError;
 use crate::output::counted;
 
 /// The most topics that `init` takes if none are named. With more, the user is unlikely to want all of them.
@@ -50,7 +50,7 @@ impl SampledTopic {
 pub(super) async fn sample_and_propose(
     config: &Config,
     init: &InitArgs,
-) -> Result<(Vec<SampledTopic>, Vec<String>), Failed> {
+) -> Result<(Vec<SampledTopic>, Vec<String>), CliError> {
     let InitArgs { topics: ref asked, snake_case, offsets, .. } = *init;
     let (kafka, sink) = (&config.kafka, &config.sinks[0]);
     let (monitor, dry) = (cluster::monitor(kafka)?, crate::offline::connector(sink)?);
@@ -59,7 +59,7 @@ pub(super) async fn sample_and_propose(
         let Some(parts) = sample::oldest_and_newest(&monitor, kafka, sink, &name, SAMPLED).await? else {
             let meant =
                 monitor.meant(&name).await.ok().flatten().map(|near| format!(". Did you mean {near}?"));
-            return Err(Failed::preflight(format!(
+            return Err(CliError::preflight(format!(
                 "topic {name} does not exist, or you are not authorized to read it{}",
                 meant.unwrap_or_default()
             )));
@@ -79,7 +79,7 @@ pub(super) async fn sample_and_propose(
                 sink.schemas
                     .answer(&records, propose)
                     .await
-                    .map_err(|failure| Failed::preflight(failure.to_string()))?
+                    .map_err(|failure| CliError::preflight(failure.to_string()))?
             }
         };
         match proposal {
@@ -88,34 +88,34 @@ pub(super) async fn sample_and_propose(
                 topics.push(SampledTopic { name, parts, proposal });
             }
             Err(why) if asked.iter().any(|named| *named == *name) => {
-                return Err(Failed::preflight(format!("topic {name}: {why}")));
+                return Err(CliError::preflight(format!("topic {name}: {why}")));
             }
             Err(why) => left_out.push(format!("{name} was skipped: {why}")),
         }
     }
     if topics.is_empty() {
         left_out.insert(0, format!("kafka {}: found no topic with JSON objects", kafka.brokers()));
-        return Err(Failed::preflight(left_out.join("\n")));
+        return Err(CliError::preflight(left_out.join("\n")));
     }
     Ok((topics, left_out))
 }
 
-async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Result<Vec<Arc<str>>, Failed> {
+async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Result<Vec<Arc<str>>, CliError> {
     let topics = if asked.is_empty() { Topics::parse(["^[^_].*"]) } else { Topics::parse(asked) }
-        .map_err(Failed::configuration)?;
+        .map_err(CliError::configuration)?;
     monitor.cluster().await.map_err(|error| {
-        Failed::preflight(format!(
+        CliError::preflight(format!(
             "--brokers {}: {}",
             kafka.brokers(),
             monitor.explain(&error, kafka.brokers())
         ))
     })?;
-    let matching = monitor.matching(&topics).await.map_err(|error| cluster::at(kafka, &error))?;
+    let matching = monitor.matching(&topics).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let mut names: Vec<Arc<str>> = matching.into_iter().map(|(name, _)| name).collect();
     names.sort();
     if asked.is_empty() && names.len() > UNNAMED_MAX {
         let some = names[..UNNAMED_MAX].join(", ");
-        return Err(Failed::configuration(format!(
+        return Err(CliError::configuration(format!(
             "the cluster has {} topics. Pass the topics that you want to init, by name or as a regex \
              such as '^shop'. The first topics are: {some}, ...",
             names.len()
@@ -124,7 +124,7 @@ async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Res
     names.splice(0..0, topics.names().iter().cloned());
     let unmet = topics.patterns().iter().find(|pattern| !names.iter().any(|name| pattern.matches(name)));
     match unmet.filter(|_| !asked.is_empty()) {
-        Some(pattern) => Err(Failed::preflight(format!("no topic matches {}", pattern.text()))),
+        Some(pattern) => Err(CliError::preflight(format!("no topic matches {}", pattern.text()))),
         None => Ok(names),
     }
 }

@@ -7,8 +7,8 @@ use oncesink::relay::{Event, Inspection};
 use serde::Serialize;
 
 use crate::commands::preview::bytes;
-use crate::commands::{Context, at};
-use crate::exit::Failed;
+use crate::commands::{CommandContext, sink_error};
+use crate::exit::CliError;
 
 /// The number and the age of the events that are waiting in a relay's outbox.
 #[derive(Debug, Serialize)]
@@ -44,7 +44,7 @@ impl fmt::Display for OutboxBacklog {
 
 /// Returns the backlog of a relay. Returns `None` for a sink, and for an unreadable outbox, which is reported
 /// separately.
-pub(crate) async fn waiting(context: &Context, sink: &SinkSection) -> Option<OutboxBacklog> {
+pub(crate) async fn waiting(context: &CommandContext, sink: &SinkSection) -> Option<OutboxBacklog> {
     sink.relay()?;
     Some(OutboxBacklog::new(sink, &context.relay(sink).ok()?.inspect(1).await.ok()?))
 }
@@ -73,12 +73,12 @@ enum OutboxEventPreview {
 }
 
 pub(crate) async fn preview(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     relay: &RelaySection,
     limit: usize,
-) -> Result<RelayPreview, Failed> {
-    let found = context.relay(sink)?.inspect(limit).await.map_err(|failure| at(sink, failure))?;
+) -> Result<RelayPreview, CliError> {
+    let found = context.relay(sink)?.inspect(limit).await.map_err(|failure| sink_error(sink, failure))?;
     let show = |event: &Event| match event.address(&relay.topic) {
         Ok(address) => OutboxEventPreview::Record {
             position: event.position,

@@ -8,18 +8,18 @@ use oncesink::relay::{Inspection, promise, transactional_id};
 
 use super::{OutboxBacklog, ledger_topic};
 use crate::commands::check::{CheckFinding, CheckReport};
-use crate::commands::cluster::{self, TopicNow};
-use crate::commands::{Context, obstacles, transactions};
-use crate::exit::Failed;
+use crate::commands::cluster::{self, StoredTopicStatus};
+use crate::commands::{CommandContext, obstacles, transactions};
+use crate::exit::CliError;
 
 /// The number of outbox events that are sampled.
 const SAMPLED: usize = 1000;
 
 pub(crate) async fn check(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     relay: &RelaySection,
-) -> Result<CheckReport, Failed> {
+) -> Result<CheckReport, CliError> {
     let (mut found, database) = (CheckReport::default(), sink.target.shown());
     let ledger = ledger(context, sink).await;
     let mut topics: BTreeSet<String> = relay.topic.fixed().into_iter().collect();
@@ -65,7 +65,7 @@ pub(crate) async fn check(
 }
 
 /// Checks that the relay can use its ledger topic and its consumer group.
-pub(crate) async fn ledger(context: &Context, sink: &SinkSection) -> Result<(), String> {
+pub(crate) async fn ledger(context: &CommandContext, sink: &SinkSection) -> Result<(), String> {
     let (kafka, relay) = (&context.config.kafka, context.relay(sink).map_err(|failed| failed.message)?);
     let head = relay.ledger_head().await.map_err(|failure| failure.to_string())?;
     // If the outbox cannot be read, the outbox check reports that, and ownership is not checked.
@@ -80,7 +80,7 @@ pub(crate) async fn ledger(context: &Context, sink: &SinkSection) -> Result<(), 
 }
 
 /// Checks the internal tables, and the state in the offsets row of the ledger topic.
-async fn check_offsets(context: &Context, sink: &SinkSection) -> Result<String, String> {
+async fn check_offsets(context: &CommandContext, sink: &SinkSection) -> Result<String, String> {
     let store = context.store(sink).map_err(|failed| failed.message)?;
     let found = store.preflight().await.map_err(|failure| failure.to_string())?;
     if !found.problems.is_empty() {
@@ -90,8 +90,11 @@ async fn check_offsets(context: &Context, sink: &SinkSection) -> Result<String, 
     for row in store.status(&sink.group).await.map_err(|error| error.to_string())? {
         let facts = monitor.topics(std::slice::from_ref(&row.place.topic)).await;
         let facts = facts.map_err(|error| error.to_string())?;
-        if facts.iter().any(|facts| TopicNow::of(&facts.state, Some(&row)) == TopicNow::Recreated) {
-            return Err(TopicNow::Recreated.advice(&sink.name, &row.place.topic));
+        if facts
+            .iter()
+            .any(|facts| StoredTopicStatus::new(&facts.state, Some(&row)) == StoredTopicStatus::Recreated)
+        {
+            return Err(StoredTopicStatus::Recreated.advice(&sink.name, &row.place.topic));
         }
         if row.is_halted() || row.state.as_deref() == Some("blocked") {
             return Err(format!("the last attempt failed: {}", row.state_reason.unwrap_or_default()));

@@ -8,10 +8,10 @@ use ureq::http::Uri;
 use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
 use ureq::{Agent, Proxy};
 
-use super::report::{Line, Obstacle, Report};
+use super::report::{PartitionLine, SinkObstacle, StatusReport};
 use crate::commands::relay::OutboxBacklog;
-use crate::exit::{Exit, Failed};
-use crate::overview::snapshot::{Partition, Side, Sink, Snapshot};
+use crate::exit::{CliError, Exit};
+use crate::overview::snapshot::{ConnectionKind, PartitionStatus, SinkStatus, StatusSnapshot};
 use crate::terminal::escaped;
 
 /// The server itself waits up to nine seconds for a snapshot.
@@ -19,15 +19,15 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const BODY_MAX: u64 = 256 << 20;
 
 /// The address of `/status`.
-pub(super) struct Endpoint {
+pub(super) struct StatusEndpoint {
     uri: Uri,
     /// The address as it appears in messages.
     shown: String,
 }
 
-impl Endpoint {
+impl StatusEndpoint {
     /// Accepts the address of the page or of its JSON, with or without a scheme.
-    pub(super) fn parse(url: &str) -> Result<Self, Failed> {
+    pub(super) fn parse(url: &str) -> Result<Self, CliError> {
         let endpoint = || {
             let uri: Uri =
                 if url.contains("://") { url.parse() } else { format!("http://{url}").parse() }.ok()?;
@@ -44,22 +44,22 @@ impl Endpoint {
             Some(Self { uri, shown: format!("{scheme}://{host}{base}/status") })
         };
         endpoint().ok_or_else(|| {
-            Failed::configuration(
+            CliError::configuration(
                 "--url: expected the address of a status page, such as http://localhost:9719. Special \
                  characters in a password are not supported",
             )
         })
     }
 
-    pub(super) async fn report(&self) -> Result<Report, Failed> {
+    pub(super) async fn report(&self) -> Result<StatusReport, CliError> {
         let uri = self.uri.clone();
         let snapshot = tokio::task::spawn_blocking(move || fetch(uri)).await;
         let report = snapshot.unwrap_or_else(|error| Err(error.to_string())).and_then(report);
-        report.map_err(|cause| Failed::preflight(format!("{}: {}", self.shown, escaped(&cause))))
+        report.map_err(|cause| CliError::preflight(format!("{}: {}", self.shown, escaped(&cause))))
     }
 }
 
-fn fetch(uri: Uri) -> Result<Snapshot, String> {
+fn fetch(uri: Uri) -> Result<StatusSnapshot, String> {
     const HINT: &str = "Give the address on which `run` or `monitor` listens";
     let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(RootCerts::PlatformVerifier);
     // As for our other HTTP requests, only HTTPS goes through the proxy of the environment.
@@ -81,8 +81,8 @@ fn fetch(uri: Uri) -> Result<Snapshot, String> {
 }
 
 /// Fails if the process knows no sink, because it has not been able to read anything yet.
-fn report(mut snapshot: Snapshot) -> Result<Report, String> {
-    let mut report = Report::new();
+fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
+    let mut report = StatusReport::new();
     report.at_ms = snapshot.collected_at_ms;
     snapshot.sinks.sort_by(|a, b| a.name.cmp(&b.name));
     for connection in &snapshot.connections {
@@ -92,14 +92,14 @@ fn report(mut snapshot: Snapshot) -> Result<Report, String> {
             snapshot
                 .sinks
                 .iter()
-                .filter(|sink| connection.side == Side::Kafka || sink.target == connection.target),
+                .filter(|sink| connection.side == ConnectionKind::Kafka || sink.target == connection.target),
         );
         if affected.is_empty() {
             return Err(cause);
         }
         for sink in affected {
-            report.obstacles.push(Obstacle::new(&sink.name, &sink.group, escaped(&cause)));
-            if connection.side == Side::Database {
+            report.obstacles.push(SinkObstacle::new(&sink.name, &sink.group, escaped(&cause)));
+            if connection.side == ConnectionKind::Database {
                 report.unread.push(sink.name.clone());
                 report.exit = Exit::Preflight;
             }
@@ -111,7 +111,7 @@ fn report(mut snapshot: Snapshot) -> Result<Report, String> {
         let problems = snapshot.problems.iter().filter(|problem| problem.sink.as_ref() == Some(&sink.name));
         report.obstacles.extend(problems.filter(|problem| problem.is_obstacle).map(|problem| {
             let reason = format!("{}: {}", problem.title, problem.reason.as_deref().unwrap_or_default());
-            Obstacle::new(&sink.name, &sink.group, escaped(&reason))
+            SinkObstacle::new(&sink.name, &sink.group, escaped(&reason))
         }));
         report.outboxes.extend(sink.outbox.iter().map(|outbox| OutboxBacklog {
             relay: sink.name.clone(),
@@ -129,9 +129,9 @@ fn report(mut snapshot: Snapshot) -> Result<Report, String> {
     Ok(report)
 }
 
-fn line(sink: &Sink, partition: &Partition) -> Line {
+fn line(sink: &SinkStatus, partition: &PartitionStatus) -> PartitionLine {
     let partition = partition.clone();
-    Line {
+    PartitionLine {
         sink: sink.name.clone(),
         group: sink.group.clone(),
         topic: partition.topic,
@@ -169,10 +169,10 @@ mod tests {
             ("http://[::1]:9719/status", "http://[::1]:9719/status"),
             ("https://ops:secret@proxy/shop/?token=secret", "https://proxy/shop/status"),
         ] {
-            assert_eq!(Endpoint::parse(url).unwrap().shown, expected);
+            assert_eq!(StatusEndpoint::parse(url).unwrap().shown, expected);
         }
         for url in ["", "postgres://ops:secret@db/shop", "http://ops:secret/x@proxy", "http://a b"] {
-            let failed = Endpoint::parse(url).err().unwrap();
+            let failed = StatusEndpoint::parse(url).err().unwrap();
             assert!(failed.exit == Exit::Configuration && !failed.message.contains("secret"), "{url}");
         }
     }

@@ -14,14 +14,14 @@ use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
 use serde::Serialize;
 
-use crate::commands::cluster::{self, TopicNow};
-use crate::commands::{Context, answer, at, obstacles, relay};
-use crate::diagnosis::pauses::WidePause;
-use crate::diagnosis::{Advice, Facts, State, diagnose};
-use crate::exit::{Exit, Failed};
+use crate::commands::cluster::{self, StoredTopicStatus};
+use crate::commands::{CommandContext, obstacles, relay, sink_error, store_result};
+use crate::diagnosis::pauses::TopicOrSinkPause;
+use crate::diagnosis::{PartitionFacts, PartitionState, SuggestedCommand, diagnose};
+use crate::exit::{CliError, Exit};
 use crate::output::{counted, now_ms};
 use crate::registry::AnyStore;
-use crate::start_positions::{self, Start};
+use crate::start_positions::{self, PredictedStart};
 
 /// A process that commits nothing for this long while records are waiting is shown as stalled. The sink's
 /// `batch.linger` is added to it.
@@ -30,13 +30,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One partition. The members that come from its row are null before its first run.
 #[derive(Debug, Serialize)]
-pub(super) struct Line {
+pub(super) struct PartitionLine {
     pub(super) sink: String,
     pub(super) group: String,
     pub(super) topic: String,
     pub(super) partition: i32,
     pub(super) stored_offset: Option<i64>,
-    pub(super) topic_now: TopicNow,
+    pub(super) topic_now: StoredTopicStatus,
     pub(super) high_watermark_offset: Option<i64>,
     pub(super) lag_records: Option<i64>,
     /// The state as it is stored. A process that dies cannot update it.
@@ -46,18 +46,18 @@ pub(super) struct Line {
     pub(super) owner_epoch: Option<i64>,
     pub(super) updated_at_ms: Option<i64>,
     pub(super) new_dead_letters: i64,
-    pub(super) effective_state: State,
+    pub(super) effective_state: PartitionState,
     pub(super) effective_reason: Option<String>,
     pub(super) flowing: bool,
-    pub(super) advice: Option<Advice>,
-    pub(super) alternatives: Vec<Advice>,
+    pub(super) advice: Option<SuggestedCommand>,
+    pub(super) alternatives: Vec<SuggestedCommand>,
     /// False for the remaining offsets of a topic that the sink is not expected to read any more.
     #[serde(skip)]
     pub(super) is_wanted: bool,
 }
 
-impl Line {
-    pub(super) fn new(group: &str, facts: &Facts<'_>) -> Self {
+impl PartitionLine {
+    pub(super) fn new(group: &str, facts: &PartitionFacts<'_>) -> Self {
         let (diagnosis, row) = (diagnose(facts), facts.row);
         Self {
             sink: facts.sink.unwrap_or_default().to_owned(),
@@ -90,18 +90,18 @@ impl Line {
 
 /// A problem that no row shows. It concerns a whole sink, or a partition whose row was deleted.
 #[derive(Debug, Serialize)]
-pub(super) struct Obstacle {
+pub(super) struct SinkObstacle {
     pub(super) sink: String,
     group: String,
     pub(super) topic: Option<String>,
     pub(super) partition: Option<i32>,
     state: &'static str,
     pub(super) state_reason: String,
-    pub(super) effective_state: State,
+    pub(super) effective_state: PartitionState,
     flowing: bool,
 }
 
-impl Obstacle {
+impl SinkObstacle {
     pub(super) fn new(sink: &str, group: &str, state_reason: String) -> Self {
         Self {
             sink: sink.to_owned(),
@@ -110,7 +110,7 @@ impl Obstacle {
             partition: None,
             state: "blocked",
             state_reason,
-            effective_state: State::Blocked,
+            effective_state: PartitionState::Blocked,
             flowing: false,
         }
     }
@@ -120,7 +120,11 @@ impl Obstacle {
     }
 
     fn without_row(sink: &SinkSection, place: &TopicPartition) -> Self {
-        let found = diagnose(&Facts { sink: Some(&sink.name), is_row_deleted: true, ..Facts::new(place) });
+        let found = diagnose(&PartitionFacts {
+            sink: Some(&sink.name),
+            is_row_deleted: true,
+            ..PartitionFacts::new(place)
+        });
         let advice = found.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
         let reason = found.reason.unwrap_or_default() + &advice;
         let (topic, partition) = (Some(place.topic.to_string()), Some(place.partition));
@@ -128,25 +132,25 @@ impl Obstacle {
     }
 }
 
-/// One element of the JSON array.
+/// One element of the array that `status --json` prints.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
-pub(super) enum Element<'e> {
-    Partition(&'e Line),
-    Sink(&'e Obstacle),
+pub(super) enum StatusJsonElement<'e> {
+    Partition(&'e PartitionLine),
+    Sink(&'e SinkObstacle),
     Relay(&'e relay::OutboxBacklog),
 }
 
 /// The status of all sinks.
 #[derive(Debug)]
-pub(super) struct Report {
+pub(super) struct StatusReport {
     /// When the status was read.
     pub(super) at_ms: i64,
-    pub(super) lines: Vec<Line>,
-    pub(super) obstacles: Vec<Obstacle>,
+    pub(super) lines: Vec<PartitionLine>,
+    pub(super) obstacles: Vec<SinkObstacle>,
     pub(super) outboxes: Vec<relay::OutboxBacklog>,
     /// Each pause comes with the name of its sink.
-    pub(super) pauses: Vec<(String, WidePause)>,
+    pub(super) pauses: Vec<(String, TopicOrSinkPause)>,
     /// The sinks whose consumer groups have no member.
     pub(super) without_process: Vec<String>,
     /// The sinks whose stores did not return a status.
@@ -154,7 +158,7 @@ pub(super) struct Report {
     pub(super) exit: Exit,
 }
 
-impl Report {
+impl StatusReport {
     pub(super) fn new() -> Self {
         Self {
             at_ms: 0,
@@ -169,13 +173,13 @@ impl Report {
     }
 
     /// Fails only if no store returns a status.
-    pub(super) async fn collect(context: &Context) -> Result<Self, Failed> {
+    pub(super) async fn collect(context: &CommandContext) -> Result<Self, CliError> {
         let (mut report, mut first_failure) = (Self::new(), None);
         for sink in &context.config.sinks {
             let Err(failed) = report.add_sink(context, sink).await else { continue };
             // A store is refused only if it does not support the command.
             if failed.exit != Exit::Refused {
-                report.obstacles.push(Obstacle::of(sink, failed.message.clone()));
+                report.obstacles.push(SinkObstacle::of(sink, failed.message.clone()));
             }
             report.unread.push(sink.name.clone());
             first_failure.get_or_insert(failed);
@@ -190,10 +194,10 @@ impl Report {
         Ok(report)
     }
 
-    pub(super) fn elements(&self) -> Vec<Element<'_>> {
+    pub(super) fn elements(&self) -> Vec<StatusJsonElement<'_>> {
         let (lines, obstacles) = (self.lines.iter(), self.obstacles.iter());
-        let elements = lines.map(Element::Partition).chain(obstacles.map(Element::Sink));
-        elements.chain(self.outboxes.iter().map(Element::Relay)).collect()
+        let elements = lines.map(StatusJsonElement::Partition).chain(obstacles.map(StatusJsonElement::Sink));
+        elements.chain(self.outboxes.iter().map(StatusJsonElement::Relay)).collect()
     }
 
     /// Returns why `--check` fails, if it does.
@@ -211,32 +215,32 @@ impl Report {
         }
     }
 
-    async fn add_sink(&mut self, context: &Context, sink: &SinkSection) -> Result<(), Failed> {
+    async fn add_sink(&mut self, context: &CommandContext, sink: &SinkSection) -> Result<(), CliError> {
         let store = context.store(sink)?;
         // The stored offsets are read before the ends, so that a lag is never negative.
-        let rows = answer(sink, store.status(&sink.group).await)?;
+        let rows = store_result(sink, store.status(&sink.group).await)?;
         let controls = store.controls();
         let pauses = match &controls {
-            Some(controls) => controls.pauses().await.map_err(|failure| at(sink, failure))?,
+            Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
             None => Pauses::default(),
         };
         let deleted = obstacles::without_rows(context, sink, &rows).await.unwrap_or_default();
-        let topics = Topics::parse(&sink.topics).map_err(Failed::configuration)?;
+        let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
         let mut places: BTreeMap<TopicPartition, Option<&StatusRow>> =
             rows.iter().map(|row| (row.place.clone(), Some(row))).collect();
-        let mut kafka = KafkaView::default();
+        let mut kafka = SinkKafkaState::default();
         let mut unanswered = None;
         // A client that cannot be created is reported among the obstacles.
         if let Ok(monitor) = cluster::monitor(&context.config.kafka) {
             let asked = kafka.ask(&monitor, sink, &topics, &*store, &mut places).await;
-            unanswered = asked.err().map(|error| cluster::at(&context.config.kafka, &error).message);
+            unanswered = asked.err().map(|error| cluster::kafka_error(&context.config.kafka, &error).message);
         }
         places.retain(|place, _| !deleted.contains(place));
-        let wide_pauses = WidePause::all(&pauses, &sink.name, context.config.sinks.len() == 1);
+        let wide_pauses = TopicOrSinkPause::all(&pauses, &sink.name, context.config.sinks.len() == 1);
         let can_dead_letter = controls.is_some() && sink.relay().is_none();
         let mut facts =
             Vec::from_iter(
-                places.iter().map(|(place, row)| Facts {
+                places.iter().map(|(place, row)| PartitionFacts {
                     sink: Some(&sink.name),
                     row: *row,
                     start: kafka
@@ -251,15 +255,15 @@ impl Report {
                     ends: kafka.ends.get(place),
                     group: kafka.group.as_ref(),
                     can_dead_letter,
-                    ..Facts::new(place)
+                    ..PartitionFacts::new(place)
                 }),
             );
         find_stalls(&*store, sink, &mut facts).await;
-        self.lines.extend(facts.iter().map(|facts| Line::new(&sink.group, facts)));
+        self.lines.extend(facts.iter().map(|facts| PartitionLine::new(&sink.group, facts)));
 
-        let found = obstacles::of(context, sink, unanswered).await;
-        self.obstacles.extend(found.into_iter().map(|reason| Obstacle::of(sink, reason)));
-        self.obstacles.extend(deleted.iter().map(|place| Obstacle::without_row(sink, place)));
+        let found = obstacles::find(context, sink, unanswered).await;
+        self.obstacles.extend(found.into_iter().map(|reason| SinkObstacle::of(sink, reason)));
+        self.obstacles.extend(deleted.iter().map(|place| SinkObstacle::without_row(sink, place)));
         self.outboxes.extend(relay::waiting(context, sink).await);
         self.pauses.extend(wide_pauses.iter().map(|pause| (sink.name.clone(), pause.clone())));
         if kafka.group.as_ref().is_some_and(|group| group.members.is_empty()) {
@@ -271,15 +275,15 @@ impl Report {
 
 /// What Kafka says about the topics and the consumer group of a sink.
 #[derive(Default)]
-struct KafkaView {
+struct SinkKafkaState {
     topics: HashMap<Arc<str>, TopicState>,
     ends: HashMap<TopicPartition, Ends>,
     /// Where the partitions without a stored offset are going to start.
-    starts: BTreeMap<TopicPartition, Start>,
+    starts: BTreeMap<TopicPartition, PredictedStart>,
     group: Option<GroupMembers>,
 }
 
-impl KafkaView {
+impl SinkKafkaState {
     /// Also adds the partitions that have no row to `places`. What was learned before an error is kept.
     async fn ask(
         &mut self,
@@ -346,12 +350,12 @@ impl KafkaView {
 /// A process that was killed stays in its consumer group until its session times out, and a hanging one may
 /// stay for good. If records are waiting, this watches the stored offsets until their owner commits
 /// something.
-async fn find_stalls(store: &dyn AnyStore, sink: &SinkSection, facts: &mut [Facts<'_>]) {
+async fn find_stalls(store: &dyn AnyStore, sink: &SinkSection, facts: &mut [PartitionFacts<'_>]) {
     let rows: HashMap<&TopicPartition, &StatusRow> =
         facts.iter().filter_map(|facts| Some((facts.place, facts.row?))).collect();
     let mut suspects = Vec::from_iter(facts.iter_mut().filter(|facts| {
         let has_backlog = facts.row.zip(facts.ends).is_some_and(|(row, ends)| row.offset < ends.last_stable);
-        has_backlog && diagnose(facts).state == State::Running
+        has_backlog && diagnose(facts).state == PartitionState::Running
     }));
     let (began, limit) = (Instant::now(), STALLED_AFTER + sink.batch.linger);
     while !suspects.is_empty() && began.elapsed() < limit {

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, HashMap};
 
 use oncesink::command_hints;
 
-use super::report::{Line, Obstacle, Report};
+use super::report::{PartitionLine, SinkObstacle, StatusReport};
 use crate::commands::with_sink;
-use crate::diagnosis::State;
-use crate::diagnosis::pauses::WidePause;
+use crate::diagnosis::PartitionState;
+use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::output::counted;
-use crate::overview::snapshot::Level;
+use crate::overview::snapshot::Severity;
 use crate::terminal::{Colour, Terminal, escaped};
 
 const HEADINGS: [&str; 8] = ["SINK", "PARTITION", "STORED", "LAG", "STATE", "MOVED", "OWNER", "REASON"];
 
-pub(super) fn render(report: &Report, terminal: Terminal) -> String {
+pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     let mut rows = vec![HEADINGS.map(ToOwned::to_owned).to_vec()];
     rows.extend(report.lines.iter().map(|line| partition_row(line, report.at_ms, terminal)));
     rows.extend(report.obstacles.iter().map(|obstacle| obstacle_row(obstacle, terminal)));
@@ -33,7 +33,7 @@ pub(super) fn render(report: &Report, terminal: Terminal) -> String {
     (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
 }
 
-fn partition_row(line: &Line, now: i64, terminal: Terminal) -> Vec<String> {
+fn partition_row(line: &PartitionLine, now: i64, terminal: Terminal) -> Vec<String> {
     let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     vec![
         escaped(&line.sink),
@@ -47,7 +47,7 @@ fn partition_row(line: &Line, now: i64, terminal: Terminal) -> Vec<String> {
     ]
 }
 
-fn obstacle_row(obstacle: &Obstacle, terminal: Terminal) -> Vec<String> {
+fn obstacle_row(obstacle: &SinkObstacle, terminal: Terminal) -> Vec<String> {
     let place = obstacle.topic.as_ref().zip(obstacle.partition);
     let place = place.map_or_else(|| "-".to_owned(), |(topic, partition)| format!("{topic}/{partition}"));
     let state = state(obstacle.effective_state, terminal);
@@ -56,20 +56,20 @@ fn obstacle_row(obstacle: &Obstacle, terminal: Terminal) -> Vec<String> {
     cells.map(ToOwned::to_owned).to_vec()
 }
 
-fn state(state: State, terminal: Terminal) -> String {
-    let colour = match Level::of(state) {
-        Level::Ok => Colour::Green,
-        Level::Notice | Level::Warning => Colour::Yellow,
-        Level::Critical => Colour::Red,
+fn state(state: PartitionState, terminal: Terminal) -> String {
+    let colour = match Severity::of(state) {
+        Severity::Ok => Colour::Green,
+        Severity::Notice | Severity::Warning => Colour::Yellow,
+        Severity::Critical => Colour::Red,
     };
     terminal.paint(colour, state.word())
 }
 
 /// Returns a note for each command that helps. Partitions that need the same command share a note.
-fn advice(report: &Report) -> Vec<String> {
-    let (mut groups, mut index) = (Vec::<(&Line, usize)>::new(), HashMap::new());
+fn advice(report: &StatusReport) -> Vec<String> {
+    let (mut groups, mut index) = (Vec::<(&PartitionLine, usize)>::new(), HashMap::new());
     for line in &report.lines {
-        let has_other_note = line.effective_state == State::NoProcess
+        let has_other_note = line.effective_state == PartitionState::NoProcess
             && report.without_process.contains(&line.sink)
             || report.pauses.iter().any(|pause| is_paused_by(line, pause));
         let Some(advice) = line.advice.as_ref().filter(|_| !has_other_note) else { continue };
@@ -79,8 +79,8 @@ fn advice(report: &Report) -> Vec<String> {
             None => groups.push((line, 0)),
         }
     }
-    let note = |(line, others): (&Line, usize)| {
-        let has = matches!(line.effective_state, State::NoProcess | State::NoTopic);
+    let note = |(line, others): (&PartitionLine, usize)| {
+        let has = matches!(line.effective_state, PartitionState::NoProcess | PartitionState::NoTopic);
         let subject = match others {
             0 => format!("{} {}", line.place(), if has { "has" } else { "is" }),
             _ => format!("{} and {others} more {}", line.place(), if has { "have" } else { "are" }),
@@ -94,11 +94,11 @@ fn advice(report: &Report) -> Vec<String> {
     groups.into_iter().map(note).collect()
 }
 
-fn is_paused_by(line: &Line, (sink, pause): &(String, WidePause)) -> bool {
+fn is_paused_by(line: &PartitionLine, (sink, pause): &(String, TopicOrSinkPause)) -> bool {
     line.sink == *sink && pause.is_ended_by(line.advice.as_ref())
 }
 
-fn wide_pause(entry: &(String, WidePause), lines: &[Line]) -> String {
+fn wide_pause(entry: &(String, TopicOrSinkPause), lines: &[PartitionLine]) -> String {
     let (sink, pause) = entry;
     let subject = pause.topic.as_ref().map_or_else(|| sink.clone(), |topic| format!("{sink}: topic {topic}"));
     if lines.iter().any(|line| is_paused_by(line, entry)) {
@@ -109,7 +109,7 @@ fn wide_pause(entry: &(String, WidePause), lines: &[Line]) -> String {
 }
 
 /// Returns a note for each topic that has pending dead letters.
-fn dead_letters(lines: &[Line]) -> Vec<String> {
+fn dead_letters(lines: &[PartitionLine]) -> Vec<String> {
     let mut topics: BTreeMap<(&str, &str, &str), i64> = BTreeMap::new();
     for line in lines.iter().filter(|line| line.new_dead_letters > 0) {
         *topics.entry((&line.sink, &line.group, &line.topic)).or_default() += line.new_dead_letters;
@@ -126,7 +126,7 @@ fn dead_letters(lines: &[Line]) -> Vec<String> {
 }
 
 /// A stored offset above the end of the partition must not look like a lag of 0.
-fn lag(line: &Line) -> String {
+fn lag(line: &PartitionLine) -> String {
     match line.lag_records {
         Some(_) if line.stored_offset > line.high_watermark_offset => "beyond the end".to_owned(),
         Some(lag) => lag.to_string(),
@@ -152,10 +152,10 @@ mod tests {
     use oncesink::store::operator_rules::StatusRow;
 
     use super::*;
-    use crate::diagnosis::Facts;
+    use crate::diagnosis::PartitionFacts;
 
     /// A partition that stopped at offset 7. If the topic's id is given, its partitions end at offset 5.
-    fn line(partition: i32, topic_id: Option<&str>) -> Line {
+    fn line(partition: i32, topic_id: Option<&str>) -> PartitionLine {
         let row = StatusRow {
             group: "g".into(),
             place: TopicPartition::new("t", partition),
@@ -175,11 +175,20 @@ mod tests {
         let ends =
             topic_id.map(|_| Ends { log_start: 0, high_watermark: 5, last_stable: 5, leader_epoch: None });
         let (topic, ends) = (topic.as_ref(), ends.as_ref());
-        Line::new("g", &Facts { sink: Some("s"), row: Some(&row), topic, ends, ..Facts::new(&row.place) })
+        PartitionLine::new(
+            "g",
+            &PartitionFacts {
+                sink: Some("s"),
+                row: Some(&row),
+                topic,
+                ends,
+                ..PartitionFacts::new(&row.place)
+            },
+        )
     }
 
-    fn rendered(lines: Vec<Line>) -> String {
-        let mut report = Report::new();
+    fn rendered(lines: Vec<PartitionLine>) -> String {
+        let mut report = StatusReport::new();
         (report.lines, report.at_ms) = (lines, 300_000);
         render(&report, Terminal::default())
     }

@@ -16,9 +16,9 @@ use oncesink::{BadRecord, Part, Record, SinkError};
 use serde_json::json;
 
 use self::rows::MappedRecord;
-use crate::exit::{Exit, Failed};
+use crate::exit::{CliError, Exit};
 use crate::json_file::{self, JsonFileEntry};
-use crate::output::{Output, counted};
+use crate::output::{ResultPrinter, counted};
 use crate::{logging, place};
 
 const UNKNOWN: &str = "defaults, constraints, triggers, grants, and existing rows";
@@ -70,18 +70,18 @@ pub(crate) fn run(
     path: &Path,
     environment: &Environment,
     known: &Known<'_>,
-    output: Output,
-) -> Result<Exit, Failed> {
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     let text = secrets::with_placeholders(&Config::text(path)?, known);
     let config = Config::parse(&text, &path.display().to_string(), environment, known)?;
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
-    let sink =
-        place::sink(test.sink.as_deref(), &config).map_err(|failed| Failed::configuration(failed.message))?;
+    let sink = place::sink(test.sink.as_deref(), &config)
+        .map_err(|failed| CliError::configuration(failed.message))?;
     let target = crate::offline::connector(sink)?.target();
-    oncesink::plan::check_schema_files(&sink.schemas).map_err(Failed::configuration)?;
+    oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
     let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
     let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), target)
-        .map_err(Failed::configuration)?;
+        .map_err(CliError::configuration)?;
     let entries = json_file::read(&test.records, "--records")?;
     let results = map_records(sink, &tables, &records::parse(&entries, test, sink)?)?;
     match &test.rows {
@@ -94,7 +94,7 @@ fn map_records(
     sink: &SinkSection,
     tables: &[DeclaredTable],
     parts: &[Part],
-) -> Result<MappingTestResults, Failed> {
+) -> Result<MappingTestResults, CliError> {
     // This does not contact the schema registry. It only reveals which records would need a schema from it.
     sink.schemas.serve(parts);
     let all: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
@@ -110,7 +110,7 @@ fn map_records(
         for (nth, effects) in places.into_iter().zip(trial.effects) {
             if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.code() == BadRecord::UNKNOWN_SCHEMA))
             {
-                return Err(Failed::configuration(format!(
+                return Err(CliError::configuration(format!(
                     "record {} of --records refers to a schema, but test does not contact the schema \
                      registry. Write the record as JSON, or use oncesink preview on the topic",
                     nth + 1
@@ -126,7 +126,11 @@ fn map_records(
     Ok(results)
 }
 
-fn print(records: &[JsonFileEntry], results: &MappingTestResults, output: Output) -> Result<Exit, Failed> {
+fn print(
+    records: &[JsonFileEntry],
+    results: &MappingTestResults,
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     let bad = records.iter().zip(&results.outcomes).filter_map(|(record, outcome)| {
         Some(format!("{} is bad: {}", record.location, outcome.why.as_ref()?))
     });
@@ -142,12 +146,12 @@ fn compare(
     records: &[JsonFileEntry],
     results: &MappingTestResults,
     rows: &Path,
-    output: Output,
-) -> Result<Exit, Failed> {
+    output: ResultPrinter,
+) -> Result<Exit, CliError> {
     let expected = json_file::read(rows, "--rows")?;
     let all = counted(records.len(), "record");
     if expected.len() != records.len() {
-        return Err(Failed::refused(format!(
+        return Err(CliError::refused(format!(
             "{} has results for {}, but --records has {all}. It needs one line per record; write [] \
              for a record that is skipped",
             rows.display(),

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::TestArgs;
-use crate::exit::Failed;
+use crate::exit::CliError;
 use crate::json_file::JsonFileEntry;
 
 const WHOLE: &str = "with --whole, each line must be an object with the member value or value_hex and, \
@@ -39,8 +39,8 @@ pub(super) fn parse(
     entries: &[JsonFileEntry],
     test: &TestArgs,
     sink: &SinkSection,
-) -> Result<Vec<Part>, Failed> {
-    let topics = Topics::parse(&sink.topics).map_err(Failed::configuration)?;
+) -> Result<Vec<Part>, CliError> {
+    let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
     let only = topics.names().first().filter(|_| sink.topics.len() == 1).map(|name| &**name);
     let part = |nth, json: &RawValue| {
         let line = match test.whole {
@@ -66,7 +66,8 @@ pub(super) fn parse(
     (0..)
         .zip(entries)
         .map(|(nth, entry)| {
-            part(nth, &entry.json).map_err(|why| Failed::configuration(format!("{}: {why}", entry.location)))
+            part(nth, &entry.json)
+                .map_err(|why| CliError::configuration(format!("{}: {why}", entry.location)))
         })
         .collect()
 }

@@ -10,7 +10,7 @@ use oncesink::value::{self, Decimal};
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::exit::Failed;
+use crate::exit::CliError;
 use crate::json_file::JsonFileEntry;
 
 /// JSON that is nested deeper than this is compared as text, which limits the recursion.
@@ -24,7 +24,7 @@ pub(super) struct MappedRecord {
 }
 
 impl MappedRecord {
-    pub(super) fn new(effects: Result<Vec<RowEffect>, SinkError>) -> Result<Self, Failed> {
+    pub(super) fn new(effects: Result<Vec<RowEffect>, SinkError>) -> Result<Self, CliError> {
         let (text, why) = match effects.as_deref() {
             Ok([one]) => (effect_json(one), None),
             Ok(all) => (format!("[{}]", all.iter().map(effect_json).collect::<Vec<_>>().join(",")), None),
@@ -36,12 +36,12 @@ impl MappedRecord {
                     .unwrap_or_default();
                 (format!("{{\"bad\":\"{}\"{column}}}", bad[0].code()), Some(bad[0].message.clone()))
             }
-            Err(other) => return Err(Failed::preflight(other.to_string())),
+            Err(other) => return Err(CliError::preflight(other.to_string())),
         };
         let json = RawValue::from_string(text.replace(['\r', '\n'], ""));
         Ok(Self {
             json: json
-                .map_err(|error| Failed::preflight(format!("a row cannot be shown as JSON: {error}")))?,
+                .map_err(|error| CliError::preflight(format!("a row cannot be shown as JSON: {error}")))?,
             why,
         })
     }

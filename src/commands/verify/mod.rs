@@ -13,11 +13,11 @@ use oncesink::verify::{Counts, Report, Request, Verdict, Verifiable, verify};
 use oncesink::{Failure, TableSink};
 use serde::Serialize;
 
-use super::{Context, at, who};
-use crate::exit::{Exit, Failed};
+use super::{CommandContext, operator_name, sink_error};
+use crate::exit::{CliError, Exit};
 use crate::operated::Operated;
 use crate::place;
-use crate::progress::Progress;
+use crate::progress::ProgressReporter;
 
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {
@@ -41,7 +41,7 @@ struct VerifySummary<'s> {
     sinks: &'s [Report],
 }
 
-pub(crate) async fn run(context: &Context, arguments: &VerifyArgs) -> Result<Exit, Failed> {
+pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Result<Exit, CliError> {
     let mut reports = Vec::new();
     for sink in selected_sinks(context, arguments.sink.as_deref())? {
         reports.push(verify_sink(context, sink, arguments).await?);
@@ -60,16 +60,22 @@ pub(crate) async fn run(context: &Context, arguments: &VerifyArgs) -> Result<Exi
 }
 
 /// Returns the named sink, or all sinks. A wrong name is a usage error, because exit code 1 means different.
-fn selected_sinks<'c>(context: &'c Context, name: Option<&str>) -> Result<Vec<&'c SinkSection>, Failed> {
+fn selected_sinks<'c>(
+    context: &'c CommandContext,
+    name: Option<&str>,
+) -> Result<Vec<&'c SinkSection>, CliError> {
     let mut sinks = match name {
         None => context.config.sinks.iter().collect(),
         name => {
-            vec![place::sink(name, &context.config).map_err(|failed| Failed::configuration(failed.message))?]
+            vec![
+                place::sink(name, &context.config)
+                    .map_err(|failed| CliError::configuration(failed.message))?,
+            ]
         }
     };
     sinks.retain(|sink| sink.relay().is_none());
     if sinks.is_empty() {
-        return Err(Failed::configuration(
+        return Err(CliError::configuration(
             "verify compares the tables of a sink, and cannot be used for a relay",
         ));
     }
@@ -77,11 +83,11 @@ fn selected_sinks<'c>(context: &'c Context, name: Option<&str>) -> Result<Vec<&'
 }
 
 async fn verify_sink(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     arguments: &VerifyArgs,
-) -> Result<Report, Failed> {
-    let sink_type = context.registry.of(sink)?.sink_type();
+) -> Result<Report, CliError> {
+    let sink_type = context.registry.connector(sink)?.sink_type();
     let report = if is_table_sink::<oncesink_postgres::Postgres>(sink_type) {
         verify_tables::<oncesink_postgres::Postgres>(context, sink, arguments).await
     } else if is_table_sink::<oncesink_mysql::Mysql>(sink_type) {
@@ -91,7 +97,7 @@ async fn verify_sink(
     } else {
         Ok(Report::unsupported(&sink.name, &sink.target.kind))
     };
-    report.map_err(|failure| at(sink, failure.of_sink(&sink.name)))
+    report.map_err(|failure| sink_error(sink, failure.of_sink(&sink.name)))
 }
 
 /// The name of the kind is not enough, because a program can replace a bundled connector with its own.
@@ -100,15 +106,15 @@ fn is_table_sink<D: Verifiable>(sink_type: TypeId) -> bool {
 }
 
 async fn verify_tables<D>(
-    context: &Context,
+    context: &CommandContext,
     sink: &SinkSection,
     arguments: &VerifyArgs,
 ) -> Result<Report, Failure>
 where
     D: Verifiable<Store: Operated>,
 {
-    let store = <D::Store as Operated>::of(sink, &sink.group, &who())?;
-    let progress = Progress::start("verifying", "records", None);
+    let store = <D::Store as Operated>::of(sink, &sink.group, &operator_name())?;
+    let progress = ProgressReporter::start("verifying", "records", None);
     let request = Request {
         kafka: &context.config.kafka,
         sink,

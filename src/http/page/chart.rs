@@ -5,14 +5,14 @@ use std::fmt::Write;
 use serde::Serialize;
 
 use crate::overview::history::KEPT_MS;
-use crate::overview::snapshot::Point;
+use crate::overview::snapshot::HistoryPoint;
 
 const WIDTH: f64 = 600.0;
 const HEIGHT: f64 = 100.0;
 const MINUTE_MS: i64 = 60_000;
 
 #[derive(Debug, Serialize)]
-pub(super) struct Chart {
+pub(super) struct SvgChart {
     /// The length of the time axis, which grows by whole minutes.
     seconds: i64,
     /// The value at the top of the chart.
@@ -23,14 +23,14 @@ pub(super) struct Chart {
     area: String,
 }
 
-impl Chart {
+impl SvgChart {
     /// An unknown value leaves a gap in the line.
-    pub(super) fn new(points: &[Point], now_ms: i64, value: fn(&Point) -> Option<f64>) -> Self {
+    pub(super) fn new(points: &[HistoryPoint], now_ms: i64, value: fn(&HistoryPoint) -> Option<f64>) -> Self {
         let age = points.first().map_or(0, |first| now_ms - first.at_ms);
         let span = ((age / MINUTE_MS + 1) * MINUTE_MS).clamp(MINUTE_MS, KEPT_MS);
         let peak = points.iter().filter_map(value).reduce(f64::max);
         let top = round_up(peak.unwrap_or(0.0));
-        let position = |point: &Point| {
+        let position = |point: &HistoryPoint| {
             let x = WIDTH * (1.0 - (now_ms - point.at_ms) as f64 / span as f64);
             Some((x.clamp(0.0, WIDTH), HEIGHT * (1.0 - value(point)? / top)))
         };
@@ -67,15 +67,15 @@ mod tests {
     #[test]
     fn an_unknown_value_is_a_gap_and_not_zero() {
         let lags = [Some(0), Some(300), None, Some(400)];
-        let point = |(nth, lag_records): (i64, _)| Point {
+        let point = |(nth, lag_records): (i64, _)| HistoryPoint {
             at_ms: nth * 10_000,
             lag_records,
             records_per_second: None,
         };
-        let points: Vec<Point> = (0..).zip(lags).map(point).collect();
-        let chart = Chart::new(&points, 30_000, |point| point.lag_records.map(|lag| lag as f64));
+        let points: Vec<HistoryPoint> = (0..).zip(lags).map(point).collect();
+        let chart = SvgChart::new(&points, 30_000, |point| point.lag_records.map(|lag| lag as f64));
         assert_eq!((chart.seconds, chart.top), (60, 400.0));
         assert_eq!(chart.line, "M300.0 100.0L300.0 100.0L400.0 25.0M600.0 0.0L600.0 0.0");
-        assert_eq!(Chart::new(&points, 30_000, |point| point.records_per_second).line, "");
+        assert_eq!(SvgChart::new(&points, 30_000, |point| point.records_per_second).line, "");
     }
 }

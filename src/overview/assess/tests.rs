@@ -4,32 +4,37 @@ use oncesink::kafka::{Ends, GroupMember, GroupMembers, TopicState};
 
 use super::*;
 use crate::overview::databases::bare_row;
-use crate::overview::snapshot::Side;
+use crate::overview::snapshot::ConnectionKind;
 
 fn place(partition: i32) -> TopicPartition {
     TopicPartition::new("t", partition)
 }
 
-fn connection(side: Side, error: Option<&str>) -> Connection {
-    Connection { side, target: side.name().to_owned(), up: error.is_none(), error: error.map(str::to_owned) }
+fn connection(side: ConnectionKind, error: Option<&str>) -> ConnectionStatus {
+    ConnectionStatus {
+        side,
+        target: side.name().to_owned(),
+        up: error.is_none(),
+        error: error.map(str::to_owned),
+    }
 }
 
 /// One process has all partitions of the topic `t`. Each is stored at offset 10, and ends at `end`.
-fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> Observation {
+fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> RawObservation {
     let places = || (0..partitions).map(place);
     let row =
         |place| StatusRow { owner: Some(name.to_owned()), ..bare_row(name.to_owned(), place, 10, "running") };
-    let stored = Stored {
+    let stored = StoredGroup {
         group: name.to_owned(),
         name: Some(name.to_owned()),
         rows: Some(places().map(row).collect()),
-        ..Stored::default()
+        ..StoredGroup::default()
     };
     let (mut member, mut members) = (GroupMember::default(), GroupMembers::default());
     member.partitions.extend(places());
     members.members.push(member);
     let ends = Ends { log_start: 0, high_watermark: end, last_stable: end, leader_epoch: None };
-    let cluster = Cluster {
+    let cluster = ClusterView {
         subscriptions: HashMap::from([(name.to_owned(), BTreeSet::from(["t".into()]))]),
         topics: HashMap::from([("t".into(), TopicState::Exists { id: None, partitions })]),
         ends: places().map(|place| (place, Ok(ends))).collect(),
@@ -37,31 +42,34 @@ fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> Observation
         next_records: places().map(|place| ((place, 10), NextRecord::At(0))).collect(),
         starts: HashMap::new(),
     };
-    Observation {
+    RawObservation {
         at_ms,
-        connections: vec![connection(Side::Kafka, None), connection(Side::Database, None)],
+        connections: vec![
+            connection(ConnectionKind::Kafka, None),
+            connection(ConnectionKind::Database, None),
+        ],
         groups: vec![stored],
         cluster: Some(cluster),
-        ..Observation::default()
+        ..RawObservation::default()
     }
 }
 
-fn assessor() -> Assessor {
-    Assessor::new("monitor", Duration::from_secs(5), Duration::from_secs(600))
+fn assessor() -> SnapshotBuilder {
+    SnapshotBuilder::new("monitor", Duration::from_secs(5), Duration::from_secs(600))
 }
 
-fn rows(seen: &mut Observation) -> &mut Vec<StatusRow> {
+fn rows(seen: &mut RawObservation) -> &mut Vec<StatusRow> {
     seen.groups[0].rows.as_mut().unwrap()
 }
 
 /// Returns a snapshot with a stopped partition, in which every text that a user controls is `text`.
-pub(crate) fn troubled(text: &str) -> Snapshot {
+pub(crate) fn troubled(text: &str) -> StatusSnapshot {
     let mut seen = observation(text, 20, 15, 4000);
     let row = &mut rows(&mut seen)[2];
     (row.state, row.state_reason) = (Some("stopped".to_owned()), Some(text.to_owned()));
     let [group, topic, reason, place, kind, who] = [text; 6].map(str::to_owned);
-    seen.dead_letters.push(DeadLetters { group: group.clone(), topic, reason: reason.clone(), count: 3 });
-    seen.events.push(Event {
+    seen.dead_letters.push(DeadLetterCount { group: group.clone(), topic, reason: reason.clone(), count: 3 });
+    seen.events.push(OperatorEvent {
         at_ms: 0,
         group,
         place,
@@ -78,21 +86,21 @@ pub(crate) fn troubled(text: &str) -> Snapshot {
 #[test]
 fn an_idle_sink_has_no_problem() {
     let snapshot = assessor().assess(observation("s", 2, 10, 0));
-    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Level::Ok, "Everything is flowing"));
+    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Severity::Ok, "Everything is flowing"));
     let flow = &snapshot.flow;
-    assert_eq!((flow.lag_records, flow.lag_seconds, flow.trend), (Some(0), Some(0.0), Trend::CaughtUp));
+    assert_eq!((flow.lag_records, flow.lag_seconds, flow.trend), (Some(0), Some(0.0), LagTrend::CaughtUp));
     assert!(snapshot.problems.is_empty());
 }
 
 #[test]
 fn a_stopped_partition_comes_first_with_its_command() {
     let snapshot = troubled("s");
-    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Level::Critical, "1 partition is stopped"));
+    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Severity::Critical, "1 partition is stopped"));
     assert_eq!(snapshot.sinks[0].partitions[0].partition, 2);
     assert_eq!(snapshot.problems[0].title, "t/2 is stopped");
     assert!(snapshot.problems[0].fixes[0].command.ends_with("resume s t/2"), "{:?}", snapshot.problems);
     assert_eq!((snapshot.flow.lag_records, snapshot.flow.lag_seconds), (Some(100), Some(4.0)));
-    assert_eq!(snapshot.flow.trend, Trend::NotMoving);
+    assert_eq!(snapshot.flow.trend, LagTrend::NotMoving);
 }
 
 #[test]
@@ -111,14 +119,15 @@ fn a_side_that_does_not_answer_makes_the_lag_unknown() {
     assert_eq!(assessor.assess(observation("s", 2, 15, 0)).flow.lag_records, Some(10));
 
     let mut seen = observation("s", 2, 15, 5000);
-    (seen.cluster, seen.connections[0]) = (None, connection(Side::Kafka, Some("refused")));
+    (seen.cluster, seen.connections[0]) = (None, connection(ConnectionKind::Kafka, Some("refused")));
     let snapshot = assessor.assess(seen);
     assert_eq!((snapshot.summary.as_str(), snapshot.problems.len()), ("Kafka is unavailable", 1));
     assert_eq!((snapshot.flow.lag_records, snapshot.flow.lag_seconds), (None, None));
-    assert_eq!(snapshot.sinks[0].partitions[0].state, State::Unknown);
+    assert_eq!(snapshot.sinks[0].partitions[0].state, PartitionState::Unknown);
 
     let mut seen = observation("s", 2, 15, 10_000);
-    (seen.groups[0].rows, seen.connections[1]) = (None, connection(Side::Database, Some("refused")));
+    (seen.groups[0].rows, seen.connections[1]) =
+        (None, connection(ConnectionKind::Database, Some("refused")));
     seen.cluster.as_mut().unwrap().subscriptions.clear();
     let snapshot = assessor.assess(seen);
     assert_eq!((snapshot.summary.as_str(), snapshot.flow.lag_records), ("The database is unavailable", None));
@@ -134,7 +143,7 @@ fn a_partition_without_a_leader_is_a_problem_and_makes_the_total_partial() {
     assert_eq!((snapshot.flow.lag_records, snapshot.flow.lag_is_partial), (Some(5), true));
     assert_eq!(
         (snapshot.level, snapshot.problems[0].title.as_str()),
-        (Level::Warning, "The lag of t/1 is unknown")
+        (Severity::Warning, "The lag of t/1 is unknown")
     );
 }
 
@@ -147,14 +156,16 @@ fn a_new_partition_counts_from_its_first_record() {
 
 #[test]
 fn waiting_records_without_a_commit_are_a_stall_but_markers_are_not() {
-    for (next, expected) in [(NextRecord::At(0), State::Stalled), (NextRecord::Nothing, State::Running)] {
+    for (next, expected) in
+        [(NextRecord::At(0), PartitionState::Stalled), (NextRecord::Nothing, PartitionState::Running)]
+    {
         let mut assessor = assessor();
         let states = [0, 59_000, 61_000].map(|at_ms| {
             let mut seen = observation("s", 1, 15, at_ms);
             seen.cluster.as_mut().unwrap().next_records.insert((place(0), 10), next);
             assessor.assess(seen).sinks[0].state
         });
-        assert_eq!(states, [State::Running, State::Running, expected]);
+        assert_eq!(states, [PartitionState::Running, PartitionState::Running, expected]);
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
-use super::snapshot::Snapshot;
+use super::snapshot::StatusSnapshot;
 
 /// How long a request waits for a snapshot. Prometheus gives up after 10 seconds by default.
 const WAIT: Duration = Duration::from_secs(9);
@@ -14,16 +14,16 @@ const WAIT: Duration = Duration::from_secs(9);
 const WATCHED_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
-pub(crate) struct Board {
+pub(crate) struct LatestSnapshot {
     /// The snapshot, and when it expires.
-    latest: watch::Sender<Option<(Arc<Snapshot>, Instant)>>,
+    latest: watch::Sender<Option<(Arc<StatusSnapshot>, Instant)>>,
     requested_at: Mutex<Option<Instant>>,
     requested: Notify,
 }
 
-impl Board {
+impl LatestSnapshot {
     /// Returns the latest snapshot, or waits for the next one if it has expired.
-    pub(crate) async fn current(&self) -> Option<Arc<Snapshot>> {
+    pub(crate) async fn current(&self) -> Option<Arc<StatusSnapshot>> {
         *self.requested_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         self.requested.notify_one();
         let mut receiver = self.latest.subscribe();
@@ -33,7 +33,7 @@ impl Board {
         latest.as_ref().map(|(snapshot, _)| Arc::clone(snapshot))
     }
 
-    pub(super) fn publish(&self, snapshot: Snapshot) {
+    pub(super) fn publish(&self, snapshot: StatusSnapshot) {
         let expires = Instant::now() + Duration::from_millis(snapshot.stale_after_ms);
         self.latest.send_replace(Some((Arc::new(snapshot), expires)));
     }
@@ -61,15 +61,15 @@ mod tests {
 
     #[tokio::test]
     async fn an_expired_snapshot_is_never_served() {
-        let board = Board::default();
-        assert!(!board.is_watched());
-        board.publish(Snapshot { stale_after_ms: 0, ..troubled("expired") });
+        let latest_snapshot = LatestSnapshot::default();
+        assert!(!latest_snapshot.is_watched());
+        latest_snapshot.publish(StatusSnapshot { stale_after_ms: 0, ..troubled("expired") });
         let replace = async {
-            board.requested().await;
-            board.publish(troubled("current"));
+            latest_snapshot.requested().await;
+            latest_snapshot.publish(troubled("current"));
         };
-        let (served, ()) = tokio::join!(board.current(), replace);
+        let (served, ()) = tokio::join!(latest_snapshot.current(), replace);
         assert_eq!(served.unwrap().sinks[0].name, "current");
-        assert!(board.is_watched());
+        assert!(latest_snapshot.is_watched());
     }
 }
