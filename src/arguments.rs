@@ -131,8 +131,8 @@ pub(crate) enum CliCommand {
 
     /// Show the offset, lag and state of each partition
     ///
-    /// Works whether or not a sink is running. For a partition that needs an operator, it prints the command
-    /// that helps.
+    /// Works whether or not a sink is running. If a partition cannot continue until you intervene, the output
+    /// includes the command to run.
     #[command(after_help = examples(&[
         "status",
         "status --watch",
@@ -142,7 +142,7 @@ pub(crate) enum CliCommand {
     ]))]
     Status(crate::commands::status::StatusArgs),
 
-    /// List who paused, resumed, skipped or reset what, and why
+    /// List pauses, resumes, skips and resets, each with its user and reason
     #[command(after_help = examples(&["events", "events orders/3 --kind skipped --kind reset"]))]
     Events(crate::commands::events::EventsArgs),
 
@@ -158,8 +158,9 @@ pub(crate) enum CliCommand {
 
     /// Serve the lag of every consumer group as metrics and as a status page
     ///
-    /// Compares the offsets in the database with the brokers, so it works whether or not a sink is running. It
-    /// also reads the plain offsets table of another consumer. It writes nothing and joins no consumer group.
+    /// Compares the offsets in the database with the brokers, so it works whether or not a sink is running.
+    /// It can also monitor a consumer other than oncesink, if that consumer stores its offsets in a table
+    /// with the columns `topic`, partition_id and last_offset. It writes nothing and joins no consumer group.
     #[command(after_help = examples(&[
         "monitor",
         "monitor --brokers kafka:9092 --target postgres://monitor@db/shop --listen 0.0.0.0:9720",

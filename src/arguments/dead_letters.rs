@@ -55,8 +55,8 @@ pub(crate) enum DeadLettersCommand {
         #[arg(long)]
         force: bool,
 
-        /// Replay a dead letter even if a reset makes the sink read its offset again. This can write duplicate
-        /// rows
+        /// Replay a dead letter even if, after a reset, the sink has read the original record again or is
+        /// going to read it again. This can write duplicate rows
         #[arg(long)]
         write_again: bool,
     },
@@ -75,8 +75,8 @@ pub(crate) struct DiscardArgs {
 
     /// An explanation, which is recorded in the table oncesink_events
     ///
-    /// If you give the explanation with --why instead, --reason takes a reason code and has the same effect
-    /// as --code.
+    /// This option has a different meaning when it is combined with --why. In that case, --why gives the
+    /// explanation, and --reason selects dead letters by reason code, as --code does.
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
     pub(crate) reason: Option<String>,
 

@@ -46,8 +46,8 @@ pub(crate) struct MonitorArgs {
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     listen: Option<SocketAddr>,
 
-    /// Watch only this consumer group. For a table without a group column, this names the group of its
-    /// consumer
+    /// Watch only this consumer group. If the offsets table has no consumer_group column, this option
+    /// specifies the group that the offsets belong to
     #[arg(long, value_name = "GROUP", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     group: Option<String>,
 

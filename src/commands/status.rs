@@ -29,8 +29,8 @@ pub(crate) struct StatusArgs {
     #[arg(long, conflicts_with = "watch")]
     pub(crate) check: bool,
 
-    /// Ask a running `oncesink run` or `oncesink monitor`, such as http://localhost:9719. With this flag, no
-    /// configuration file is read
+    /// Get the status from the `oncesink run` or `oncesink monitor` process that listens at this URL, such as
+    /// http://localhost:9719. With this flag, no configuration file is read
     #[arg(long, value_name = "URL")]
     pub(crate) url: Option<String>,
 }

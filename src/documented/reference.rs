@@ -22,9 +22,10 @@ $ oncesink run
 const OUTPUT: &str = "\
 ## Output and logging
 
-Commands print their result to standard output and their log to standard error. On a terminal,
-help and tables wrap at the terminal's width, and verdicts and log levels are coloured. Set
-`NO_COLOR=1` to turn colours off. Results that go to a pipe or a file are not wrapped or coloured.
+Commands print their result to standard output and their log to standard error. On a terminal, help
+and tables wrap at the terminal's width. Log levels, partition states and results such as ok and
+WARN are coloured. Set `NO_COLOR=1` to turn colours off. Results that go to a pipe or a file are not
+wrapped or coloured.
 
 On a terminal, each log line is text that begins with the time in UTC. Otherwise, each line is a
 JSON object with the members `timestamp`, `level`, `message` and `target`. A warning or an error
