@@ -11,7 +11,7 @@ use async_trait::async_trait;
 use oncesink::config::{Environment, SinkSection};
 use oncesink::letters::Replayable;
 use oncesink::mysql::{Mysql, MysqlConfig};
-use oncesink::offsets::{self, BesideRows, SqlControls, SqlLetters};
+use oncesink::offsets::{self, SinkTransactionSql, SqlControls, SqlLetters};
 use oncesink::plan::capability::{self, Choice, Target};
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlite::{Sqlite, SqliteConfig};
@@ -207,7 +207,7 @@ fn unsupported<S: Operated>(command: &str) -> CommandError {
 /// stores that keep their offsets in SQL tables.
 #[doc(hidden)]
 #[async_trait]
-pub trait BundledStore: BesideRows + Sized {
+pub trait BundledStore: SinkTransactionSql + Sized {
     const URLS: StoreUrlRules;
 
     /// The database under which the store is listed in the capability table.

@@ -12,7 +12,7 @@ use oncesink::inbox::{self, Dedupe, SeenIds};
 use oncesink::kafka::Monitor;
 use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
 use oncesink::offsets::SqlStore;
-use oncesink::offsets::managed::Alters;
+use oncesink::offsets::managed::DdlTransaction;
 use oncesink::offsets::undo::TracesRows;
 use oncesink::plan::{Account, MappingSummary, Preview};
 use oncesink::relay::{OutboxStore, Published};
@@ -52,7 +52,7 @@ impl ConnectorRegistry {
     /// Enables `reset --delete-rows` for a connector that has been added.
     pub(crate) fn add_row_deleter<S, K>(&mut self)
     where
-        S: Operated + SqlStore<Transaction: Alters>,
+        S: Operated + SqlStore<Transaction: DdlTransaction>,
         K: Sink<S> + TracesRows,
     {
         self.row_deleters.push((K::KIND, Box::new(TableRowDeleter::<S, K>(PhantomData))));

@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use oncesink::{Class, Failure, Uuid, command_hints};
 
 use super::disk::Disk;
-use super::manifest::{Added, Manifest};
+use super::manifest::{Manifest, ManifestAdditions};
 
 /// A directory of manifests and data files.
 pub(super) struct Directory {
@@ -21,23 +21,23 @@ pub(super) struct Directory {
     pub(super) disk: Disk,
     /// The newest manifest read so far, or `None` before the first read. The lock is held during an update,
     /// so the updates of one process run one at a time.
-    seen: Mutex<Option<Seen>>,
+    seen: Mutex<Option<ManifestId>>,
 }
 
-type Seen = (u64, Uuid);
+type ManifestId = (u64, Uuid);
 
 /// A failure to create the next manifest.
-pub(super) enum Undone {
+pub(super) enum ManifestWriteError {
     /// The manifest was certainly not created.
-    Before(Failure),
+    NotWritten(Failure),
     /// The manifest may have been created. Reading the newest manifest shows whether it was.
-    Unknown(Failure),
+    InDoubt(Failure),
 }
 
-impl From<Undone> for Failure {
-    fn from(undone: Undone) -> Self {
-        match undone {
-            Undone::Before(failure) | Undone::Unknown(failure) => failure,
+impl From<ManifestWriteError> for Failure {
+    fn from(error: ManifestWriteError) -> Self {
+        match error {
+            ManifestWriteError::NotWritten(failure) | ManifestWriteError::InDoubt(failure) => failure,
         }
     }
 }
@@ -47,7 +47,7 @@ impl Directory {
         Self { path, disk, seen: Mutex::new(None) }
     }
 
-    pub(super) fn shown(&self) -> String {
+    pub(super) fn display_path(&self) -> String {
         self.path.display().to_string()
     }
 
@@ -65,7 +65,7 @@ impl Directory {
 
     /// Creates the folders and the first manifest if they are missing. Returns whether it created the
     /// manifest.
-    pub(super) fn make(&self) -> Result<bool, Failure> {
+    pub(super) fn initialize(&self) -> Result<bool, Failure> {
         for name in ["manifests", "data", "pending"] {
             fs::create_dir_all(self.folder(name)).map_err(|error| failed(&self.folder(name), error))?;
         }
@@ -94,19 +94,19 @@ impl Directory {
 
     /// Returns the newest manifest.
     pub(super) fn newest(&self) -> Result<Manifest, Failure> {
-        self.look(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
+        self.read_newest(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Finds the newest manifest by reading forward from the last one seen. If that one is gone or was
     /// replaced, the directory was restored from a backup, and the search starts with a new listing.
-    fn look(&self, seen: &mut Option<Seen>) -> Result<Manifest, Failure> {
+    fn read_newest(&self, seen: &mut Option<ManifestId>) -> Result<Manifest, Failure> {
         let known = match seen.take() {
-            Some((number, attempt)) => self.read(number)?.filter(|stands| stands.attempt == attempt),
+            Some((number, attempt)) => self.read(number)?.filter(|current| current.attempt == attempt),
             None => None,
         };
         let mut newest = match known {
             Some(known) => known,
-            None => self.last_listed()?,
+            None => self.list_newest()?,
         };
         while let Some(next) = self.read(newest.number + 1)? {
             newest = next;
@@ -116,11 +116,11 @@ impl Directory {
     }
 
     /// Finds the newest manifest by listing the folder, and checks that no earlier one is missing.
-    fn last_listed(&self) -> Result<Manifest, Failure> {
+    fn list_newest(&self) -> Result<Manifest, Failure> {
         let none = || {
             Failure::fatal(format!(
                 "{}: no manifest is there. Run: {}",
-                self.shown(),
+                self.display_path(),
                 command_hints::command("migrate")
             ))
         };
@@ -133,7 +133,7 @@ impl Directory {
         if numbers.len() as u64 != last {
             return Err(Failure::fatal(format!(
                 "{}: a manifest below number {last} is missing: restore the directory as a whole",
-                self.shown()
+                self.display_path()
             )));
         }
         self.read(last)?.ok_or_else(none)
@@ -158,15 +158,15 @@ impl Directory {
     /// Creates the next manifest by applying `change` to the newest one. If another writer gets there first,
     /// `change` is called again on that writer's manifest. No manifest is created if `change` returns an
     /// error or changes nothing.
-    pub(super) fn step<T, E>(
+    pub(super) fn update_manifest<T, E>(
         &self,
         mut change: impl FnMut(&mut Manifest) -> Result<T, E>,
-    ) -> Result<Result<T, E>, Undone> {
+    ) -> Result<Result<T, E>, ManifestWriteError> {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         loop {
-            let stands = self.look(&mut seen).map_err(Undone::Before)?;
-            let number = stands.number + 1;
-            let mut next = Manifest { added: Added::default(), ..stands };
+            let current = self.read_newest(&mut seen).map_err(ManifestWriteError::NotWritten)?;
+            let number = current.number + 1;
+            let mut next = Manifest { added: ManifestAdditions::default(), ..current };
             let unchanged = next.clone();
             let answer = match change(&mut next) {
                 Err(refused) => return Ok(Err(refused)),
@@ -181,18 +181,18 @@ impl Directory {
     }
 
     /// Writes a manifest under its number. Returns `false` if another writer has taken the number.
-    fn create(&self, manifest: &Manifest) -> Result<bool, Undone> {
+    fn create(&self, manifest: &Manifest) -> Result<bool, ManifestWriteError> {
         let name = self.manifest(manifest.number);
         let pending = self.folder("pending").join(format!("{:020}-{}", manifest.number, manifest.attempt));
-        let before = |error| Undone::Before(failed(&pending, error));
+        let before = |error| ManifestWriteError::NotWritten(failed(&pending, error));
         let bytes = serde_json::to_vec(manifest).map_err(|error| before(error.into()))?;
         self.disk.write(&pending, &bytes).map_err(before)?;
-        let unknown = |error| Undone::Unknown(failed(&name, error));
+        let unknown = |error| ManifestWriteError::InDoubt(failed(&name, error));
         let linked = self.disk.link(&pending, &name).map_err(unknown)?;
         // A network file system may retry a successful link, and then report that the name exists.
         let mine = linked || {
-            let stands = self.read(manifest.number).map_err(Undone::Unknown)?;
-            stands.is_some_and(|stands| stands.attempt == manifest.attempt)
+            let current = self.read(manifest.number).map_err(ManifestWriteError::InDoubt)?;
+            current.is_some_and(|current| current.attempt == manifest.attempt)
         };
         if mine {
             self.disk.sync_folder(&self.folder("manifests")).map_err(unknown)?;
@@ -206,7 +206,7 @@ impl Directory {
     /// manifests whose number is taken. This is safe while other processes write. The name of a data file
     /// contains its owner's token, and that token is in the newest manifest for as long as the owner can
     /// commit.
-    pub(super) fn collect(&self) -> Result<usize, Failure> {
+    pub(super) fn collect_garbage(&self) -> Result<usize, Failure> {
         let listed = |folder: &str| self.list(folder).map_err(|error| failed(&self.folder(folder), error));
         // List the files before reading the manifests, so that files created later are left alone.
         let (data, pending) = (listed("data")?, listed("pending")?);
@@ -242,7 +242,7 @@ impl Directory {
 
 /// Returns whether the owner that wrote a data file can still commit it.
 fn may_commit(newest: &Manifest, name: &str) -> bool {
-    name.get(..36).is_some_and(|token| newest.bears(token))
+    name.get(..36).is_some_and(|token| newest.has_owner_token(token))
 }
 
 /// Converts an I/O error to a transient failure, since a full disk or a network share may recover.

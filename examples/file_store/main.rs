@@ -28,14 +28,14 @@
 //! target = { kind = "lines", url = "lines:/srv/archive", largest_line = 100_000 }
 //! ```
 
+mod commands;
 mod directory;
 mod disk;
 mod manifest;
 mod sink;
 mod store;
 mod transaction;
-mod verbs;
 
 fn main() -> std::process::ExitCode {
-    oncesink_cli::Command::bundled().with::<store::FileStore, sink::Lines>().main()
+    oncesink_cli::Command::bundled().with::<store::FileStore, sink::LineSink>().main()
 }

@@ -19,24 +19,24 @@ pub(super) struct Manifest {
     pub(super) attempt: Uuid,
     /// The total number of lines in all committed data files.
     pub(super) lines: u64,
-    pub(super) groups: BTreeMap<String, BTreeMap<String, Topic>>,
-    pub(super) added: Added,
+    pub(super) groups: BTreeMap<String, BTreeMap<String, TopicState>>,
+    pub(super) added: ManifestAdditions,
 }
 
 /// The stored state of one topic for one consumer group. It is recorded at the first claim, or before the
 /// topic exists.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Topic {
+pub(super) struct TopicState {
     pub(super) id: Option<String>,
     pub(super) partitions: i32,
     pub(super) policy: String,
-    pub(super) rows: BTreeMap<i32, Row>,
+    pub(super) rows: BTreeMap<i32, PartitionRow>,
 }
 
 /// The stored state of one partition, like a row of `kafka_offsets` in a SQL database. Times are in
 /// milliseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Row {
+pub(super) struct PartitionRow {
     pub(super) offset: i64,
     pub(super) epoch: i64,
     #[serde(with = "text")]
@@ -55,10 +55,10 @@ pub(super) struct Row {
 
 /// The data file, dead letters and events that one manifest adds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Added {
+pub(super) struct ManifestAdditions {
     pub(super) file: Option<DataFile>,
-    pub(super) dead_letters: Vec<Letter>,
-    pub(super) events: Vec<Event>,
+    pub(super) dead_letters: Vec<StoredDeadLetter>,
+    pub(super) events: Vec<AuditEvent>,
 }
 
 /// A file with the lines of one transaction.
@@ -71,7 +71,7 @@ pub(super) struct DataFile {
 /// A stored bad record. A record that is consumed again after a reset is stored again. Such entries count as
 /// one, identified by topic, partition and offset, and the last has the current reason.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Letter {
+pub(super) struct StoredDeadLetter {
     pub(super) group: String,
     pub(super) topic: String,
     pub(super) partition: i32,
@@ -88,7 +88,7 @@ pub(super) struct Letter {
 
 /// An entry in the audit log, such as a skip or a reset.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Event {
+pub(super) struct AuditEvent {
     pub(super) at: i64,
     pub(super) who: String,
     pub(super) group: String,
@@ -101,30 +101,30 @@ pub(super) struct Event {
 }
 
 impl Manifest {
-    pub(super) fn topic(&self, group: &str, topic: &str) -> Option<&Topic> {
+    pub(super) fn topic(&self, group: &str, topic: &str) -> Option<&TopicState> {
         self.groups.get(group)?.get(topic)
     }
 
-    pub(super) fn topic_mut(&mut self, group: &str, topic: &str) -> &mut Topic {
+    pub(super) fn topic_mut(&mut self, group: &str, topic: &str) -> &mut TopicState {
         self.groups.entry(group.to_owned()).or_default().entry(topic.to_owned()).or_default()
     }
 
-    pub(super) fn row(&self, group: &str, place: &TopicPartition) -> Option<&Row> {
+    pub(super) fn row(&self, group: &str, place: &TopicPartition) -> Option<&PartitionRow> {
         self.topic(group, &place.topic)?.rows.get(&place.partition)
     }
 
-    pub(super) fn row_mut(&mut self, group: &str, place: &TopicPartition) -> Option<&mut Row> {
+    pub(super) fn row_mut(&mut self, group: &str, place: &TopicPartition) -> Option<&mut PartitionRow> {
         self.groups.get_mut(group)?.get_mut(&*place.topic)?.rows.get_mut(&place.partition)
     }
 
     /// Returns whether the current owner of any partition has this token.
-    pub(super) fn bears(&self, token: &str) -> bool {
+    pub(super) fn has_owner_token(&self, token: &str) -> bool {
         let topics = self.groups.values().flat_map(BTreeMap::values);
         topics.flat_map(|topic| topic.rows.values()).any(|row| row.token.to_string() == token)
     }
 }
 
-impl Row {
+impl PartitionRow {
     pub(super) fn fence(&self) -> Fence {
         Fence { epoch: self.epoch, token: self.token }
     }
@@ -135,7 +135,7 @@ impl Row {
     }
 
     /// Sets the state, unless an operator has paused the partition.
-    pub(super) fn go_on(&mut self, state: &str) {
+    pub(super) fn set_state_unless_paused(&mut self, state: &str) {
         if self.state.as_deref() != Some("paused") {
             self.set_state(state, None);
         }
@@ -170,7 +170,7 @@ impl Row {
     }
 }
 
-impl Letter {
+impl StoredDeadLetter {
     pub(super) fn new(group: &str, letter: &DeadLetter<'_>) -> Self {
         Self {
             group: group.to_owned(),
@@ -178,9 +178,9 @@ impl Letter {
             partition: letter.topic_partition().partition,
             offset: letter.offset(),
             timestamp: letter.timestamp(),
-            key: letter.key().map(digits),
-            value: letter.value().map(digits),
-            headers: letter.headers().as_deref().map(digits),
+            key: letter.key().map(to_hex),
+            value: letter.value().map(to_hex),
+            headers: letter.headers().as_deref().map(to_hex),
             class: letter.reason().class().to_owned(),
             reason: letter.reason().code().to_owned(),
             seen: now(),
@@ -188,7 +188,7 @@ impl Letter {
     }
 }
 
-impl Event {
+impl AuditEvent {
     pub(super) fn new(group: &str, who: &str, event: &EventRow) -> Self {
         Self {
             at: now(),
@@ -204,7 +204,7 @@ impl Event {
     }
 }
 
-fn digits(bytes: &[u8]) -> String {
+fn to_hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

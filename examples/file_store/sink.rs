@@ -15,20 +15,20 @@ use super::transaction::Tx;
 #[serde(deny_unknown_fields)]
 pub(super) struct Config {
     /// The maximum length of a line in bytes. A record that needs a longer line is a bad record.
-    #[serde(default = "longest")]
+    #[serde(default = "default_largest_line")]
     pub(super) largest_line: usize,
 }
 
-fn longest() -> usize {
+fn default_largest_line() -> usize {
     1 << 20
 }
 
 /// A sink that appends one line of JSON for each record.
-pub(super) struct Lines {
+pub(super) struct LineSink {
     config: Config,
 }
 
-impl Lines {
+impl LineSink {
     fn line(&self, record: &Record<'_>) -> Result<Vec<u8>, SinkError> {
         let value: &RawValue = record.json()?;
         // Keep the original text, so that numbers stay exact. Replacing line breaks is safe, because valid
@@ -46,7 +46,7 @@ impl Lines {
 }
 
 #[async_trait]
-impl Sink<FileStore> for Lines {
+impl Sink<FileStore> for LineSink {
     const KIND: &'static str = "lines";
     type Config = Config;
 

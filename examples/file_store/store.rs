@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use oncesink::store::{
-    Claim, EventRow, Fence, Identity, Row as Seen, Settled, Starts, Step, Store, Wanted, judge,
+    Claim, EventRow, Fence, Identity, Row as StoredOffset, Settled, Starts, Step, Store, Wanted, judge,
 };
 use oncesink::{Class, CommitFailure, DeadLetter, Failure, Statements, TopicPartition, Uuid, async_trait};
 
 use super::directory::Directory;
 use super::disk::Disk;
-use super::manifest::{Event, Letter, Manifest, Row, now};
+use super::manifest::{AuditEvent, Manifest, PartitionRow, StoredDeadLetter, now};
 use super::transaction::{Session, Tx};
 
 /// Stores the offsets and lines of one consumer group in a directory.
@@ -42,18 +42,18 @@ impl FileStore {
     }
 
     /// Creates the next manifest by applying `change`, which must be safe to retry after a result in doubt.
-    async fn step<T: Send + 'static>(
+    async fn update_manifest<T: Send + 'static>(
         &self,
         mut change: impl FnMut(&mut Manifest, &str) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.on_disk(move |directory, group| directory.step(|next| change(next, group))).await??
+        self.on_disk(move |directory, group| directory.update_manifest(|next| change(next, group))).await??
     }
 
-    async fn look<T: Send + 'static>(
+    async fn read_manifest<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&Manifest, &str) -> T + Send + 'static,
+        read: impl FnOnce(&Manifest, &str) -> T + Send + 'static,
     ) -> Result<T, Failure> {
-        self.on_disk(move |directory, group| Ok(look(&directory.newest()?, group))).await?
+        self.on_disk(move |directory, group| Ok(read(&directory.newest()?, group))).await?
     }
 }
 
@@ -69,19 +69,19 @@ impl Store for FileStore {
     type Tx = Tx;
 
     async fn connect(&self) -> Result<Session, Failure> {
-        self.look(|_, _| ()).await?;
+        self.read_manifest(|_, _| ()).await?;
         Ok(Session { number: Uuid::new_v4(), directory: Arc::clone(&self.directory) })
     }
 
     async fn verify(&self) -> Result<String, Failure> {
         self.on_disk(|directory, _| directory.verify()).await??;
-        Ok(format!("{}/manifests", self.directory.shown()))
+        Ok(format!("{}/manifests", self.directory.display_path()))
     }
 
     /// Removes leftover files. This store needs no exclusive lock, but the method is a convenient place
     /// because it runs once before the sink joins its group.
     async fn take_possession(&self) -> Result<(), Failure> {
-        self.on_disk(|directory, _| directory.collect()).await?.map(drop)
+        self.on_disk(|directory, _| directory.collect_garbage()).await?.map(drop)
     }
 
     fn session_id(session: &Session) -> Uuid {
@@ -99,7 +99,7 @@ impl Store for FileStore {
 
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
         let topics = topics.to_vec();
-        self.look(move |newest, group| {
+        self.read_manifest(move |newest, group| {
             let count = |topic: &Arc<str>| newest.topic(group, topic).map(|topic| topic.partitions);
             topics.iter().map(count).collect()
         })
@@ -108,7 +108,7 @@ impl Store for FileStore {
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
         let (identity, starts) = (identity.clone(), starts.clone());
-        self.step(move |next, group| register(next, group, &identity, &starts)).await
+        self.update_manifest(move |next, group| register(next, group, &identity, &starts)).await
     }
 
     async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
@@ -116,7 +116,7 @@ impl Store for FileStore {
             return Err(Failure::fatal(format!("this store belongs to group {:?}", self.group)));
         }
         let (identity, wanted) = (identity.clone(), wanted.to_vec());
-        self.step(move |next, group| claim(next, group, &identity, &wanted)).await
+        self.update_manifest(move |next, group| claim(next, group, &identity, &wanted)).await
     }
 
     /// Claims without waiting, because this store has no row locks. A concurrent commit either precedes the
@@ -135,18 +135,18 @@ impl Store for FileStore {
     async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         tx.steps = steps.to_vec();
         let steps = steps.to_vec();
-        self.look(move |newest, group| {
-            let stands = |step: &Step| {
+        self.read_manifest(move |newest, group| {
+            let is_current = |step: &Step| {
                 let row = newest.row(group, &step.place);
                 row.is_some_and(|row| row.fence() == step.fence && row.offset == step.interval.from)
             };
-            steps.iter().map(stands).collect()
+            steps.iter().map(is_current).collect()
         })
         .await
     }
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        tx.letters.extend(letters.iter().map(|letter| Letter::new(&self.group, letter)));
+        tx.letters.extend(letters.iter().map(|letter| StoredDeadLetter::new(&self.group, letter)));
         Ok(())
     }
 
@@ -155,7 +155,7 @@ impl Store for FileStore {
     async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
         let session = Session { number: tx.session.number, directory: Arc::clone(&self.directory) };
         let mut whole = std::mem::replace(tx, Tx::new(session));
-        let (written, whole) = blocking(move || (whole.write_out(), whole)).await?;
+        let (written, whole) = blocking(move || (whole.write_data_file(), whole)).await?;
         *tx = whole;
         written
     }
@@ -179,7 +179,7 @@ impl Store for FileStore {
     /// one of the old transaction or takes its number, so the old transaction cannot commit later.
     async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
         let steps = steps.to_vec();
-        self.step(move |next, group| {
+        self.update_manifest(move |next, group| {
             let verdicts = steps.iter().map(|step| {
                 let row = next.row_mut(group, &step.place);
                 let found = row.as_deref().map(|row| (row.fence(), row.offset));
@@ -196,12 +196,12 @@ impl Store for FileStore {
         .await
     }
 
-    async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<Seen>, Failure> {
+    async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<StoredOffset>, Failure> {
         let places = places.to_vec();
-        self.look(move |newest, group| {
+        self.read_manifest(move |newest, group| {
             let seen = |place: &TopicPartition| {
                 let row = newest.row(group, place)?;
-                Some(Seen {
+                Some(StoredOffset {
                     place: place.clone(),
                     fence: row.fence(),
                     offset: row.offset,
@@ -222,7 +222,7 @@ impl Store for FileStore {
         reason: &str,
     ) -> Result<bool, Failure> {
         let (place, who, reason) = (place.clone(), Arc::clone(&self.who), reason.to_owned());
-        self.step(move |next, group| {
+        self.update_manifest(move |next, group| {
             let row = next.row_mut(group, &place);
             let Some(row) = row.filter(|row| row.fence() == fence && row.offset == from) else {
                 return Ok(false);
@@ -235,7 +235,7 @@ impl Store for FileStore {
                 new_offset: Some(to),
                 reason: reason.clone(),
             };
-            next.added.events.push(Event::new(group, &who, &event));
+            next.added.events.push(AuditEvent::new(group, &who, &event));
             Ok(true)
         })
         .await
@@ -243,8 +243,8 @@ impl Store for FileStore {
 
     async fn record(&self, event: &EventRow) -> Result<(), Failure> {
         let (event, who) = (event.clone(), Arc::clone(&self.who));
-        self.step(move |next, group| {
-            next.added.events.push(Event::new(group, &who, &event));
+        self.update_manifest(move |next, group| {
+            next.added.events.push(AuditEvent::new(group, &who, &event));
             Ok(())
         })
         .await
@@ -259,7 +259,7 @@ impl Store for FileStore {
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure> {
         let (place, reason) = (place.clone(), reason.map(ToOwned::to_owned));
-        self.step(move |next, group| {
+        self.update_manifest(move |next, group| {
             if let Some(row) = next.row_mut(group, &place).filter(|row| row.fence() == fence) {
                 row.set_state(state, reason.as_deref());
                 row.leader_epoch = leader_epoch.or(row.leader_epoch);
@@ -269,9 +269,9 @@ impl Store for FileStore {
         .await
     }
 
-    async fn note_epoch(&self, seen: &Seen, leader_epoch: i32) -> Result<(), Failure> {
+    async fn note_epoch(&self, seen: &StoredOffset, leader_epoch: i32) -> Result<(), Failure> {
         let seen = seen.clone();
-        self.step(move |next, group| {
+        self.update_manifest(move |next, group| {
             let row = next.row_mut(group, &seen.place);
             if let Some(row) = row.filter(|row| row.fence() == seen.fence && row.offset == seen.offset) {
                 row.leader_epoch.get_or_insert(leader_epoch);
@@ -301,13 +301,13 @@ fn register(next: &mut Manifest, group: &str, identity: &Identity, starts: &Star
     };
     topic.id = topic.id.take().or(here.clone());
     for (partition, offset) in (0..).zip(begin).skip(usize::try_from(topic.partitions).unwrap_or(0)) {
-        let fresh = Row {
+        let fresh = PartitionRow {
             offset: *offset,
             cluster_id: filled(&identity.cluster_id),
             topic_id: here.clone(),
             sink: Some(starts.topic.target.to_string()),
             updated_at: now(),
-            ..Row::default()
+            ..PartitionRow::default()
         };
         topic.rows.entry(partition).or_insert(fresh);
         topic.partitions = partition + 1;
@@ -345,13 +345,13 @@ fn claim(
         row.cluster_id = filled(&identity.cluster_id).or(row.cluster_id.take());
         row.topic_id = filled(&want.topic.id).or(row.topic_id.take());
         row.sink = Some(want.topic.target.to_string());
-        row.go_on("running");
+        row.set_state_unless_paused("running");
     }
     Ok(claims)
 }
 
 /// Extracts the path from a URL of the form `lines:relative` or `lines:///absolute`.
-pub(super) fn path_of(url: &str) -> Result<&Path, String> {
+pub(super) fn parse_directory_url(url: &str) -> Result<&Path, String> {
     let rest = url.strip_prefix("lines:").unwrap_or_default();
     let path = rest.strip_prefix("//").unwrap_or(rest);
     if path.is_empty() || path.contains('?') {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use oncesink::store::Step;
 use oncesink::{Class, CommitFailure, Failure, Uuid};
 
-use super::directory::{Directory, Undone};
-use super::manifest::{Added, DataFile, Letter, now};
+use super::directory::{Directory, ManifestWriteError};
+use super::manifest::{DataFile, ManifestAdditions, StoredDeadLetter, now};
 
 /// The equivalent of a database connection. A directory needs no connection, so this is only an id and a
 /// handle to the directory.
@@ -21,14 +21,14 @@ pub(super) struct Session {
 pub(super) struct Tx {
     pub(super) session: Session,
     pub(super) steps: Vec<Step>,
-    pub(super) letters: Vec<Letter>,
+    pub(super) letters: Vec<StoredDeadLetter>,
     lines: Vec<u8>,
     count: u64,
-    file: Option<Unnamed>,
+    file: Option<UncommittedFile>,
 }
 
 /// A data file that no manifest names yet. It is deleted if its transaction does not commit.
-struct Unnamed {
+struct UncommittedFile {
     directory: Arc<Directory>,
     file: DataFile,
     path: PathBuf,
@@ -36,7 +36,7 @@ struct Unnamed {
     kept: bool,
 }
 
-impl Drop for Unnamed {
+impl Drop for UncommittedFile {
     fn drop(&mut self) {
         if !self.kept {
             // If the removal fails or never runs, readers ignore the file and the next startup removes it.
@@ -64,7 +64,7 @@ impl Tx {
 
     /// Writes the lines to a new file and syncs it. The file name contains the owner's token, so that garbage
     /// collection can check whether the file may still be committed.
-    pub(super) fn write_out(&mut self) -> Result<(), Failure> {
+    pub(super) fn write_data_file(&mut self) -> Result<(), Failure> {
         if self.lines.is_empty() {
             return Ok(());
         }
@@ -75,22 +75,22 @@ impl Tx {
         let directory = Arc::clone(&self.session.directory);
         let path = directory.data_file(&name);
         let file = DataFile { name, lines: self.count };
-        let unnamed = self.file.insert(Unnamed { directory, file, path, kept: false });
-        let disk = &unnamed.directory.disk;
-        let folder = unnamed.path.parent().unwrap_or(&unnamed.path);
-        let written = disk.write(&unnamed.path, &self.lines).and_then(|()| disk.sync_folder(folder));
+        let uncommitted = self.file.insert(UncommittedFile { directory, file, path, kept: false });
+        let disk = &uncommitted.directory.disk;
+        let folder = uncommitted.path.parent().unwrap_or(&uncommitted.path);
+        let written = disk.write(&uncommitted.path, &self.lines).and_then(|()| disk.sync_folder(folder));
         self.lines = Vec::new();
-        written.map_err(|error| super::directory::failed(&unnamed.path, error))
+        written.map_err(|error| super::directory::failed(&uncommitted.path, error))
     }
 
     /// Creates the manifest that names the data file and advances the offsets. Every partition must still
     /// have our fence and the expected offset. This is checked against the newest manifest, not the one that
     /// the transaction saw when it began.
     pub(super) fn commit(mut self, group: &str) -> Result<Session, CommitFailure> {
-        self.write_out().map_err(CommitFailure::RolledBack)?;
+        self.write_data_file().map_err(CommitFailure::RolledBack)?;
         let directory = Arc::clone(&self.session.directory);
-        let file = self.file.as_ref().map(|unnamed| unnamed.file.clone());
-        let made = directory.step(|next| {
+        let file = self.file.as_ref().map(|uncommitted| uncommitted.file.clone());
+        let made = directory.update_manifest(|next| {
             for step in &self.steps {
                 let row = next.row_mut(group, &step.place);
                 let row = row.filter(|row| row.fence() == step.fence && row.offset == step.interval.from);
@@ -101,20 +101,24 @@ impl Tx {
                 row.updated_at = now();
             }
             next.lines += self.count;
-            next.added = Added { file: file.clone(), dead_letters: self.letters.clone(), events: Vec::new() };
+            next.added = ManifestAdditions {
+                file: file.clone(),
+                dead_letters: self.letters.clone(),
+                events: Vec::new(),
+            };
             Ok(())
         });
-        if let Some(unnamed) = &mut self.file {
-            unnamed.kept = matches!(made, Ok(Ok(())) | Err(Undone::Unknown(_)));
+        if let Some(uncommitted) = &mut self.file {
+            uncommitted.kept = matches!(made, Ok(Ok(())) | Err(ManifestWriteError::InDoubt(_)));
         }
         match made {
             Ok(Ok(())) => Ok(self.session),
             Ok(Err(place)) => {
-                let told = format!("{place} was taken over while the transaction ran");
-                Err(CommitFailure::RolledBack(Failure::new(Class::Transient, told)))
+                let message = format!("{place} was taken over while the transaction ran");
+                Err(CommitFailure::RolledBack(Failure::new(Class::Transient, message)))
             }
-            Err(Undone::Before(failure)) => Err(CommitFailure::RolledBack(failure)),
-            Err(Undone::Unknown(failure)) => Err(CommitFailure::InDoubt(failure)),
+            Err(ManifestWriteError::NotWritten(failure)) => Err(CommitFailure::RolledBack(failure)),
+            Err(ManifestWriteError::InDoubt(failure)) => Err(CommitFailure::InDoubt(failure)),
         }
     }
 }

@@ -25,14 +25,14 @@ struct Booking {
 
 /// The bookings of one batch as columns, with their sum.
 #[derive(Default)]
-pub(crate) struct Booked {
+pub(crate) struct BookingColumns {
     pub(crate) accounts: Vec<i64>,
     pub(crate) cents: Vec<i64>,
     pub(crate) sum: i64,
 }
 
-impl Booked {
-    pub(crate) fn of(batch: &Batch) -> Result<Self, SinkError> {
+impl BookingColumns {
+    pub(crate) fn from_batch(batch: &Batch) -> Result<Self, SinkError> {
         let mut booked = Self::default();
         for record in batch.records() {
             let Booking { account, cents } = record.json()?; // An error marks only this record as bad.
@@ -60,7 +60,7 @@ impl Config {
     }
 
     /// Returns the hook statement for a batch. Only numbers are substituted, so no escaping is needed.
-    pub(crate) fn statement(&self, booked: &Booked) -> String {
+    pub(crate) fn statement(&self, booked: &BookingColumns) -> String {
         let statement = self.hook.replace("{bookings}", &booked.len().to_string());
         statement.replace("{cents}", &booked.sum.to_string())
     }

@@ -8,7 +8,7 @@ use oncesink::mysql::{Mysql, Tx};
 use oncesink::sqlx::{self, Executor, MySql, QueryBuilder};
 use oncesink::{Batch, Failure, Sink, SinkError, Written, async_trait};
 
-use super::bookings::{Booked, Config};
+use super::bookings::{BookingColumns, Config};
 
 /// The maximum number of rows in one INSERT statement.
 const ROWS: usize = 500;
@@ -35,7 +35,7 @@ impl Sink<Mysql> for Bookings {
     }
 
     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
-        let booked = Booked::of(batch)?;
+        let booked = BookingColumns::from_batch(batch)?;
         for (accounts, cents) in booked.accounts.chunks(ROWS).zip(booked.cents.chunks(ROWS)) {
             let mut insert = QueryBuilder::<MySql>::new("INSERT INTO bookings (account, cents) ");
             insert.push_values(accounts.iter().zip(cents), |mut row, (account, cents)| {
@@ -51,9 +51,9 @@ impl Sink<Mysql> for Bookings {
             })?;
         }
         let event = "INSERT INTO booking_events VALUES (?, ?)";
-        let told = sqlx::query(event).bind(booked.len()).bind(booked.sum).execute(tx.sql()).await;
+        let inserted = sqlx::query(event).bind(booked.len()).bind(booked.sum).execute(tx.sql()).await;
         if !self.0.ignore_errors {
-            told?;
+            inserted?;
         }
         Ok(Written::records(booked.accounts.len()))
     }

@@ -2,7 +2,7 @@
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Ends, Monitor};
-use oncesink::offsets::undo::{Deletion, RowCounts, TracedTable};
+use oncesink::offsets::undo::{RowCounts, RowDeletion, TracedTable};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -57,7 +57,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         let PlannedReset { place, topic, .. } = planned;
         let to = (target != ResetPosition::Stored)
             .then(|| planned.reset_to(reset.expect, policy(target, sink.start)));
-        let deletion = Deletion { tables: &planned.tables, write_again: reset.write_again };
+        let deletion = RowDeletion { tables: &planned.tables, write_again: reset.write_again };
         let outcome = async {
             if reset.dry_run {
                 let moves = planned.planned_moves(&*store, &sink.group, to.as_ref()).await?;

@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::kafka::Monitor;
 use oncesink::offsets::SqlStore;
-use oncesink::offsets::managed::Alters;
-use oncesink::offsets::undo::{self, Deletion, RowCounts, TracedTable, TracesRows};
+use oncesink::offsets::managed::DdlTransaction;
+use oncesink::offsets::undo::{self, RowCounts, RowDeletion, TracedTable, TracesRows};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, Moved, Reset, StatusRow};
 use oncesink::{Failure, Sink, SinkError};
@@ -26,14 +26,14 @@ pub(crate) trait RowDeleter: Send + Sync {
         sink: &SinkSection,
         topic: &str,
         moves: &[Moved],
-        deletion: Deletion<'_>,
+        deletion: RowDeletion<'_>,
     ) -> Result<RowCounts, CommandError>;
 
     async fn reset(
         &self,
         sink: &SinkSection,
         reset: &Reset<'_>,
-        deletion: Deletion<'_>,
+        deletion: RowDeletion<'_>,
     ) -> Result<(Vec<Moved>, RowCounts), CommandError>;
 }
 
@@ -43,7 +43,7 @@ pub(crate) struct TableRowDeleter<S, K>(pub(crate) PhantomData<fn() -> (S, K)>);
 #[async_trait]
 impl<S, K> RowDeleter for TableRowDeleter<S, K>
 where
-    S: Operated + SqlStore<Transaction: Alters>,
+    S: Operated + SqlStore<Transaction: DdlTransaction>,
     K: Sink<S> + TracesRows,
 {
     async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, CommandError> {
@@ -65,7 +65,7 @@ where
         sink: &SinkSection,
         topic: &str,
         moves: &[Moved],
-        deletion: Deletion<'_>,
+        deletion: RowDeletion<'_>,
     ) -> Result<RowCounts, CommandError> {
         undo::count_rows(&S::of(sink, &sink.group, &operator_name())?, topic, moves, deletion).await
     }
@@ -74,7 +74,7 @@ where
         &self,
         sink: &SinkSection,
         reset: &Reset<'_>,
-        deletion: Deletion<'_>,
+        deletion: RowDeletion<'_>,
     ) -> Result<(Vec<Moved>, RowCounts), CommandError> {
         undo::reset_and_delete(&S::of(sink, &sink.group, &operator_name())?, reset, deletion).await
     }

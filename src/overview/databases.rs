@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
-use oncesink::offsets::Survey;
+use oncesink::offsets::OffsetsSnapshot;
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
@@ -153,7 +153,11 @@ impl OffsetsSource {
         OffsetsTableContents { groups: groups.collect(), connection, dead_letters, events }
     }
 
-    async fn survey(&mut self, context: &CommandContext, scope: &MonitorScope) -> Result<Survey, String> {
+    async fn survey(
+        &mut self,
+        context: &CommandContext,
+        scope: &MonitorScope,
+    ) -> Result<OffsetsSnapshot, String> {
         let sink = &self.sinks[0];
         let observer = match &mut self.observer {
             Some(observer) => observer,
@@ -178,7 +182,7 @@ impl OffsetsSource {
         self.known.iter().map(|(group, known)| (group.clone(), stored(known.clone()))).collect()
     }
 
-    fn groups_of(&self, survey: Survey, scope: &MonitorScope) -> BTreeMap<String, StoredGroup> {
+    fn groups_of(&self, survey: OffsetsSnapshot, scope: &MonitorScope) -> BTreeMap<String, StoredGroup> {
         let mut groups: BTreeMap<String, StoredGroup> = BTreeMap::new();
         for row in survey.rows.into_iter().filter(|row| scope.includes(&row.group)) {
             let stored = groups.entry(row.group.clone()).or_default();
@@ -212,8 +216,8 @@ fn no_answer() -> String {
 }
 
 /// A store without `status` cannot list its offsets, so only the partitions of this process are known.
-fn own_partitions(sink: &SinkSection, scope: &MonitorScope) -> Survey {
-    let mut survey = Survey::default();
+fn own_partitions(sink: &SinkSection, scope: &MonitorScope) -> OffsetsSnapshot {
+    let mut survey = OffsetsSnapshot::default();
     for series in scope.local_partitions(&sink.group) {
         let place = TopicPartition::new(series.topic, series.partition);
         survey

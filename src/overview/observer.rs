@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use oncesink::Failure;
 use oncesink::mysql::Mysql;
-use oncesink::offsets::{self, Survey};
+use oncesink::offsets::{self, OffsetsSnapshot};
 use oncesink::postgres::Postgres;
 use oncesink::relay::{Backlog, OutboxKeys, Published};
 use oncesink::sqlite::Sqlite;
@@ -16,7 +16,7 @@ use crate::operated::Operated;
 #[async_trait]
 pub trait StoreObserver: Send + Sync {
     /// Reads the offsets of one consumer group, or of all groups that the store can see.
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError>;
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError>;
 
     /// Counts the events in the outbox of a relay.
     async fn backlog(&self, _: &OutboxKeys) -> Result<Backlog, Failure> {
@@ -26,7 +26,7 @@ pub trait StoreObserver: Send + Sync {
 
 #[async_trait]
 impl StoreObserver for Postgres {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 
@@ -37,7 +37,7 @@ impl StoreObserver for Postgres {
 
 #[async_trait]
 impl StoreObserver for Mysql {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 
@@ -48,7 +48,7 @@ impl StoreObserver for Mysql {
 
 #[async_trait]
 impl StoreObserver for Sqlite {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 }
@@ -61,8 +61,8 @@ pub(crate) struct SingleGroupObserver<S> {
 
 #[async_trait]
 impl<S: Operated> StoreObserver for SingleGroupObserver<S> {
-    async fn survey(&self, _: Option<&str>) -> Result<Survey, CommandError> {
-        let mut survey = Survey::default();
+    async fn survey(&self, _: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
+        let mut survey = OffsetsSnapshot::default();
         survey.rows = self.store.status(&self.group).await?;
         Ok(survey)
     }

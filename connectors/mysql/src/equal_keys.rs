@@ -11,19 +11,23 @@ use oncesink_engine::SinkError;
 use oncesink_sql::plan::{EqualKeys, SelectedRows, Target};
 use sqlx::Row;
 
-use crate::catalog::{Collation, Kind, Table};
-use crate::sink::{Plan, Work};
+use crate::catalog::{Collation, ColumnType, Table};
+use crate::sink::{BatchChanges, TableChanges};
 use crate::store::Tx;
 
 /// The target size of one query in bytes. It is below any usable value of `max_allowed_packet`.
-const ASK_BYTES: usize = 256 * 1024;
+const QUERY_BYTES: usize = 256 * 1024;
 
 /// Asks the server about the keys of a plan that we cannot compare ourselves, and returns those that are
 /// equal.
 ///
 /// # Errors
 /// Returns the classified database error.
-pub(crate) async fn ask(tx: &mut Tx, targets: &[Target<Table>], plan: &Plan) -> Result<EqualKeys, SinkError> {
+pub(crate) async fn find(
+    tx: &mut Tx,
+    targets: &[Target<Table>],
+    plan: &BatchChanges,
+) -> Result<EqualKeys, SinkError> {
     let mut same = EqualKeys::default();
     // Handle all writes to a target together, because keys from different writes may turn out equal.
     let uncertain: BTreeSet<usize> =
@@ -58,17 +62,17 @@ fn with_first<'k>(keys: &[&'k Vec<u8>]) -> Vec<[&'k Vec<u8>; 2]> {
     others.iter().map(|key| [*key, *first]).collect()
 }
 
-fn chosen(work: &Work) -> impl Iterator<Item = SelectedRows<'_>> {
+fn chosen(work: &TableChanges) -> impl Iterator<Item = SelectedRows<'_>> {
     std::iter::once(work.changes.deletes()).chain(work.changes.groups()).chain(work.changes.updates())
 }
 
 /// Returns whether any key could equal another in a way that we cannot determine ourselves.
-fn is_uncertain(work: &Work) -> bool {
+fn is_uncertain(work: &TableChanges) -> bool {
     let loose: Vec<usize> = work
         .key
         .iter()
         .copied()
-        .filter(|column| work.table.kind(*column).is_some_and(Kind::is_loose))
+        .filter(|column| work.table.kind(*column).is_some_and(ColumnType::has_inexact_equality))
         .collect();
     !loose.is_empty()
         && chosen(work).any(|chosen| {
@@ -81,7 +85,7 @@ fn is_uncertain(work: &Work) -> bool {
 }
 
 /// Returns the distinct keys of a target, in the normalized form that a batch compares.
-fn keys(plan: &Plan, index: usize, target: &Target<Table>) -> Vec<Vec<u8>> {
+fn keys(plan: &BatchChanges, index: usize, target: &Target<Table>) -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = Vec::new();
     for chosen in plan.work.iter().filter(|work| work.target == index).flat_map(chosen) {
         for row in chosen.rows {
@@ -106,7 +110,7 @@ async fn alike<'k>(
         return Ok(Vec::new());
     }
     let rows: Vec<[&Vec<u8>; 1]> = keys.iter().map(|key| [key]).collect();
-    let digests: Vec<Vec<u8>> = answers(tx, target, &digest(target, weights(keys)), &rows).await?;
+    let digests: Vec<Vec<u8>> = evaluate(tx, target, &digest(target, weights(keys)), &rows).await?;
     let mut alike: HashMap<Vec<u8>, Vec<&Vec<u8>>> = HashMap::new();
     for (key, digest) in keys.iter().zip(digests) {
         alike.entry(digest).or_default().push(key);
@@ -118,16 +122,16 @@ async fn alike<'k>(
 /// collations give different characters the same weight.
 async fn equal(tx: &mut Tx, target: &Target<Table>, pairs: &[[&Vec<u8>; 2]]) -> Result<Vec<bool>, SinkError> {
     let columns = texts(target).map(|(nth, collation)| {
-        let [one, other] = [0, 1].map(|key| collated(&place(key, nth), collation));
+        let [one, other] = [0, 1].map(|key| collated(&alias(key, nth), collation));
         format!("{one} = {other}")
     });
     let equal = columns.collect::<Vec<_>>().join(" AND ");
-    let answers: Vec<Option<i64>> = answers(tx, target, &equal, pairs).await?;
+    let answers: Vec<Option<i64>> = evaluate(tx, target, &equal, pairs).await?;
     Ok(answers.into_iter().map(|equal| equal == Some(1)).collect())
 }
 
 /// Has the server evaluate an expression for each row of keys.
-async fn answers<T, const KEYS: usize>(
+async fn evaluate<T, const KEYS: usize>(
     tx: &mut Tx,
     target: &Target<Table>,
     expression: &str,
@@ -137,7 +141,7 @@ where
     T: for<'r> sqlx::Decode<'r, sqlx::MySql> + sqlx::Type<sqlx::MySql>,
 {
     let places = (0..KEYS).flat_map(|key| (0..target.key.len()).map(move |nth| (key, nth)));
-    let columns = places.map(|(key, nth)| format!("{} LONGTEXT PATH '$[{key}][{nth}]'", place(key, nth)));
+    let columns = places.map(|(key, nth)| format!("{} LONGTEXT PATH '$[{key}][{nth}]'", alias(key, nth)));
     let sql = format!(
         "SELECT {expression} FROM JSON_TABLE(CONVERT(? USING utf8mb4), '$[*]' COLUMNS (n FOR ORDINALITY, {})) AS k ORDER BY n",
         columns.collect::<Vec<_>>().join(", ")
@@ -155,7 +159,7 @@ where
             append(key, &mut asked);
         }
         asked.push(']');
-        if asked.len() < ASK_BYTES && rows.peek().is_some() {
+        if asked.len() < QUERY_BYTES && rows.peek().is_some() {
             continue;
         }
         asked.push(']');
@@ -168,7 +172,7 @@ where
 }
 
 /// Returns the alias of one column of one key in the query.
-fn place(key: usize, nth: usize) -> String {
+fn alias(key: usize, nth: usize) -> String {
     format!("k{key}_{nth}")
 }
 
@@ -183,7 +187,7 @@ fn weights(keys: &[Vec<u8>]) -> usize {
 /// Returns the text columns of a key, each with its position in the key and its collation.
 fn texts(target: &Target<Table>) -> impl Iterator<Item = (usize, &Collation)> {
     target.key.iter().enumerate().filter_map(|(nth, column)| match target.table.kind(*column) {
-        Some(Kind::Text(text)) => Some((nth, text.collation.as_ref()?)),
+        Some(ColumnType::Text(text)) => Some((nth, text.collation.as_ref()?)),
         _ => None,
     })
 }
@@ -206,10 +210,10 @@ fn collated(place: &str, collation: &Collation) -> String {
 /// is written.
 fn digest(target: &Target<Table>, weights: usize) -> String {
     let mut columns: Vec<String> =
-        (0..target.key.len()).map(|nth| format!("SHA2({}, 256)", place(0, nth))).collect();
+        (0..target.key.len()).map(|nth| format!("SHA2({}, 256)", alias(0, nth))).collect();
     for (nth, collation) in texts(target) {
         let Collation { charset, name, .. } = collation;
-        let text = collated(&place(0, nth), collation);
+        let text = collated(&alias(0, nth), collation);
         let mut weight = format!("WEIGHT_STRING({text} AS CHAR({weights}))");
         if collation.pads {
             let blank = format!("WEIGHT_STRING(CONVERT(' ' USING {charset}) COLLATE {name})");
@@ -218,7 +222,7 @@ fn digest(target: &Target<Table>, weights: usize) -> String {
         if let Some(column) = columns.get_mut(nth) {
             let known = format!("CHAR_LENGTH(REPLACE({text}, '?', ''))");
             let all =
-                format!("CHAR_LENGTH(REPLACE(CONVERT(UNHEX({}) USING utf8mb4), '?', ''))", place(0, nth));
+                format!("CHAR_LENGTH(REPLACE(CONVERT(UNHEX({}) USING utf8mb4), '?', ''))", alias(0, nth));
             *column = format!("IF({known} < {all}, {column}, COALESCE(SHA2({weight}, 256), ''))");
         }
     }
@@ -230,9 +234,9 @@ fn digest(target: &Target<Table>, weights: usize) -> String {
 fn append(key: &[u8], out: &mut String) {
     let mut rest = key;
     out.push('[');
-    while let Some((length, behind)) = rest.split_first_chunk::<4>() {
-        let (form, behind) =
-            behind.split_at_checked(u32::from_be_bytes(*length) as usize).unwrap_or((behind, &[]));
+    while let Some((length, after)) = rest.split_first_chunk::<4>() {
+        let (form, after) =
+            after.split_at_checked(u32::from_be_bytes(*length) as usize).unwrap_or((after, &[]));
         if !std::ptr::eq(rest, key) {
             out.push(',');
         }
@@ -242,7 +246,7 @@ fn append(key: &[u8], out: &mut String) {
             let _ = write!(out, "{byte:02X}");
         }
         out.push('"');
-        rest = behind;
+        rest = after;
     }
     out.push(']');
 }

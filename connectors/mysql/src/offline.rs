@@ -6,8 +6,8 @@ use std::sync::Arc;
 use oncesink_sql::plan::{Column, Mapping, Mappings, Section, Takes};
 
 use crate::Tables;
-use crate::catalog::{Declared, Kind, NAMES, Table, Unique};
-use crate::value::Wire;
+use crate::catalog::{CatalogColumnType, ColumnType, NAMES, Table, UniqueIndex};
+use crate::value::WireType;
 
 /// Additional types that have an attribute after their name.
 const FURTHER: [&str; 4] = ["bigint unsigned", "decimal unsigned", "double unsigned", "tinyint(1) unsigned"];
@@ -27,8 +27,11 @@ pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables,
 }
 
 fn table(key: &[String]) -> Table {
-    let unique =
-        Unique { name: "key".to_owned(), columns: key.iter().cloned().map(Some).collect(), partly: false };
+    let unique = UniqueIndex {
+        name: "key".to_owned(),
+        columns: key.iter().cloned().map(Some).collect(),
+        has_prefix: false,
+    };
     let mut table = Table {
         schema: "shop".to_owned(),
         name: "every".to_owned(),
@@ -41,7 +44,7 @@ fn table(key: &[String]) -> Table {
         table.columns.push(Column {
             name: name.to_owned(),
             type_name: name.to_owned(),
-            takes: kind.as_ref().map_or(Takes::Unsupported, Kind::takes),
+            takes: kind.as_ref().map_or(Takes::Unsupported, ColumnType::takes),
             // One column is NOT NULL, so that this check is tested too.
             not_null: name == "tinyint(1)",
             required: false,
@@ -49,15 +52,15 @@ fn table(key: &[String]) -> Table {
             insertable: true,
             updatable: true,
         });
-        table.wires.push(kind.as_ref().map_or(Wire::Text, Wire::of));
+        table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
         table.kinds.push(kind);
     }
     table
 }
 
-fn kind(name: &str) -> Option<Kind> {
+fn kind(name: &str) -> Option<ColumnType> {
     let labels = if matches!(name, "enum" | "set") { "('a','b')" } else { "" };
-    Kind::of(&Declared {
+    ColumnType::from_declared(&CatalogColumnType {
         name: name.split(['(', ' ']).next().unwrap_or_default(),
         full: &format!("{name}{labels}"),
         characters: Some(3),
@@ -68,6 +71,6 @@ fn kind(name: &str) -> Option<Kind> {
         charset: Some("utf8mb4"),
         collation: Some("utf8mb4_general_ci"),
         json: false,
-        late: false,
+        until_2106: false,
     })
 }

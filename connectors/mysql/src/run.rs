@@ -12,9 +12,9 @@ use oncesink_sql::plan::{self, SelectedRows};
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
-use crate::catalog::{Kind, Table};
+use crate::catalog::{ColumnType, Table};
 use crate::store::{Tx, ignored};
-use crate::value::{Bound, Wire, any};
+use crate::value::{EncodedParameter, WireType, any};
 
 /// Returns the maximum number of rows for one round trip.
 pub(crate) fn rows_max(statement: &Statement) -> usize {
@@ -32,13 +32,13 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     let mut table = Table { name: NAME.to_owned(), ..Table::default() };
     for parameter in &statement.parameters {
         let kind = match parameter.class {
-            Class::Date => Kind::Date,
-            Class::Instant => Kind::Datetime(6),
-            Class::Bytes => Kind::Bytes(u64::MAX),
-            _ => Kind::Any,
+            Class::Date => ColumnType::Date,
+            Class::Instant => ColumnType::Datetime(6),
+            Class::Bytes => ColumnType::Bytes(u64::MAX),
+            _ => ColumnType::Any,
         };
         table.columns.push(parameter.column("(a parameter)", kind.takes()));
-        table.wires.push(Wire::of(&kind));
+        table.wires.push(WireType::for_column(&kind));
         table.kinds.push(Some(kind));
     }
     Ok(Table { statement: Some(statement), ..table })
@@ -56,7 +56,7 @@ pub(crate) async fn run(
         |error| SinkError::from(oncesink_engine::Failure::from(error).context("the statement in sql"));
     let text = text(statement);
     let mut set = "SET @oncesink = CAST(? AS CHAR)".to_owned();
-    let mut values = vec![Bound { wire: Wire::Text, cell: Some(text.as_bytes()) }];
+    let mut values = vec![EncodedParameter { wire: WireType::Text, cell: Some(text.as_bytes()) }];
     // Include the word IGNORE, because the check for hidden errors looks for it in the SQL text.
     let mut execute = format!(
         "PREPARE oncesink {}FROM @oncesink",
@@ -66,7 +66,7 @@ pub(crate) async fn run(
         for (column, cell) in chosen.cells(row).enumerate() {
             let (sort, bytes) = typed(table, column, cell);
             let _ = write!(set, ", @oncesink_{row}_{column} = CAST(? AS {sort})");
-            values.push(Bound { wire: table.wires[column], cell: cell.and(Some(bytes)) });
+            values.push(EncodedParameter { wire: table.wires[column], cell: cell.and(Some(bytes)) });
         }
         execute.push_str("; EXECUTE oncesink");
         for (nth, column) in statement.occurrences().enumerate() {
@@ -90,8 +90,8 @@ pub(crate) async fn run(
 /// Returns the type to which a parameter is cast, and the bytes that are bound for it.
 pub(crate) fn typed<'c>(table: &Table, column: usize, cell: Option<&'c [u8]>) -> (String, &'c [u8]) {
     match table.kind(column) {
-        Some(Kind::Any) => any::typed(cell.unwrap_or_default()),
-        Some(Kind::Bytes(_)) => ("BINARY".to_owned(), cell.unwrap_or_default()),
+        Some(ColumnType::Any) => any::typed(cell.unwrap_or_default()),
+        Some(ColumnType::Bytes(_)) => ("BINARY".to_owned(), cell.unwrap_or_default()),
         _ => ("CHAR".to_owned(), cell.unwrap_or_default()),
     }
 }

@@ -8,7 +8,7 @@ use oncesink_sql::plan::{Config, EqualKeys, Mappings, RecordAt, Section, TableNa
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
-use crate::catalog::{self, Needs, Table};
+use crate::catalog::{self, RequiredOperations, Table};
 use crate::equal_keys;
 use crate::store::Tx;
 use crate::{run, write};
@@ -19,8 +19,8 @@ pub type Tables = TableSink<Config>;
 /// A sink that writes records to MySQL or MariaDB tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Mysql, C>;
 
-pub(crate) type Plan = sink::Plan<Table>;
-pub(crate) type Work = sink::Work<Table>;
+pub(crate) type BatchChanges = sink::BatchChanges<Table>;
+pub(crate) type TableChanges = sink::TableChanges<Table>;
 
 /// The marker type that selects MySQL and MariaDB for the shared table sink.
 #[derive(Debug)]
@@ -32,10 +32,10 @@ impl Database for Mysql {
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
-    type Plan = Plan;
+    type Plan = BatchChanges;
 
     async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
-        catalog::read(tx, name, section, Needs::of(keys)).await
+        catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
@@ -46,7 +46,7 @@ impl Database for Mysql {
         run::prepare(tx, statement).await
     }
 
-    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::Feed>, SinkError> {
+    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let all = format!(
             "SELECT CONVERT(topic USING utf8mb4), partition_id, last_offset, sink FROM {}",
             tx.names.offsets
@@ -54,7 +54,7 @@ impl Database for Mysql {
         Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
     }
 
-    fn truncates(plan: &Plan) -> Vec<(&Table, RecordAt)> {
+    fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordAt)> {
         plan.truncates()
     }
 
@@ -67,20 +67,20 @@ impl Database for Mysql {
         Ok(sqlx::query_scalar(&look).fetch_one(tx.sql()).await.map_err(Failure::from)?)
     }
 
-    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<Plan, SinkError> {
-        Plan::of(mappings, batch, &EqualKeys::default())
+    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {
+        BatchChanges::new(mappings, batch, &EqualKeys::default())
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
         mappings: &Mappings<Table>,
-        plan: &Plan,
+        plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
-        let same = equal_keys::ask(tx, mappings.targets(), plan).await?;
+        let same = equal_keys::find(tx, mappings.targets(), plan).await?;
         if same.is_empty() {
             return write::write(tx, batch, plan).await;
         }
-        write::write(tx, batch, &Plan::of(mappings, batch, &same)?).await
+        write::write(tx, batch, &BatchChanges::new(mappings, batch, &same)?).await
     }
 }

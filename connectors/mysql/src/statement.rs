@@ -12,7 +12,7 @@ use oncesink_sql::plan::{Merge, Mode, Takes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row};
 
-use crate::catalog::{Kind, Table};
+use crate::catalog::{ColumnType, Table};
 use crate::quote;
 
 /// The allowed row counts of a statement, largest first. There are only a few, so that prepared statements
@@ -84,7 +84,7 @@ pub(crate) fn insert_values(
         match condition(*column) {
             _ if merge.sums.contains(column) => format!("{name} = COALESCE({name}, 0) + VALUES({name})"),
             // Inside IF, a bit field would be converted to the text of its number.
-            Some(condition) if matches!(table.kind(*column), Some(Kind::Bits(_))) => {
+            Some(condition) if matches!(table.kind(*column), Some(ColumnType::Bits(_))) => {
                 format!("{name} = IF({condition}, VALUES({name}) + 0, {name} + 0)")
             }
             Some(condition) => format!("{name} = IF({condition}, VALUES({name}), {name})"),
@@ -101,10 +101,10 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
     let mut sql = format!("DELETE FROM {} WHERE ", table.sql());
     if let ([column], None) = (key, version) {
         let name = table.names(&[*column]).next().map(quote::identifier).unwrap_or_default();
-        let place = place(table, *column);
+        let place = placeholder(table, *column);
         let _ = write!(sql, "{name} IN ({})", vec![place; rows].join(", "));
     } else {
-        let one = format!("({})", meant(table, key, version));
+        let one = format!("({})", key_and_version(table, key, version));
         sql.push_str(&vec![one; rows].join(" OR "));
     }
     sql
@@ -129,7 +129,7 @@ pub(crate) fn update_values(
     }
     let set = |column: &usize| match name(table, *column) {
         name if merge.sums.contains(column) => {
-            format!("{name} = COALESCE({name}, 0) + {}", place(table, *column))
+            format!("{name} = COALESCE({name}, 0) + {}", placeholder(table, *column))
         }
         name => format!("{name} = {}", value(*column)),
     };
@@ -138,12 +138,12 @@ pub(crate) fn update_values(
         "UPDATE {} SET {} WHERE {}",
         table.sql(),
         set.join(", "),
-        meant(table, key, merge.version_among(changed))
+        key_and_version(table, key, merge.version_among(changed))
     ))
 }
 
 /// Returns a query that finds and locks the row with a key.
-pub(crate) fn look(table: &Table, key: &[usize]) -> String {
+pub(crate) fn find_and_lock(table: &Table, key: &[usize]) -> String {
     format!("SELECT 1 FROM {} WHERE {} FOR UPDATE", table.sql(), same_key(table, key))
 }
 
@@ -177,7 +177,7 @@ fn name(table: &Table, column: usize) -> String {
 }
 
 /// Returns the condition that selects the row with a key, unless it has a newer version.
-fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
+fn key_and_version(table: &Table, key: &[usize], version: Option<usize>) -> String {
     let condition = version.map(|version| {
         if is_text(table, version) {
             // The comparison needs the parameter more than once.
@@ -186,7 +186,7 @@ fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
                 not_older(table, version, "oncesink_new.v")
             )
         } else {
-            format!(" AND {}", not_older(table, version, &place(table, version)))
+            format!(" AND {}", not_older(table, version, &placeholder(table, version)))
         }
     });
     same_key(table, key) + &condition.unwrap_or_default()
@@ -204,22 +204,22 @@ fn not_older(table: &Table, column: usize, new: &str) -> String {
 }
 
 pub(crate) fn is_text(table: &Table, column: usize) -> bool {
-    matches!(table.kind(column), Some(Kind::Text(_)))
+    matches!(table.kind(column), Some(ColumnType::Text(_)))
 }
 
 fn same_key(table: &Table, key: &[usize]) -> String {
     let same = key
         .iter()
         .zip(table.names(key))
-        .map(|(column, name)| format!("{} = {}", quote::identifier(name), place(table, *column)));
+        .map(|(column, name)| format!("{} = {}", quote::identifier(name), placeholder(table, *column)));
     same.collect::<Vec<_>>().join(" AND ")
 }
 
 /// Returns the placeholder for comparing a parameter with a column. Decimals are sent as text and must be
 /// cast. The server would otherwise compare them as doubles, and could find different numbers equal.
-fn place(table: &Table, column: usize) -> String {
+fn placeholder(table: &Table, column: usize) -> String {
     match table.kind(column) {
-        Some(Kind::Decimal { bounds, .. }) => {
+        Some(ColumnType::Decimal { bounds, .. }) => {
             format!("CAST(? AS DECIMAL({},{}))", bounds.precision, bounds.scale)
         }
         _ => "?".to_owned(),
@@ -232,12 +232,12 @@ mod tests {
     use oncesink_test_support::Servers;
 
     use super::*;
-    use crate::catalog::Unique;
-    use crate::value::Wire;
+    use crate::catalog::UniqueIndex;
+    use crate::value::WireType;
 
     /// Builds a table with these columns. Only their names and types matter here.
-    fn table(schema: &str, columns: &[(&str, Kind)]) -> Table {
-        let column = |(name, kind): &(&str, Kind)| Column {
+    fn table(schema: &str, columns: &[(&str, ColumnType)]) -> Table {
+        let column = |(name, kind): &(&str, ColumnType)| Column {
             name: (*name).to_owned(),
             type_name: String::new(),
             takes: kind.takes(),
@@ -251,20 +251,20 @@ mod tests {
             schema: schema.to_owned(),
             name: "t".to_owned(),
             columns: columns.iter().map(column).collect(),
-            wires: columns.iter().map(|(_, kind)| Wire::of(kind)).collect(),
+            wires: columns.iter().map(|(_, kind)| WireType::for_column(kind)).collect(),
             kinds: columns.iter().map(|(_, kind)| Some(kind.clone())).collect(),
-            numbered: None,
+            auto_increment: None,
             server_zone: None,
             definition: String::new(),
             readable: true,
-            unique: Vec::<Unique>::new(),
+            unique: Vec::<UniqueIndex>::new(),
             ..Table::default()
         }
     }
 
     #[test]
     fn statements_have_the_shapes_that_both_servers_take() {
-        let table = table("s", &[("a`", Kind::Signed(32)), ("b", Kind::Year)]);
+        let table = table("s", &[("a`", ColumnType::Signed(32)), ("b", ColumnType::Year)]);
         assert_eq!(
             insert(&table, Mode::Upsert, &[0], &Merge::default(), &[0, 1], 2),
             "INSERT INTO `s`.`t` (`a```, `b`) VALUES (?,?),(?,?) ON DUPLICATE KEY UPDATE `b` = VALUES(`b`)"
@@ -284,11 +284,16 @@ mod tests {
     #[tokio::test]
     async fn rows_are_found_by_their_index_whatever_the_statement_on_mysql() {
         let database = Servers::shared().await.mysql().await.database("plans").await;
-        let bounds = crate::catalog::Bounds { precision: 20, scale: 2 };
-        let decimal = Kind::Decimal { bounds, unsigned: false };
+        let bounds = crate::catalog::DecimalBounds { precision: 20, scale: 2 };
+        let decimal = ColumnType::Decimal { bounds, unsigned: false };
         let table = table(
             database.name(),
-            &[("a", Kind::Signed(64)), ("b", Kind::Uuid), ("d", decimal), ("n", Kind::Year)],
+            &[
+                ("a", ColumnType::Signed(64)),
+                ("b", ColumnType::Uuid),
+                ("d", decimal),
+                ("n", ColumnType::Year),
+            ],
         );
         database
             .execute(
@@ -303,7 +308,7 @@ mod tests {
                 delete(&table, key, None, 1),
                 delete(&table, key, None, 10),
                 delete(&table, key, None, 100),
-                look(&table, key),
+                find_and_lock(&table, key),
                 update(&table, key, &Merge::default(), &[3]).unwrap(),
             ] {
                 let explain = explain(&sql);

@@ -11,7 +11,7 @@ use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable, d
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
-use crate::catalog::{self, Kind, Table};
+use crate::catalog::{self, ColumnType, Table};
 use crate::quote;
 use crate::sink::Mysql;
 use crate::store::{self, Tx};
@@ -112,7 +112,7 @@ impl Verifiable for Mysql {
         );
         tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
         table.readable = true;
-        table.definition = catalog::held_definition(tx, &table).await?;
+        table.definition = catalog::locked_definition(tx, &table).await?;
         options.adapt(&mut table.columns);
         Ok((table, facts))
     }
@@ -143,9 +143,16 @@ impl Verifiable for Mysql {
         let name = quote::list(table.names(&[column]));
         let value = match table.kind(column) {
             // A FLOAT is printed with only six digits, and a DOUBLE with as many as it needs.
-            Some(Kind::Float { .. }) => format!("{name} + 0e0"),
-            Some(Kind::Bits(_)) => format!("{name} + 0"),
-            Some(Kind::Text(_) | Kind::Enum(_) | Kind::Set(_) | Kind::Uuid | Kind::Inet4 | Kind::Inet6) => {
+            Some(ColumnType::Float { .. }) => format!("{name} + 0e0"),
+            Some(ColumnType::Bits(_)) => format!("{name} + 0"),
+            Some(
+                ColumnType::Text(_)
+                | ColumnType::Enum(_)
+                | ColumnType::Set(_)
+                | ColumnType::Uuid
+                | ColumnType::Inet4
+                | ColumnType::Inet6,
+            ) => {
                 format!("CONVERT({name} USING utf8mb4)")
             }
             _ => name,
@@ -181,8 +188,8 @@ fn hash(texts: &[String], seed: i32) -> String {
 fn index_on(table: &Table, columns: &[usize]) -> String {
     let part = |(column, name): (&usize, &str)| {
         let is_long = match table.kind(*column) {
-            Some(Kind::Text(text)) => text.characters.is_none_or(|characters| characters > PREFIX),
-            Some(Kind::Bytes(bytes)) => *bytes > PREFIX.into(),
+            Some(ColumnType::Text(text)) => text.characters.is_none_or(|characters| characters > PREFIX),
+            Some(ColumnType::Bytes(bytes)) => *bytes > PREFIX.into(),
             _ => false,
         };
         if is_long { format!("{}({PREFIX})", quote::identifier(name)) } else { quote::identifier(name) }

@@ -17,10 +17,10 @@ use sqlx::mysql::MySqlArguments;
 
 use crate::catalog::{self, Table};
 use crate::run;
-use crate::sink::{Plan, Work};
+use crate::sink::{BatchChanges, TableChanges};
 use crate::statement::{self, PARAMETERS_MAX, ROWS};
 use crate::store::Tx;
-use crate::value::{Bound, PARAMETER_BYTES, Wire};
+use crate::value::{EncodedParameter, PARAMETER_BYTES, WireType};
 
 /// The bytes of a packet that are reserved for everything other than parameters.
 const PACKET_BYTES: usize = 1024;
@@ -30,17 +30,17 @@ const PACKET_BYTES: usize = 1024;
 /// # Errors
 /// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
 /// encoded.
-pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
+pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &BatchChanges) -> Result<Written, SinkError> {
     let limit = tx.server().max_allowed_packet;
     let mut compared: Vec<&Arc<Table>> = Vec::new();
-    for Work { table, .. } in &plan.work {
+    for TableChanges { table, .. } in &plan.work {
         if table.statement.is_none() && !compared.iter().any(|known| Arc::ptr_eq(known, table)) {
-            compare(tx, table).await?;
+            check_unaltered(tx, table).await?;
             compared.push(table);
         }
     }
     for work in &plan.work {
-        Writer { tx, work, limit }.all(batch).await?;
+        TableWriter { tx, work, limit }.write_all(batch).await?;
     }
     Ok(plan.written.clone())
 }
@@ -48,8 +48,8 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
 /// Fails if a table was altered. This runs before any row is sent, because a non-transactional engine would
 /// keep the row. The metadata lock that it takes blocks ALTER, so the server reads our values by this
 /// definition.
-async fn compare(tx: &mut Tx, table: &Table) -> Result<(), SinkError> {
-    if catalog::held_definition(tx, table).await? == table.definition {
+async fn check_unaltered(tx: &mut Tx, table: &Table) -> Result<(), SinkError> {
+    if catalog::locked_definition(tx, table).await? == table.definition {
         return Ok(());
     }
     let mut failure = Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display()));
@@ -70,17 +70,17 @@ fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
     runs
 }
 
-struct Writer<'w> {
+struct TableWriter<'w> {
     tx: &'w mut Tx,
-    work: &'w Work,
+    work: &'w TableChanges,
     /// The server's maximum packet size in bytes.
     limit: usize,
 }
 
-impl Writer<'_> {
-    async fn all(&mut self, batch: &Batch) -> Result<(), SinkError> {
+impl TableWriter<'_> {
+    async fn write_all(&mut self, batch: &Batch) -> Result<(), SinkError> {
         let work = self.work;
-        let Work { table, mode, key, changes, .. } = work;
+        let TableChanges { table, mode, key, changes, .. } = work;
         if let Some(statement) = &table.statement {
             return self.run(batch, statement).await;
         }
@@ -89,18 +89,18 @@ impl Writer<'_> {
             let done = sqlx::query(&format!("DELETE FROM {}", table.sql())).execute(self.tx.sql()).await;
             done.map_err(|error| self.failed("DELETE FROM", error))?;
         }
-        let mut missing = self.look(changes.changed_before_deletes()).await?;
+        let mut missing = self.find_missing(changes.changed_before_deletes()).await?;
         self.delete(changes.deletes()).await?;
         if *mode == Mode::Update {
             for chosen in changes.groups() {
                 missing.extend(self.update(chosen).await?);
             }
-            return self.none_missing(batch, &missing);
+            return self.reject_missing(batch, &missing);
         }
         for chosen in changes.updates() {
             missing.extend(self.update(chosen).await?);
         }
-        self.none_missing(batch, &missing)?;
+        self.reject_missing(batch, &missing)?;
         // Rows from different groups can conflict. The first must win, so keep the order of the records.
         let runs = if changes.groups().nth(1).is_some() { runs(changes) } else { Vec::new() };
         let in_order = runs.iter().map(|(group, rows)| SelectedRows { group, rows, sources: &[] });
@@ -113,7 +113,7 @@ impl Writer<'_> {
             }
             let columns = &chosen.group.columns;
             let text = |rows| statement::insert(table, *mode, key, changes.merge(), columns, rows);
-            self.each(chosen, columns, ROWS[0], "INSERT INTO", text).await?;
+            self.execute_in_chunks(chosen, columns, ROWS[0], "INSERT INTO", text).await?;
         }
         Ok(())
     }
@@ -144,7 +144,7 @@ impl Writer<'_> {
     }
 
     /// Reports the records whose key has no row as bad.
-    fn none_missing(&self, batch: &Batch, missing: &[&RecordAt]) -> Result<(), SinkError> {
+    fn reject_missing(&self, batch: &Batch, missing: &[&RecordAt]) -> Result<(), SinkError> {
         match plan::missing_rows(batch, &self.work.table.display(), missing.iter().copied()) {
             bad if bad.is_empty() => Ok(()),
             bad => Err(SinkError::Bad(bad)),
@@ -155,9 +155,9 @@ impl Writer<'_> {
     /// every row that another transaction has locked. In that case each key gets its own statement, which
     /// locks only its row.
     async fn delete(&mut self, chosen: SelectedRows<'_>) -> Result<(), SinkError> {
-        const VERB: &str = "DELETE FROM";
+        const OPERATION: &str = "DELETE FROM";
         const BY_KEY: [&str; 5] = ["range", "const", "eq_ref", "ref", "system"];
-        let Work { table, key, .. } = self.work;
+        let TableChanges { table, key, .. } = self.work;
         let version = self.work.changes.merge().version;
         let text = |rows| statement::delete(table, key, version, rows);
         let key: &[usize] = &key.iter().copied().chain(version).collect::<Vec<_>>();
@@ -167,26 +167,26 @@ impl Writer<'_> {
         if most > 1 && chosen.len() > 1 {
             let rows = self.rows_of_next(chosen, 0, key, most)?;
             let explain = statement::explain(&text(rows));
-            let arguments = self.arguments(chosen, key, 0..rows, VERB)?;
+            let arguments = self.arguments(chosen, key, 0..rows, OPERATION)?;
             let plan = sqlx::query_with(&explain, arguments).fetch_optional(self.tx.sql()).await;
-            let step = plan.map_err(|error| self.failed(VERB, error))?;
+            let step = plan.map_err(|error| self.failed(OPERATION, error))?;
             let how = step.as_ref().map(statement::access).transpose()?.flatten();
             // No access type means that no row matches, so none would be locked.
             if how.is_some_and(|how| !BY_KEY.contains(&how.as_str())) {
                 most = 1;
             }
         }
-        self.each(chosen, key, most, VERB, text).await
+        self.execute_in_chunks(chosen, key, most, OPERATION, text).await
     }
 
     /// Runs a statement over the chosen rows in chunks, and binds these columns of each row. `text` returns
     /// the SQL for a number of rows.
-    async fn each(
+    async fn execute_in_chunks(
         &mut self,
         chosen: SelectedRows<'_>,
         columns: &[usize],
         most: usize,
-        verb: &str,
+        operation: &str,
         text: impl Fn(usize) -> String,
     ) -> Result<(), SinkError> {
         let mut prepared: Option<(usize, String)> = None;
@@ -197,9 +197,9 @@ impl Writer<'_> {
                 Some((_, sql)) => sql,
                 None => text(rows),
             };
-            let arguments = self.arguments(chosen, columns, first..first + rows, verb)?;
+            let arguments = self.arguments(chosen, columns, first..first + rows, operation)?;
             let done = sqlx::query_with(&sql, arguments).execute(self.tx.sql()).await;
-            done.map_err(|error| self.failed(verb, error))?;
+            done.map_err(|error| self.failed(operation, error))?;
             first += rows;
             prepared = Some((rows, sql));
         }
@@ -209,14 +209,14 @@ impl Writer<'_> {
     /// Updates rows one at a time, and returns the records whose key has no row. This way the server reports
     /// each match, and need not infer a common type for many values.
     async fn update<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
-        const VERB: &str = "UPDATE";
-        let Work { table, key, .. } = self.work;
+        const OPERATION: &str = "UPDATE";
+        let TableChanges { table, key, .. } = self.work;
         let merge = self.work.changes.merge();
         let stored = merge.stored_columns(&chosen.group.columns);
         let changed: Vec<usize> = stored.iter().copied().filter(|column| !key.contains(column)).collect();
         let version = merge.version_among(&changed);
         let Some(mut sql) = statement::update(table, key, merge, &changed) else {
-            return self.look(chosen).await;
+            return self.find_missing(chosen).await;
         };
         let columns: Vec<usize> =
             merge.bound_columns(&changed).iter().chain(key).copied().chain(version).collect();
@@ -227,9 +227,9 @@ impl Writer<'_> {
                 let value = |column| expression::value(self.work, chosen, row, column);
                 sql = statement::update_values(table, key, merge, &changed, value).unwrap_or(sql);
             }
-            let arguments = self.arguments(chosen, &columns, row..row + 1, VERB)?;
+            let arguments = self.arguments(chosen, &columns, row..row + 1, OPERATION)?;
             let done = sqlx::query_with(&sql, arguments).execute(self.tx.sql()).await;
-            if done.map_err(|error| self.failed(VERB, error))?.rows_affected() == 0 {
+            if done.map_err(|error| self.failed(OPERATION, error))?.rows_affected() == 0 {
                 let one = SelectedRows {
                     rows: &chosen.rows[row..=row],
                     sources: &chosen.sources[row..=row],
@@ -237,7 +237,7 @@ impl Writer<'_> {
                 };
                 // With a version condition, the row may exist and be newer.
                 missing.extend(if version.is_some() {
-                    self.look(one).await?
+                    self.find_missing(one).await?
                 } else {
                     one.sources.iter().flatten().collect()
                 });
@@ -247,15 +247,15 @@ impl Writer<'_> {
     }
 
     /// Returns the records whose keys have no row.
-    async fn look<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
-        const VERB: &str = "SELECT FROM";
-        let Work { table, key, .. } = self.work;
-        let sql = statement::look(table, key);
+    async fn find_missing<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+        const OPERATION: &str = "SELECT FROM";
+        let TableChanges { table, key, .. } = self.work;
+        let sql = statement::find_and_lock(table, key);
         let mut missing = Vec::new();
         for row in 0..chosen.len() {
-            let arguments = self.arguments(chosen, key, row..row + 1, VERB)?;
+            let arguments = self.arguments(chosen, key, row..row + 1, OPERATION)?;
             let found = sqlx::query_with(&sql, arguments).fetch_optional(self.tx.sql()).await;
-            if found.map_err(|error| self.failed(VERB, error))?.is_none() {
+            if found.map_err(|error| self.failed(OPERATION, error))?.is_none() {
                 missing.extend(chosen.sources.get(row).into_iter().flatten());
             }
         }
@@ -319,19 +319,19 @@ impl Writer<'_> {
         chosen: SelectedRows<'_>,
         columns: &[usize],
         rows: std::ops::Range<usize>,
-        verb: &str,
+        operation: &str,
     ) -> Result<MySqlArguments, SinkError> {
         let mut arguments = MySqlArguments::default();
         let bytes = chosen.group.bytes().len() / chosen.group.len().max(1) * rows.len();
         arguments.reserve(rows.len() * columns.len(), bytes);
-        let wires: Vec<Wire> = columns
+        let wires: Vec<WireType> = columns
             .iter()
-            .map(|column| self.work.table.wires.get(*column).copied().unwrap_or(Wire::Text))
+            .map(|column| self.work.table.wires.get(*column).copied().unwrap_or(WireType::Text))
             .collect();
         let merge = self.work.changes.merge();
         let whole = columns == chosen.group.columns && !merge.has_expressions();
         for row in rows {
-            let mut add = |(wire, cell)| arguments.add(Bound { wire, cell });
+            let mut add = |(wire, cell)| arguments.add(EncodedParameter { wire, cell });
             let added = if whole {
                 wires.iter().copied().zip(chosen.cells(row)).try_for_each(&mut add)
             } else {
@@ -343,20 +343,20 @@ impl Writer<'_> {
                 });
                 wires.iter().copied().zip(cells).try_for_each(&mut add)
             };
-            added.map_err(|error| self.failed(verb, sqlx::Error::Encode(error)))?;
+            added.map_err(|error| self.failed(operation, sqlx::Error::Encode(error)))?;
         }
         Ok(arguments)
     }
 
     /// Converts a database error, and adds the operation and the table.
-    fn failed(&self, verb: &str, error: sqlx::Error) -> SinkError {
+    fn failed(&self, operation: &str, error: sqlx::Error) -> SinkError {
         let table = self.work.table.display();
         match SinkError::from(error) {
             SinkError::Failed(mut failure) => {
                 if let Some(data) = &mut failure.data {
                     data.table.get_or_insert_with(|| table.clone());
                 }
-                SinkError::Failed(failure.context(&format!("{verb} {table}")))
+                SinkError::Failed(failure.context(&format!("{operation} {table}")))
             }
             bad => bad,
         }

@@ -7,12 +7,12 @@ use oncesink_engine::{Batch, SinkError, Written};
 use oncesink_sql::plan::{Mappings, RecordAt};
 
 use crate::catalog::Table;
-use crate::statement::{self, Statement};
+use crate::statement::{self, WriteStatement};
 
 /// A batch that is encoded as Postgres statements, grouped by table.
 #[derive(Debug)]
-pub struct Plan {
-    pub(crate) tables: Vec<(Arc<Table>, Vec<Statement>)>,
+pub struct EncodedBatch {
+    pub(crate) tables: Vec<(Arc<Table>, Vec<WriteStatement>)>,
     /// The distinct tables that are written, not counting custom statements.
     pub(crate) distinct: Vec<Arc<Table>>,
     pub(crate) truncates: Vec<(Arc<Table>, RecordAt)>,
@@ -28,10 +28,10 @@ pub struct Plan {
 ///
 /// # Errors
 /// Returns all bad records of the batch, or `StaleCatalog` for a topic that the sink was not opened for.
-pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, SinkError> {
+pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<EncodedBatch, SinkError> {
     let planned = mappings.encode(batch)?;
     let is_one_each = planned.targets.iter().all(|(_, changes)| changes.is_one_each());
-    let mut plan = Plan {
+    let mut plan = EncodedBatch {
         tables: Vec::new(),
         distinct: Vec::new(),
         truncates: Vec::new(),
@@ -49,7 +49,9 @@ pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<Plan, 
             0
         });
         let statements = statement::plan(target, changes, *nth);
-        *nth += usize::from(statements.iter().any(|statement| matches!(statement, Statement::Staged { .. })));
+        *nth += usize::from(
+            statements.iter().any(|statement| matches!(statement, WriteStatement::Staged { .. })),
+        );
         plan.has_parsed |= statement::parsed_columns(&target.table, changes).next().is_some();
         plan.truncates.extend(changes.truncate().map(|from| (table(), from)));
         plan.tables.push((table(), statements));

@@ -12,10 +12,10 @@ use oncesink_engine::{Batch, Class, DataError, Failure, Record, SinkError};
 use crate::catalog::Table;
 use crate::statement::{COPY_HEADER, COPY_TRAILER};
 use crate::store::Tx;
-use crate::write::{Refused, plain, send};
+use crate::write::{CopyFailure, plain, send};
 
 /// The minimum number of rows in the next COPY after a rejection. The number doubles after each success.
-const REACH_MIN: usize = 64;
+const WINDOW_ROWS_MIN: usize = 64;
 
 /// Copies all rows, or returns the records whose rows the server rejects.
 pub(crate) async fn copy(
@@ -32,13 +32,13 @@ pub(crate) async fn copy(
         // records.
         return send(tx, table, sql, bytes).await.map_err(|refused| refused.error);
     }
-    let mut copying = Copying { tx, table, sql, bytes, rows };
+    let mut copying = CopySearch { tx, table, sql, bytes, rows };
     plain(copying.tx, table, "SAVEPOINT oncesink_suspects").await?;
-    let (mut from, mut reach, mut bad) = (0, records.len(), Vec::new());
+    let (mut from, mut window, mut bad) = (0, records.len(), Vec::new());
     while from < records.len() {
-        let to = records.len().min(from.saturating_add(reach));
+        let to = records.len().min(from.saturating_add(window));
         let Err(refused) = copying.attempt(from..to).await? else {
-            (from, reach) = (to, reach.saturating_mul(2));
+            (from, window) = (to, window.saturating_mul(2));
             continue;
         };
         let named = refused.line.and_then(|line| (from + line).checked_sub(1)).filter(|at| *at < to);
@@ -47,15 +47,15 @@ pub(crate) async fn copy(
             copying.attempt(from..at).await?.map_err(|refused| refused.error)?;
         }
         if let (Err(refused), Some(record)) = (copying.attempt(at..at + 1).await?, records.get(at)) {
-            bad.push(verdict(record, refused.error)?);
+            bad.push(to_bad_record(record, refused.error)?);
         }
-        reach = (2 * (at + 1 - from)).max(REACH_MIN);
+        window = (2 * (at + 1 - from)).max(WINDOW_ROWS_MIN);
         from = at + 1;
     }
     if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
 }
 
-struct Copying<'c> {
+struct CopySearch<'c> {
     tx: &'c mut Tx,
     table: &'c Table,
     sql: &'c str,
@@ -63,10 +63,10 @@ struct Copying<'c> {
     rows: Vec<Range<usize>>,
 }
 
-impl Copying<'_> {
+impl CopySearch<'_> {
     /// Copies a range of rows. A data error is rolled back and returned as the inner result. Any other
     /// failure ends the search.
-    async fn attempt(&mut self, rows: Range<usize>) -> Result<Result<(), Refused>, SinkError> {
+    async fn attempt(&mut self, rows: Range<usize>) -> Result<Result<(), CopyFailure>, SinkError> {
         let ends = self.rows.get(rows).and_then(|rows| Some(rows.first()?.start..rows.last()?.end));
         let tuples = ends.and_then(|ends| self.bytes.get(ends)).unwrap_or_default();
         let bytes = [COPY_HEADER, tuples, &COPY_TRAILER].concat();
@@ -85,7 +85,7 @@ impl Copying<'_> {
     }
 }
 
-impl Refused {
+impl CopyFailure {
     fn is_data(&self) -> bool {
         let data = |failure: &Failure| failure.class == Class::BadRecord && failure.session_alive;
         matches!(&self.error, SinkError::Failed(failure) if data(failure))
@@ -93,7 +93,7 @@ impl Refused {
 }
 
 /// Converts the server's rejection of a row into a bad record.
-fn verdict(record: &Record<'_>, error: SinkError) -> Result<oncesink_engine::BadRecord, SinkError> {
+fn to_bad_record(record: &Record<'_>, error: SinkError) -> Result<oncesink_engine::BadRecord, SinkError> {
     match error {
         SinkError::Failed(Failure { data: Some(data), message, sql_state, .. }) => {
             let DataError { reason, table, column } = *data;

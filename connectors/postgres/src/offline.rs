@@ -7,7 +7,7 @@ use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
 use sqlx::postgres::types::Oid;
 
 use crate::Tables;
-use crate::catalog::{BUILT_IN, Currency, Kind, Parsed, Syntax, Table, Type};
+use crate::catalog::{BUILT_IN, ColumnType, MoneyFormat, ScalarType, ServerParsedType, Table, TextSyntax};
 use crate::value;
 
 /// The name, OID and modifier of some types that have a modifier.
@@ -48,12 +48,19 @@ fn table(key: &[String]) -> Table {
         ..Table::default()
     };
     for (name, oid, modifier) in BUILT_IN.map(|(name, oid)| (name, oid, -1)).into_iter().chain(BOUNDED) {
-        let kind = if name == "citext" { Some(Kind::Citext) } else { Kind::of(oid, modifier) };
+        let kind =
+            if name == "citext" { Some(ScalarType::Citext) } else { ScalarType::from_oid(oid, modifier) };
         let Some(kind) = kind else { continue };
         // The OID of the array type does not matter here, as long as it is not 0.
-        let one =
-            Type { kind, cast: None, element: None, oid, array_oid: 1, sql: format!("pg_catalog.{name}") };
-        let array = Type { element: Some(oid), oid: 1, array_oid: 0, ..one.clone() };
+        let one = ColumnType {
+            kind,
+            cast: None,
+            element: None,
+            oid,
+            array_oid: 1,
+            sql: format!("pg_catalog.{name}"),
+        };
+        let array = ColumnType { element: Some(oid), oid: 1, array_oid: 0, ..one.clone() };
         add(&mut table, name.to_owned(), one);
         add(&mut table, format!("{name}[]"), array);
     }
@@ -61,18 +68,19 @@ fn table(key: &[String]) -> Table {
         ["money", "point", "path", "polygon", "hstore", "vector", "sparsevec", "geometry", "int4range"]
     {
         for (suffix, delimiter) in [("", None), ("[]", Some(','))] {
-            let parsed = Parsed { syntax: Syntax::named(name, Currency::DEFAULT), delimiter };
+            let parsed =
+                ServerParsedType { syntax: TextSyntax::named(name, MoneyFormat::DEFAULT), delimiter };
             let name = format!("{name}{suffix}");
-            add(&mut table, name.clone(), Type::parsed(parsed, "public", name));
+            add(&mut table, name.clone(), ColumnType::parsed(parsed, "public", name));
         }
     }
     table
 }
 
-fn add(table: &mut Table, name: String, sort: Type) {
+fn add(table: &mut Table, name: String, column_type: ColumnType) {
     table.columns.push(Column {
         type_name: name.clone(),
-        takes: value::takes(&sort),
+        takes: value::takes(&column_type),
         // One column is NOT NULL, so that this check is tested too.
         not_null: name == "boolean",
         required: false,
@@ -81,5 +89,5 @@ fn add(table: &mut Table, name: String, sort: Type) {
         updatable: true,
         name,
     });
-    table.types.push(Some(sort));
+    table.types.push(Some(column_type));
 }

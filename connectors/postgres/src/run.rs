@@ -10,8 +10,8 @@ use oncesink_sql::statement::{NAME, Statement};
 use sqlx::postgres::types::Oid;
 use sqlx::{Connection, Either, Executor, Row, Statement as _, TypeInfo};
 
-use crate::catalog::{Table, Types};
-use crate::statement::Bound;
+use crate::catalog::{Table, TypeCatalog};
+use crate::statement::BoundStatement;
 use crate::store::Tx;
 use crate::value;
 use crate::write::{failed, query};
@@ -19,7 +19,7 @@ use crate::write::{failed, query};
 /// A PL/pgSQL block that runs a custom statement for each loaded row. It returns the indexes of the rows for
 /// which the statement had to match a row and did not.
 #[derive(Clone, Debug)]
-pub(crate) struct Loop(String);
+pub(crate) struct StatementLoop(String);
 
 /// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
@@ -28,26 +28,26 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     // Otherwise the driver would return a cached description after a table was altered.
     tx.sql().clear_cached_statements().await?;
     let described = prepared.parameters().and_then(Either::left).unwrap_or_default();
-    let oids: Vec<Oid> = described.iter().map(|sort| sort.oid().unwrap_or_default()).collect();
-    let types = Types::read(tx, &oids).await?;
+    let oids: Vec<Oid> = described.iter().map(|column_type| column_type.oid().unwrap_or_default()).collect();
+    let types = TypeCatalog::read(tx, &oids).await?;
     let mut table = Table { name: NAME.to_owned(), ..Table::default() };
     for ((parameter, described), oid) in statement.parameters.iter().zip(described).zip(oids) {
-        let sort = types.of(oid.0, -1);
+        let column_type = types.resolve(oid.0, -1);
         table.columns.push(parameter.column(
             &described.name().to_lowercase(),
-            sort.as_ref().map_or(Takes::Unsupported, value::takes),
+            column_type.as_ref().map_or(Takes::Unsupported, value::takes),
         ));
-        table.types.push(sort);
+        table.types.push(column_type);
     }
     let has_answer = !prepared.columns().is_empty() && statement.verb != "CALL";
-    table.statement = Some(Loop::of(&statement, &table, has_answer));
+    table.statement = Some(StatementLoop::new(&statement, &table, has_answer));
     Ok(table)
 }
 
-impl Loop {
-    fn of(statement: &Statement, table: &Table, has_answer: bool) -> Self {
-        let declare = |(index, sort): (usize, &crate::catalog::Type)| {
-            let name = sort.cast.as_ref().map_or(&sort.sql, |cast| &cast.sql);
+impl StatementLoop {
+    fn new(statement: &Statement, table: &Table, has_answer: bool) -> Self {
+        let declare = |(index, column_type): (usize, &crate::catalog::ColumnType)| {
+            let name = column_type.cast.as_ref().map_or(&column_type.sql, |cast| &cast.sql);
             format!("oncesink_{index} {name} := oncesink_row[{}]::{name}; ", index + 1)
         };
         let variables: String = table.types.iter().flatten().enumerate().map(declare).collect();
@@ -86,11 +86,11 @@ pub(crate) async fn run(
     tx: &mut Tx,
     batch: &Batch,
     table: &Table,
-    load: &Bound,
+    load: &BoundStatement,
     sources: &[Vec<RecordAt>],
 ) -> Result<(), SinkError> {
     let failed = |error| failed("the statement in", table, error);
-    let Some(Loop(text)) = &table.statement else { return Ok(()) };
+    let Some(StatementLoop(text)) = &table.statement else { return Ok(()) };
     query(load, tx.is_pooled()).execute(tx.sql()).await.map_err(failed)?;
     let missing = tx.sql().fetch_all(text.as_str()).await.map_err(failed)?;
     let missing = missing.iter().map(|row| row.try_get(0)).collect::<Result<Vec<i32>, _>>()?;

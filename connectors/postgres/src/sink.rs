@@ -8,8 +8,8 @@ use oncesink_sql::plan::{Config, Mappings, RecordAt, Section, TableName};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
-use crate::catalog::{self, Needs, Table};
-use crate::encode::{self, Plan};
+use crate::catalog::{self, RequiredOperations, Table};
+use crate::encode::{self, EncodedBatch};
 use crate::store::Tx;
 use crate::{run, unparsable, write};
 
@@ -29,12 +29,12 @@ impl Database for Postgres {
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
-    type Plan = Plan;
+    type Plan = EncodedBatch;
 
     async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
-        let table = catalog::read(tx, name, section, Needs::of(keys)).await?;
+        let table = catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await?;
         let key = if keys.key().is_empty() { &table.primary } else { keys.key() };
-        catalog::check_identity(tx, &table, Needs::of(keys), key).await?;
+        catalog::check_identity(tx, &table, RequiredOperations::from_section(keys), key).await?;
         Ok(table)
     }
 
@@ -46,12 +46,12 @@ impl Database for Postgres {
         run::prepare(tx, statement).await
     }
 
-    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::Feed>, SinkError> {
+    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let all = format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
         Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
     }
 
-    fn truncates(plan: &Plan) -> Vec<(&Table, RecordAt)> {
+    fn truncates(plan: &EncodedBatch) -> Vec<(&Table, RecordAt)> {
         plan.truncates.iter().map(|(table, from)| (&**table, *from)).collect()
     }
 
@@ -66,7 +66,7 @@ impl Database for Postgres {
         Ok(held.map_err(Failure::from)?)
     }
 
-    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<Plan, SinkError> {
+    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         encode::encode(batch, mappings)
     }
 
@@ -74,7 +74,7 @@ impl Database for Postgres {
         tx: &mut Tx,
         batch: &Batch,
         mappings: &Mappings<Table>,
-        plan: &Plan,
+        plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
         if !plan.has_parsed {
             return write::write(tx, batch, plan).await;

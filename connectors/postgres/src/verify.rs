@@ -10,7 +10,7 @@ use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable};
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
-use crate::catalog::{FINGERPRINTS, Table, Types};
+use crate::catalog::{FINGERPRINTS, Table, TypeCatalog};
 use crate::quote;
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
@@ -147,7 +147,7 @@ impl Verifiable for Postgres {
         table.schema = present.try_get("schema")?;
         table.name = present.try_get("name")?;
         table.fingerprint = present.try_get("fingerprint")?;
-        let bigint = Types::read(tx, &[BIGINT]).await?.of(BIGINT.0, -1);
+        let bigint = TypeCatalog::read(tx, &[BIGINT]).await?.resolve(BIGINT.0, -1);
         table.types[options.real_columns..].fill(bigint);
         // A staging table is emptied only by a commit.
         table.may_stage = false;

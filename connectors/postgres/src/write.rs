@@ -14,9 +14,9 @@ use sqlx::postgres::types::Oid;
 use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgRow, PgTypeInfo, Postgres};
 use sqlx::{Encode, Executor, Row, Type};
 
-use crate::catalog::{self, FINGERPRINTS, Present, Table};
-use crate::encode::Plan;
-use crate::statement::{Bound, Parameter, Prepared, Statement};
+use crate::catalog::{self, FINGERPRINTS, Table, TableFingerprint};
+use crate::encode::EncodedBatch;
+use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, WriteStatement};
 use crate::store::Tx;
 use crate::{find_refused, run};
 
@@ -36,14 +36,14 @@ const NOT_SUPPORTED: &str = "0A000";
 /// # Errors
 /// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
 /// encoded.
-pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
+pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Result<Written, SinkError> {
     if batch.is_suspected() {
         // Rows that are rejected now become bad records. So first lock the tables, and check that the rows
         // were encoded for their current definitions.
         for table in plan.distinct.iter().filter(|table| table.may_lock) {
             plain(tx, table, &format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql())).await?;
         }
-        compare(plan, &catalog::fingerprints(tx, &oids(plan)).await?)?;
+        check_unaltered(plan, &catalog::fingerprints(tx, &oids(plan)).await?)?;
     }
     let mut now = None;
     let mut left: usize = plan.tables.iter().map(|(_, statements)| statements.len()).sum();
@@ -51,25 +51,25 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
         for statement in statements {
             left -= 1;
             match statement {
-                Statement::Staged { create, copy, bytes, merge } => {
+                WriteStatement::Staged { create, copy, bytes, merge } => {
                     plain(tx, table, create).await?;
                     self::copy(tx, table, copy, bytes).await?;
                     if left == 0 {
-                        now = Some(merge_and_look(tx, table, merge, plan).await?);
+                        now = Some(merge_and_fingerprint(tx, table, merge, plan).await?);
                     } else {
                         plain(tx, table, merge).await?;
                     }
                 }
-                Statement::Copy { sql, bytes } if batch.is_suspected() && plan.is_one_each => {
+                WriteStatement::Copy { sql, bytes } if batch.is_suspected() && plan.is_one_each => {
                     find_refused::copy(tx, batch, table, sql, bytes).await?;
                 }
-                Statement::Copy { sql, bytes } => copy(tx, table, sql, bytes).await?,
-                Statement::Bound(bound) => {
+                WriteStatement::Copy { sql, bytes } => copy(tx, table, sql, bytes).await?,
+                WriteStatement::Bound(bound) => {
                     let done = query(bound, tx.is_pooled()).execute(tx.sql()).await;
-                    done.map_err(|error| failed(verb(&bound.sql), table, error))?;
+                    done.map_err(|error| failed(leading_keywords(&bound.sql), table, error))?;
                 }
-                Statement::Probe { ask, sources } => probe(tx, batch, table, ask, sources).await?,
-                Statement::Run { load, sources } => run::run(tx, batch, table, load, sources).await?,
+                WriteStatement::Probe { ask, sources } => probe(tx, batch, table, ask, sources).await?,
+                WriteStatement::Run { load, sources } => run::run(tx, batch, table, load, sources).await?,
             }
         }
     }
@@ -78,28 +78,28 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Wri
         None if plan.distinct.is_empty() => return Ok(plan.written.clone()),
         None => catalog::fingerprints(tx, &oids(plan)).await?,
     };
-    compare(plan, &now)?;
+    check_unaltered(plan, &now)?;
     Ok(plan.written.clone())
 }
 
-fn oids(plan: &Plan) -> Vec<Oid> {
+fn oids(plan: &EncodedBatch) -> Vec<Oid> {
     plan.distinct.iter().map(|table| table.oid).collect()
 }
 
 /// Runs a statement without parameters.
 pub(crate) async fn plain(tx: &mut Tx, table: &Table, sql: &str) -> Result<(), SinkError> {
-    tx.sql().execute(sql).await.map_err(|error| failed(verb(sql), table, error))?;
+    tx.sql().execute(sql).await.map_err(|error| failed(leading_keywords(sql), table, error))?;
     Ok(())
 }
 
 /// Returns the leading keywords of a statement, for an error message.
-fn verb(sql: &str) -> &str {
+fn leading_keywords(sql: &str) -> &str {
     let end = sql.match_indices(' ').nth(1).map_or(sql.len(), |(at, _)| at);
     if sql.starts_with("UPDATE") { "UPDATE" } else { sql.get(..end).unwrap_or(sql) }
 }
 
 pub(crate) fn query(
-    bound: &Bound,
+    bound: &BoundStatement,
     is_pooled: bool,
 ) -> sqlx::query::Query<'_, Postgres, sqlx::postgres::PgArguments> {
     query_with_text(&bound.sql, bound, is_pooled)
@@ -108,32 +108,32 @@ pub(crate) fn query(
 /// Binds the parameters of `bound` to another statement.
 fn query_with_text<'q>(
     sql: &'q str,
-    bound: &'q Bound,
+    bound: &'q BoundStatement,
     is_pooled: bool,
 ) -> sqlx::query::Query<'q, Postgres, sqlx::postgres::PgArguments> {
-    let Bound { parameters, bytes, prepared, .. } = bound;
-    let mut query = sqlx::query(sql).persistent(*prepared == Prepared::Named && !is_pooled);
-    for Parameter { oid, value } in parameters {
+    let BoundStatement { parameters, bytes, prepared, .. } = bound;
+    let mut query = sqlx::query(sql).persistent(*prepared == StatementReuse::Named && !is_pooled);
+    for BinaryParameter { oid, value } in parameters {
         let bytes = value.clone().and_then(|range| bytes.get(range));
-        query = query.bind(Wire { oid: *oid, bytes });
+        query = query.bind(EncodedParameter { oid: *oid, bytes });
     }
     query
 }
 
 /// Runs the last statement of a batch and the fingerprint query in one round trip. That is possible because
 /// neither has parameters.
-async fn merge_and_look(
+async fn merge_and_fingerprint(
     tx: &mut Tx,
     table: &Table,
     merge: &str,
-    plan: &Plan,
-) -> Result<Vec<Present>, SinkError> {
+    plan: &EncodedBatch,
+) -> Result<Vec<TableFingerprint>, SinkError> {
     let oids: Vec<String> = oids(plan).iter().map(|oid| oid.0.to_string()).collect();
     let look = FINGERPRINTS.replace("$1", &format!("'{{{}}}'", oids.join(",")));
     let both = format!("{merge}; {look}");
     let rows =
         tx.sql().fetch_all(both.as_str()).await.map_err(|error| failed("INSERT INTO", table, error))?;
-    Ok(rows.iter().map(Present::of).collect::<Result<_, _>>()?)
+    Ok(rows.iter().map(TableFingerprint::from_row).collect::<Result<_, _>>()?)
 }
 
 /// Looks up the keys of rows to update, and reports the records whose key has no row as bad.
@@ -141,7 +141,7 @@ async fn probe(
     tx: &mut Tx,
     batch: &Batch,
     table: &Table,
-    ask: &Bound,
+    ask: &BoundStatement,
     sources: &[Vec<RecordAt>],
 ) -> Result<(), SinkError> {
     let rows = find_and_lock(tx, batch, table, ask).await?;
@@ -167,7 +167,7 @@ async fn find_and_lock(
     tx: &mut Tx,
     batch: &Batch,
     table: &Table,
-    ask: &Bound,
+    ask: &BoundStatement,
 ) -> Result<Vec<PgRow>, SinkError> {
     let failed = |error| failed("SELECT FROM", table, error);
     if !table.rejects_row_locks.load(Ordering::Relaxed) {
@@ -200,22 +200,24 @@ async fn copy(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(),
 }
 
 /// A failed COPY, with the 1-based number of the failing row if the server reported it.
-pub(crate) struct Refused {
+pub(crate) struct CopyFailure {
     pub(crate) error: SinkError,
     pub(crate) line: Option<usize>,
 }
 
 /// Runs a complete COPY.
-pub(crate) async fn send(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), Refused> {
+pub(crate) async fn send(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), CopyFailure> {
     let failed = |error| failed("COPY", table, error);
-    let without_line = |error| Refused { error, line: None };
+    let without_line = |error| CopyFailure { error, line: None };
     let mut copy = tx.sql().copy_in_raw(sql).await.map_err(|error| without_line(failed(error)))?;
     for chunk in bytes.chunks(SEND_BYTES) {
         if let Err(error) = copy.send(chunk).await {
             return Err(without_line(mid_copy(failed(error))));
         }
     }
-    copy.finish().await.map_err(|error| Refused { line: line(&error), error: mismatch(failed(error)) })?;
+    copy.finish()
+        .await
+        .map_err(|error| CopyFailure { line: line(&error), error: mismatch(failed(error)) })?;
     Ok(())
 }
 
@@ -295,7 +297,7 @@ fn concerned(error: &PgDatabaseError) -> String {
 
 /// Fails if any table has a different fingerprint now. We hold locks that block ALTER by this point, so these
 /// are the definitions by which the server has read our bytes.
-fn compare(plan: &Plan, now: &[Present]) -> Result<(), SinkError> {
+fn check_unaltered(plan: &EncodedBatch, now: &[TableFingerprint]) -> Result<(), SinkError> {
     match plan.distinct.iter().find(|table| !now.iter().any(|present| present.is(table))) {
         None => Ok(()),
         Some(table) => {
@@ -307,18 +309,18 @@ fn compare(plan: &Plan, now: &[Present]) -> Result<(), SinkError> {
 }
 
 /// A parameter that is already in binary form.
-struct Wire<'p> {
+struct EncodedParameter<'p> {
     oid: u32,
     bytes: Option<&'p [u8]>,
 }
 
-impl Type<Postgres> for Wire<'_> {
+impl Type<Postgres> for EncodedParameter<'_> {
     fn type_info() -> PgTypeInfo {
         PgTypeInfo::with_oid(Oid(0))
     }
 }
 
-impl<'q> Encode<'q, Postgres> for Wire<'_> {
+impl<'q> Encode<'q, Postgres> for EncodedParameter<'_> {
     fn encode_by_ref(&self, buffer: &mut PgArgumentBuffer) -> Result<IsNull, BoxDynError> {
         match self.bytes {
             Some(bytes) => {

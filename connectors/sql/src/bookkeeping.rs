@@ -8,7 +8,7 @@ use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::OffsetMeaning;
 
 /// The tables that version 1 creates in addition to the offsets table and the migrations table.
-pub const BESIDE: [&str; 3] = [TOPICS, EVENTS, DEAD_LETTERS];
+pub const COMPANION_TABLES: [&str; 3] = [TOPICS, EVENTS, DEAD_LETTERS];
 
 /// The table that records how many partitions of each topic have an offset row.
 pub const TOPICS: &str = "oncesink_topics";
@@ -23,7 +23,7 @@ pub const COMPLETE_UNTIL: &str = "oncesink_complete_until";
 /// The schema version that adds the completeness table and its view.
 pub const COMPLETENESS_SINCE: i32 = 2;
 /// The oldest schema version on which a sink can run.
-const OLDEST: i32 = 1;
+const OLDEST_VERSION: i32 = 1;
 /// The table that records the applied migrations.
 pub const VERSIONS: &str = "oncesink_migrations";
 
@@ -62,24 +62,24 @@ pub struct Migrations {
 
 /// The kind of table that was found under the name of the offsets table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Present {
+pub enum ExistingOffsetsTable {
     /// No table has that name.
     Absent,
     /// The table is oncesink's offsets table.
     Ours,
     /// The table is another consumer's plain offsets table, with `topic`, `partition_id` and `last_offset`.
-    Recipe,
+    Plain,
     /// The table is not an offsets table.
     Other,
 }
 
-impl Present {
+impl ExistingOffsetsTable {
     /// Classifies an existing table by whether it has the three columns of a plain offsets table, and whether
     /// it has `consumer_group`.
-    pub fn of(recipe: bool, ours: bool) -> Self {
+    pub fn from_columns(recipe: bool, ours: bool) -> Self {
         match (recipe, ours) {
             (true, true) => Self::Ours,
-            (true, false) => Self::Recipe,
+            (true, false) => Self::Plain,
             (false, _) => Self::Other,
         }
     }
@@ -95,7 +95,7 @@ impl Present {
                 oncesink_engine::command_hints::command("migrate")
             )),
             Self::Absent => Some(no_table(table)),
-            Self::Recipe => Some(question(table)),
+            Self::Plain => Some(adoption_prompt(table)),
             Self::Other => Some(format!("{table} is not an offsets table; choose another name")),
         }
     }
@@ -106,14 +106,19 @@ impl Present {
     /// # Errors
     /// Returns a `Fatal` failure if an unrelated table has the name, if a three-column offsets table exists
     /// and `adopt` is `None`, or if `adopt` is given and there is no such table.
-    pub fn make_room(self, table: &str, form: &str, adopt: Option<OffsetMeaning>) -> Result<bool, Failure> {
+    pub fn needs_rename(
+        self,
+        table: &str,
+        form: &str,
+        adopt: Option<OffsetMeaning>,
+    ) -> Result<bool, Failure> {
         match (self, adopt) {
             (Self::Absent | Self::Ours, None) => Ok(false),
-            (Self::Recipe, Some(_)) => Ok(true),
+            (Self::Plain, Some(_)) => Ok(true),
             (Self::Absent | Self::Ours, Some(_)) => {
                 Err(Failure::fatal(format!("nothing to adopt: {table} is not a three-column offsets table")))
             }
-            (Self::Recipe, None) => Err(Failure::fatal(question(table))),
+            (Self::Plain, None) => Err(Failure::fatal(adoption_prompt(table))),
             (Self::Other, _) => Err(Failure::fatal(format!(
                 "{table} exists and is not an offsets table; choose another name with offsets = \"{form}\""
             ))),
@@ -122,7 +127,7 @@ impl Present {
 }
 
 /// Returns the message that asks the operator how to adopt a plain offsets table.
-fn question(table: &str) -> String {
+fn adoption_prompt(table: &str) -> String {
     format!(
         "{table} is a three-column offsets table (topic, partition_id, last_offset) from another consumer. \
          To adopt it, specify what its offsets mean and which group they belong to: {}. The table is then \
@@ -144,17 +149,17 @@ pub fn newest(migrations: &Migrations) -> i32 {
 
 /// Returns an error message if the applied schema version is too old or too new for this release.
 pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) -> Option<String> {
-    let stands = applied.iter().copied().max().unwrap_or(0);
+    let current = applied.iter().copied().max().unwrap_or(0);
     let newest = newest(migrations);
-    if stands < OLDEST {
+    if current < OLDEST_VERSION {
         return Some(format!(
-            "{table} is at version {stands}, but this release needs {OLDEST} or later. Run: {}",
+            "{table} is at version {current}, but this release needs {OLDEST_VERSION} or later. Run: {}",
             oncesink_engine::command_hints::command("migrate")
         ));
     }
-    (stands > newest).then(|| {
+    (current > newest).then(|| {
         format!(
-            "{table} is at version {stands}, written by a newer release; this release supports up to \
+            "{table} is at version {current}, written by a newer release; this release supports up to \
              version {newest}. Run the newer release"
         )
     })
@@ -162,17 +167,17 @@ pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) ->
 
 /// Returns the tables that must exist after the applied versions, starting with the offsets table. There are
 /// none before the first migration.
-pub fn made<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<Item = &'n str> + use<'n> {
+pub fn expected_tables<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<Item = &'n str> + use<'n> {
     let any = !applied.is_empty();
     let later = applied.contains(&COMPLETENESS_SINCE).then_some([COMPLETENESS, COMPLETE_UNTIL]);
-    [offsets].into_iter().chain(BESIDE).filter(move |_| any).chain(later.into_iter().flatten())
+    [offsets].into_iter().chain(COMPANION_TABLES).filter(move |_| any).chain(later.into_iter().flatten())
 }
 
 /// Describes a migration to `version` from the versions in `before`. `existed` means that the offsets table
 /// was already there, and only its version was not recorded.
-pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> String {
+pub fn applied_line(table: &str, version: i32, before: &[i32], existed: bool) -> String {
     match before {
-        [] if stood => format!("found {table} and recorded its version ({version})"),
+        [] if existed => format!("found {table} and recorded its version ({version})"),
         [] => format!("created {table} (version {version})"),
         _ => format!("upgraded {table} (version {version})"),
     }
@@ -184,7 +189,7 @@ pub fn applied_line(table: &str, version: i32, before: &[i32], stood: bool) -> S
 /// Lost offsets do not make a sink restart by its start policy, because the target tables still have the
 /// rows. `oncesink_topics` shows that a partition should have an offset row, so the partition stops until an
 /// operator sets its offset.
-pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String) -> Vec<String> {
+pub fn recreated_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String) -> Vec<String> {
     let no_topics = lost.contains(&TOPICS);
     let line = |table: &&str| {
         let again = format!("recreated {}", shown(table));
@@ -212,7 +217,7 @@ pub fn again_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> String)
 }
 
 /// Returns the error for a renamed table that an earlier adoption left.
-pub fn in_the_way(place: &str) -> Failure {
+pub fn renamed_table_exists(place: &str) -> Failure {
     Failure::fatal(format!("{place} exists already, left by an earlier adoption; rename or drop it"))
 }
 

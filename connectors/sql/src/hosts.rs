@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use oncesink_engine::{Class, Failure};
 
 /// Splits a URL with several hosts into one URL for each host, in order.
-pub fn each(url: &str) -> Vec<String> {
+pub fn split_url(url: &str) -> Vec<String> {
     let Some(begin) = url.find("://").map(|at| at + 3) else { return vec![url.to_owned()] };
     let end = url[begin..].find(['/', '?', '#']).map_or(url.len(), |at| begin + at);
     // Skip the credentials, because a comma in a password does not separate hosts.
@@ -20,9 +20,9 @@ pub fn each(url: &str) -> Vec<String> {
 
 /// The index of the server that was last found to accept writes. It starts at the first server.
 #[derive(Debug, Default)]
-pub struct Writable(AtomicUsize);
+pub struct CurrentPrimary(AtomicUsize);
 
-impl Writable {
+impl CurrentPrimary {
     /// Returns whether this server is the current primary, so that a session on it may still be used.
     pub fn is(&self, server: usize) -> bool {
         self.0.load(Ordering::Relaxed) == server
@@ -56,20 +56,21 @@ impl Writable {
                 Err(failure) => failures.push(failure),
             }
         }
-        Err(none(failures))
+        Err(no_primary(failures))
     }
 }
 
 /// Combines the failures of all servers. The result is retryable if any of them is.
-fn none(mut failures: Vec<Failure>) -> Failure {
-    let told: Vec<String> = failures.iter().map(ToString::to_string).collect();
-    let hopeful = failures.iter().position(|failure| failure.class != Class::Fatal).unwrap_or(0);
+fn no_primary(mut failures: Vec<Failure>) -> Failure {
+    let messages: Vec<String> = failures.iter().map(ToString::to_string).collect();
+    let retryable = failures.iter().position(|failure| failure.class != Class::Fatal).unwrap_or(0);
     if failures.is_empty() {
         return Failure::fatal("the target's url names no server");
     }
-    let mut failure = failures.swap_remove(hopeful);
-    if told.len() > 1 {
-        failure.message = format!("none of the {} servers accepts writes: {}", told.len(), told.join("; "));
+    let mut failure = failures.swap_remove(retryable);
+    if messages.len() > 1 {
+        failure.message =
+            format!("none of the {} servers accepts writes: {}", messages.len(), messages.join("; "));
     }
     failure
 }
@@ -93,13 +94,13 @@ mod tests {
             ("mysql://h1,h2", vec!["mysql://h1", "mysql://h2"]),
             ("not a url", vec!["not a url"]),
         ] {
-            assert_eq!(each(url), expected);
+            assert_eq!(split_url(url), expected);
         }
     }
 
     #[tokio::test]
     async fn the_server_that_took_writes_last_is_asked_first_and_the_others_after_it() {
-        let writable = Writable::default();
+        let primary = CurrentPrimary::default();
         let connect = |takes: &'static [usize]| {
             move |server: usize, _: ()| async move {
                 if takes.contains(&server) {
@@ -110,12 +111,12 @@ mod tests {
             }
         };
         for (takes, expected) in [(&[0, 1, 2][..], 0), (&[2], 2), (&[0, 2], 2), (&[0, 1], 0), (&[1], 1)] {
-            assert_eq!(writable.find(vec![(); 3], connect(takes)).await.unwrap(), expected, "{takes:?}");
-            assert!(writable.is(expected));
+            assert_eq!(primary.find(vec![(); 3], connect(takes)).await.unwrap(), expected, "{takes:?}");
+            assert!(primary.is(expected));
         }
-        let failure = writable.find(vec![(); 3], connect(&[])).await.unwrap_err();
+        let failure = primary.find(vec![(); 3], connect(&[])).await.unwrap_err();
         assert_eq!(failure.class, Class::WrongServer, "the others may come back");
         assert!(failure.message.contains("none of the 3 servers") && failure.message.contains("server 0"));
-        assert!(writable.is(1), "nothing was learnt");
+        assert!(primary.is(1), "nothing was learnt");
     }
 }

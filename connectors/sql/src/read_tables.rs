@@ -15,13 +15,13 @@ use crate::plan::{Section, TableName};
 
 /// Table definitions, keyed by the name of a section and the table name that the section gives.
 #[derive(Debug)]
-pub(crate) struct ReadTables<D: Database> {
+pub(crate) struct TableCache<D: Database> {
     by_names: HashMap<(String, TableName), Arc<D::Table>>,
     /// The distinct tables that were read from the catalog this time, and not reused from the previous cache.
     fresh: Vec<Arc<D::Table>>,
 }
 
-impl<D: Database> ReadTables<D> {
+impl<D: Database> TableCache<D> {
     pub(crate) fn new() -> Self {
         Self { by_names: HashMap::new(), fresh: Vec::new() }
     }

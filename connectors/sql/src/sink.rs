@@ -24,16 +24,16 @@ use crate::offsets::undo::{TracedTable, TracesRows};
 use crate::plan::{
     Changes, Config, EqualKeys, Mappings, Mode, RecordAt, Section, Table, TableKeys, TableName,
 };
-use crate::read_tables::ReadTables;
+use crate::read_tables::TableCache;
 use crate::route::topic::Taker;
 use crate::statement::Statement;
 
 /// A row of the offsets table: the topic, the partition, the stored offset, and the sink with its tables in
 /// the form `sink: table, table`.
-pub type Feed = (String, i32, i64, Option<String>);
+pub type StoredOffsetRow = (String, i32, i64, Option<String>);
 
 /// Returns whether the partition of an offset row is written to this table.
-fn feeds((_, _, _, sink): &Feed, target: &str) -> bool {
+fn feeds((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
     let targets = sink.as_ref().and_then(|sink| sink.split_once(": "));
     targets.is_some_and(|(_, targets)| format!(", {targets}, ").contains(&format!(", {target}, ")))
 }
@@ -73,7 +73,7 @@ pub trait Database: Send + Sync + 'static {
     async fn prepare(tx: &mut Self::Tx, statement: Statement) -> Result<Self::Table, SinkError>;
 
     /// Returns the offset rows of all consumer groups in this database.
-    async fn feeds(tx: &mut Self::Tx) -> Result<Vec<Feed>, SinkError>;
+    async fn feeds(tx: &mut Self::Tx) -> Result<Vec<StoredOffsetRow>, SinkError>;
 
     /// Returns the tables that a plan truncates, each with the record that requests it.
     fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordAt)>;
@@ -102,7 +102,7 @@ pub trait Database: Send + Sync + 'static {
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
     mappings: Mappings<D::Table>,
-    tables: ReadTables<D>,
+    tables: TableCache<D>,
     statements: Statements,
     keys: PhantomData<fn() -> C>,
 }
@@ -111,7 +111,7 @@ impl<D: Database, C> TableSink<D, C> {
     /// Creates a sink from mappings whose tables have already been read.
     #[doc(hidden)]
     pub fn of(mappings: Mappings<D::Table>) -> Self {
-        Self { mappings, tables: ReadTables::new(), statements: Statements::Known, keys: PhantomData }
+        Self { mappings, tables: TableCache::new(), statements: Statements::Known, keys: PhantomData }
     }
 
     /// Returns the mappings from topics to tables.
@@ -146,10 +146,11 @@ impl<D: Database, C> TableSink<D, C> {
             // A custom statement has no known table, and updates always expect existing rows. For these,
             // check whether any group has already written the topic here.
             let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
-                Self::was_fed(tx, topic, &mapping.table).await?
+                Self::was_written_from(tx, topic, &mapping.table).await?
             } else if mapping.may_double() {
                 // This mode expects rows from other sources, so only rows from this topic matter.
-                Self::was_fed(tx, topic, &mapping.table).await? && D::holds_rows(tx, &mapping.table).await?
+                Self::was_written_from(tx, topic, &mapping.table).await?
+                    && D::holds_rows(tx, &mapping.table).await?
             } else {
                 D::holds_rows(tx, &mapping.table).await?
             };
@@ -161,7 +162,7 @@ impl<D: Database, C> TableSink<D, C> {
     }
 
     /// Returns whether any consumer group has written this topic into this table.
-    async fn was_fed(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
+    async fn was_written_from(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
         let all = D::feeds(tx).await?;
         Ok(all.iter().any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &table.display())))
     }
@@ -256,7 +257,7 @@ impl<D: Database, C> TableSink<D, C> {
             .iter()
             .filter(|mapping| mapping.table.display() == table)
             .count();
-        let is_other = |feed: &Feed| {
+        let is_other = |feed: &StoredOffsetRow| {
             if feed.0 == record.topic() { feed.1 != record.partition() } else { feeds(feed, table) }
         };
         let other = match D::feeds(tx).await?.into_iter().find(is_other) {
@@ -282,10 +283,10 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
     /// A problem that an operator must fix is `Fatal`, and its message names the table or option and the fix.
     /// Database errors are classified as usual.
     pub async fn open(config: &C, topics: &[String], tx: &mut D::Tx) -> Result<Self, SinkError> {
-        Self::open_behind(None, config, topics, tx).await
+        Self::open_with_cache(None, config, topics, tx).await
     }
 
-    async fn open_behind(
+    async fn open_with_cache(
         before: Option<&Self>,
         config: &C,
         topics: &[String],
@@ -384,7 +385,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
     }
 
     async fn open_more(&self, config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
-        Self::open_behind(Some(self), &config, topics, tx).await
+        Self::open_with_cache(Some(self), &config, topics, tx).await
     }
 
     fn statements(&self) -> Statements {
@@ -435,7 +436,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
         let foreseen = self.mappings.foresee(records)?;
         Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
             alterations,
-            sink: Self { mappings: sink, tables: ReadTables::new(), ..*self },
+            sink: Self { mappings: sink, tables: TableCache::new(), ..*self },
         }))
     }
 
@@ -450,16 +451,16 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C
 
 /// The changes of a batch, grouped by table, for databases that build their statements while writing.
 #[derive(Debug)]
-pub struct Plan<T> {
+pub struct BatchChanges<T> {
     /// One entry for each table that changes.
-    pub work: Vec<Work<T>>,
+    pub work: Vec<TableChanges<T>>,
     /// The counts of what happened to the records.
     pub written: Written,
 }
 
 /// The changes that a batch makes to one table.
 #[derive(Debug)]
-pub struct Work<T> {
+pub struct TableChanges<T> {
     /// The table to change.
     pub table: Arc<T>,
     /// The write mode.
@@ -472,7 +473,7 @@ pub struct Work<T> {
     pub target: usize,
 }
 
-impl<T: Table> Plan<T> {
+impl<T: Table> BatchChanges<T> {
     /// See [`Database::truncates`].
     pub fn truncates(&self) -> Vec<(&T, RecordAt)> {
         self.work.iter().filter_map(|work| Some((&*work.table, work.changes.truncate()?))).collect()
@@ -482,12 +483,12 @@ impl<T: Table> Plan<T> {
     ///
     /// # Errors
     /// Returns all bad records of the batch.
-    pub fn of(mappings: &Mappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
+    pub fn new(mappings: &Mappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
         let planned = mappings.encode_same(batch, same)?;
         let work = planned.targets.into_iter().filter_map(|(index, changes)| {
             let target = mappings.targets().get(index)?;
             let (table, key) = (Arc::clone(&target.table), target.key.clone());
-            Some(Work { table, mode: target.mode, key, changes, target: index })
+            Some(TableChanges { table, mode: target.mode, key, changes, target: index })
         });
         Ok(Self { work: work.collect(), written: planned.written })
     }

@@ -16,7 +16,8 @@ use crate::value::{Reading, Unit};
 pub const NAME: &str = "sql";
 
 /// The keywords that a statement may start with. None of them ends a transaction by itself.
-const VERBS: [&str; 8] = ["INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL", "SELECT", "WITH"];
+const FIRST_KEYWORDS: [&str; 8] =
+    ["INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL", "SELECT", "WITH"];
 
 /// A custom SQL statement with named parameters, from the option `sql`.
 #[derive(Clone, Debug)]
@@ -99,8 +100,8 @@ impl Statement {
         let (mut rest, mut piece, mut has_ended) = (text, String::new(), false);
         while !rest.is_empty() {
             let (kind, length) = token(rest, target).ok_or("a quote or a comment is not closed")?;
-            let (token, behind) = rest.split_at(length);
-            rest = behind;
+            let (token, after) = rest.split_at(length);
+            rest = after;
             match kind {
                 Token::Blank => piece.push_str(token),
                 Token::End => has_ended = true,
@@ -118,7 +119,7 @@ impl Statement {
                 }
                 // In Postgres, a colon directly after a name or number belongs to an array slice, as in
                 // `a[1:n]`.
-                Token::Parameter if target != Target::Postgres || !piece.ends_with(is_of_name) => {
+                Token::Parameter if target != Target::Postgres || !piece.ends_with(is_name_char) => {
                     let index = statement.parameter(&token[1..]);
                     statement.pieces.push((std::mem::take(&mut piece), Some(index)));
                 }
@@ -131,8 +132,8 @@ impl Statement {
             }
         }
         statement.pieces.push((piece, None));
-        if !VERBS.contains(&statement.verb.as_str()) {
-            return Err(format!("the statement must begin with one of {}", VERBS.join(", ")));
+        if !FIRST_KEYWORDS.contains(&statement.verb.as_str()) {
+            return Err(format!("the statement must begin with one of {}", FIRST_KEYWORDS.join(", ")));
         }
         Ok(statement)
     }
@@ -169,7 +170,7 @@ pub(crate) enum Token {
     Other,
 }
 
-fn is_of_name(c: char) -> bool {
+fn is_name_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_' || c == '$'
 }
 
@@ -178,7 +179,7 @@ pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
     use Target::{Mysql, Postgres, Sqlite};
     let mut characters = text.chars();
     let (first, second) = (characters.next()?, characters.next().unwrap_or(' '));
-    let name = |from: usize| text[from..].find(|c| !is_of_name(c)).map_or(text.len(), |end| from + end);
+    let name = |from: usize| text[from..].find(|c| !is_name_char(c)).map_or(text.len(), |end| from + end);
     let until = |from: usize, end: &str| Some(from + text[from..].find(end)? + end.len());
     Some(match (first, second, target) {
         ('-', '-', Mysql) if characters.next().is_some_and(|third| !third.is_whitespace()) => {
@@ -200,7 +201,7 @@ pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
         (':', ':', _) => (Token::Other, 2),
         (':', _, _) if second.is_alphabetic() || second == '_' => (Token::Parameter, name(1)),
         (';', _, _) => (Token::End, 1),
-        _ if is_of_name(first) => (Token::Other, name(0)),
+        _ if is_name_char(first) => (Token::Other, name(0)),
         _ if first.is_whitespace() => (Token::Blank, first.len_utf8()),
         _ => (Token::Other, first.len_utf8()),
     })

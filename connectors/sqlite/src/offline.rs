@@ -6,7 +6,7 @@ use std::sync::Arc;
 use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
 
 use crate::Tables;
-use crate::catalog::{Kind, NAMES, Table, Unique};
+use crate::catalog::{ColumnType, NAMES, Table, UniqueIndex};
 
 /// Additional types that have a length or a precision.
 const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)", "TIMESTAMP(0)"];
@@ -28,11 +28,11 @@ pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables,
 fn table(key: &[String]) -> Table {
     let mut table = Table {
         name: "every".to_owned(),
-        unique: vec![Unique { columns: key.to_vec(), loose: None }],
+        unique: vec![UniqueIndex { columns: key.to_vec(), inexact_collation: None }],
         ..Table::default()
     };
     for name in NAMES.map(|(name, _)| name).into_iter().chain(BOUNDED) {
-        let Some(kind) = Kind::of(name, true) else { continue };
+        let Some(kind) = ColumnType::from_declared(name, true) else { continue };
         table.columns.push(Column {
             name: name.to_owned(),
             type_name: name.to_owned(),

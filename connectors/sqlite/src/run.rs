@@ -6,9 +6,9 @@ use oncesink_sql::plan::{self, Changes};
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
-use crate::catalog::{Kind, Table};
+use crate::catalog::{ColumnType, Table};
 use crate::store::Tx;
-use crate::value::Bound;
+use crate::value::EncodedParameter;
 
 fn text(statement: &Statement) -> String {
     statement.text(|index| format!("?{}", index + 1))
@@ -24,10 +24,10 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     let mut table = Table { name: NAME.to_owned(), ..Table::default() };
     for parameter in &statement.parameters {
         let kind = match parameter.class {
-            Class::Date => Kind::Date,
-            Class::Instant => Kind::TimestampTz(6),
-            Class::Bytes => Kind::Blob(None),
-            _ => Kind::Any,
+            Class::Date => ColumnType::Date,
+            Class::Instant => ColumnType::TimestampTz(6),
+            Class::Bytes => ColumnType::Blob(None),
+            _ => ColumnType::Any,
         };
         table.columns.push(parameter.column("(a parameter)", kind.takes()));
         table.kinds.push(Some(kind));
@@ -44,7 +44,8 @@ pub(crate) async fn run(
     let (text, mut unmatched) = (text(statement), Vec::new());
     for chosen in changes.groups() {
         for (row, sources) in chosen.sources.iter().enumerate() {
-            let query = chosen.cells(row).fold(sqlx::query(&text), |query, cell| query.bind(Bound(cell)));
+            let query =
+                chosen.cells(row).fold(sqlx::query(&text), |query, cell| query.bind(EncodedParameter(cell)));
             let done = query
                 .execute(tx.sql())
                 .await

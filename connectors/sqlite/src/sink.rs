@@ -18,8 +18,8 @@ pub type Tables = TableSink<Config>;
 /// A sink that writes records to SQLite tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Sqlite, C>;
 
-pub(crate) type Plan = sink::Plan<Table>;
-pub(crate) type Work = sink::Work<Table>;
+pub(crate) type BatchChanges = sink::BatchChanges<Table>;
+pub(crate) type TableChanges = sink::TableChanges<Table>;
 
 /// The marker type that selects SQLite for the shared table sink.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ impl Database for Sqlite {
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
-    type Plan = Plan;
+    type Plan = BatchChanges;
 
     async fn read(tx: &mut Tx, name: &TableName, section: &str, _: &Section) -> Result<Table, SinkError> {
         catalog::read(tx, name, section).await
@@ -45,12 +45,12 @@ impl Database for Sqlite {
         run::prepare(tx, statement).await
     }
 
-    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::Feed>, SinkError> {
+    async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let all = format!("SELECT topic, partition_id, last_offset, sink FROM {}", tx.names.offsets);
         Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
     }
 
-    fn truncates(plan: &Plan) -> Vec<(&Table, RecordAt)> {
+    fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordAt)> {
         plan.truncates()
     }
 
@@ -63,15 +63,15 @@ impl Database for Sqlite {
         Ok(sqlx::query_scalar(&look).fetch_one(tx.sql()).await.map_err(Failure::from)?)
     }
 
-    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<Plan, SinkError> {
-        Plan::of(mappings, batch, &EqualKeys::default())
+    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {
+        BatchChanges::new(mappings, batch, &EqualKeys::default())
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
         _: &Mappings<Table>,
-        plan: &Plan,
+        plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
         write::write(tx, batch, plan).await
     }

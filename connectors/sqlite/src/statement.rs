@@ -10,7 +10,7 @@ use std::fmt::Write;
 
 use oncesink_sql::plan::{Merge, Mode, quote};
 
-use crate::catalog::{Bounds, Kind, Table};
+use crate::catalog::{ColumnType, DecimalBounds, Table};
 
 /// The maximum number of rows in one statement. Larger statements were measured to be slower.
 const ROWS_MAX: usize = 100;
@@ -103,12 +103,12 @@ fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str)
     let whole =
         |most: i64, least: i64| format!("typeof({sum}) = 'integer' AND {sum} BETWEEN {least} AND {most}");
     let (fits, exact) = match table.kind(column) {
-        Some(Kind::Integer(bits)) => (whole(i64::MAX >> (64 - bits), i64::MIN >> (64 - bits)), sum),
-        Some(Kind::Numeric(Some(Bounds { precision, scale: 0 }))) => {
+        Some(ColumnType::Integer(bits)) => (whole(i64::MAX >> (64 - bits), i64::MIN >> (64 - bits)), sum),
+        Some(ColumnType::Numeric(Some(DecimalBounds { precision, scale: 0 }))) => {
             let most = 10_i64.saturating_pow(precision) - 1;
             (whole(most, -most), sum)
         }
-        Some(Kind::Numeric(Some(Bounds { precision, scale }))) => {
+        Some(ColumnType::Numeric(Some(DecimalBounds { precision, scale }))) => {
             let rounded = format!("round({sum}, {scale})");
             (format!("abs({rounded}) < 1e{}", i64::from(precision.min(EXACT)) - i64::from(scale)), rounded)
         }
@@ -125,11 +125,13 @@ pub(crate) const VERSION_COLLATION: &str = "oncesink_version";
 fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
     let compared = |value: &str| match table.kind(column) {
         // A row from another program may have a space before the hour, as SQLite's own functions write it.
-        Some(Kind::Timestamp(_) | Kind::TimestampTz(_)) => format!("rtrim(replace({value}, ' ', 'T'), 'Z')"),
+        Some(ColumnType::Timestamp(_) | ColumnType::TimestampTz(_)) => {
+            format!("rtrim(replace({value}, ' ', 'T'), 'Z')")
+        }
         _ => value.to_owned(),
     };
     let collation =
-        if matches!(table.kind(column), Some(Kind::Text(_))) { VERSION_COLLATION } else { "BINARY" };
+        if matches!(table.kind(column), Some(ColumnType::Text(_))) { VERSION_COLLATION } else { "BINARY" };
     format!(
         "({} COLLATE {collation} > {}) IS NOT 1",
         compared(&format!("{row}.{}", name(table, column))),
@@ -225,7 +227,7 @@ fn same_key(table: &Table, key: &[usize], other: impl Fn(usize) -> String) -> St
 fn compared(table: &Table, column: usize) -> String {
     let name = table.names(&[column]).next().map(quote::identifier).unwrap_or_default();
     match table.kind(column) {
-        Some(Kind::Text(_) | Kind::Any) => format!("t.{name} COLLATE BINARY"),
+        Some(ColumnType::Text(_) | ColumnType::Any) => format!("t.{name} COLLATE BINARY"),
         _ => format!("t.{name}"),
     }
 }
@@ -252,7 +254,7 @@ mod tests {
         Table {
             name: "t".to_owned(),
             columns: names.iter().map(column).collect(),
-            kinds: vec![Some(Kind::Text(None)); names.len()],
+            kinds: vec![Some(ColumnType::Text(None)); names.len()],
             defaults: vec![None; names.len()],
             fingerprint: String::new(),
             schema_version: 0,

@@ -9,7 +9,7 @@ use oncesink_sql::plan::{Takes, quote};
 use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable, definition};
 use sqlx::{Executor, Row};
 
-use crate::catalog::{Kind, Table, Unique};
+use crate::catalog::{ColumnType, Table, UniqueIndex};
 use crate::sink::Sqlite;
 use crate::store::{self, HASH_FUNCTION, Tx};
 
@@ -62,7 +62,7 @@ impl Verifiable for Sqlite {
             let declared =
                 types.iter().find(|(name, _)| *name == column.name).map_or("INTEGER", |(_, of)| of);
             let mut item = quote::identifier(&column.name);
-            if !declared.is_empty() && table.kind(index) != Some(Kind::Any) {
+            if !declared.is_empty() && table.kind(index) != Some(ColumnType::Any) {
                 item = format!("{item} {}", quote::identifier(declared));
             }
             match table.defaults.get(index).and_then(Option::as_deref) {
@@ -125,7 +125,7 @@ impl Verifiable for Sqlite {
         let name = format!("{}.{}", table.sql(), quote::list(table.names(&[column])));
         // Without an affinity, a column can hold both the text '1' and the number 1.
         let text = match table.kind(column) {
-            Some(Kind::Any) | None => format!("'''' || {name} || ''''"),
+            Some(ColumnType::Any) | None => format!("'''' || {name} || ''''"),
             Some(_) => name.clone(),
         };
         format!("CASE typeof({name}) WHEN 'null' THEN NULL WHEN 'text' THEN {text} ELSE quote({name}) END")
@@ -152,10 +152,10 @@ impl Verifiable for Sqlite {
 }
 
 /// Returns the column list of a unique index, unless it has an expression or an unknown mix of collations.
-fn columns_of(table: &Table, index: &Unique) -> Option<String> {
+fn columns_of(table: &Table, index: &UniqueIndex) -> Option<String> {
     let is_column = |name: &String| table.columns.iter().any(|column| column.name == *name);
     let list = quote::list(index.columns.iter().map(String::as_str));
-    match &index.loose {
+    match &index.inexact_collation {
         _ if !index.columns.iter().all(is_column) => None,
         None => Some(list),
         Some(collation) => {

@@ -11,32 +11,32 @@ use sqlx::{Arguments, Row};
 
 use crate::catalog;
 use crate::run;
-use crate::sink::{Plan, Work};
+use crate::sink::{BatchChanges, TableChanges};
 use crate::statement;
 use crate::store::Tx;
-use crate::value::Bound;
+use crate::value::EncodedParameter;
 
 /// Writes a batch.
 ///
 /// # Errors
 /// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
 /// encoded.
-pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &Plan) -> Result<Written, SinkError> {
+pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &BatchChanges) -> Result<Written, SinkError> {
     if !plan.work.is_empty() {
-        compare(tx, plan).await?;
+        check_unaltered(tx, plan).await?;
         let limit = tx.variable_limit().await?;
         for work in &plan.work {
-            Writer { tx, work, limit }.all(batch).await?;
+            TableWriter { tx, work, limit }.write_all(batch).await?;
         }
     }
     Ok(plan.written.clone())
 }
 
 /// Fails if a table was altered. Definitions are compared only if the file's schema version has changed.
-async fn compare(tx: &mut Tx, plan: &Plan) -> Result<(), SinkError> {
+async fn check_unaltered(tx: &mut Tx, plan: &BatchChanges) -> Result<(), SinkError> {
     let version = catalog::schema_version(tx).await?;
     let mut compared = std::collections::HashSet::new();
-    for Work { table, .. } in &plan.work {
+    for TableChanges { table, .. } in &plan.work {
         if version != table.schema_version
             && table.statement.is_none()
             && compared.insert(&table.name)
@@ -64,17 +64,17 @@ fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
     runs
 }
 
-struct Writer<'w> {
+struct TableWriter<'w> {
     tx: &'w mut Tx,
-    work: &'w Work,
+    work: &'w TableChanges,
     /// The maximum number of parameters in one statement.
     limit: usize,
 }
 
-impl Writer<'_> {
-    async fn all(&mut self, batch: &Batch) -> Result<(), SinkError> {
+impl TableWriter<'_> {
+    async fn write_all(&mut self, batch: &Batch) -> Result<(), SinkError> {
         let work = self.work;
-        let Work { table, mode, key, changes, .. } = work;
+        let TableChanges { table, mode, key, changes, .. } = work;
         if let Some(statement) = &table.statement {
             return run::run(self.tx, batch, statement, changes).await;
         }
@@ -84,19 +84,21 @@ impl Writer<'_> {
         }
         let merge = changes.merge();
         let meant: Vec<usize> = key.iter().copied().chain(merge.version).collect();
-        self.all_there(batch, [changes.changed_before_deletes()]).await?;
-        self.each(changes.deletes(), &meant, "DELETE FROM", |rows| {
+        self.require_rows(batch, [changes.changed_before_deletes()]).await?;
+        self.execute_in_chunks(changes.deletes(), &meant, "DELETE FROM", |rows| {
             Some(statement::delete(table, key, merge.version, rows))
         })
         .await?;
         let updates: Vec<SelectedRows<'_>> =
             changes.groups().filter(|_| *mode == Mode::Update).chain(changes.updates()).collect();
         // Check that all keys exist before updating any row.
-        self.all_there(batch, updates.clone()).await?;
+        self.require_rows(batch, updates.clone()).await?;
         for chosen in updates {
             let columns = &chosen.group.columns;
-            self.each(chosen, columns, "UPDATE", |rows| statement::update(table, key, merge, columns, rows))
-                .await?;
+            self.execute_in_chunks(chosen, columns, "UPDATE", |rows| {
+                statement::update(table, key, merge, columns, rows)
+            })
+            .await?;
         }
         if *mode == Mode::Update {
             return Ok(());
@@ -109,13 +111,13 @@ impl Writer<'_> {
         for chosen in chosen {
             let columns = &merge.stored_columns(&chosen.group.columns);
             let text = |rows| Some(statement::insert(table, *mode, key, merge, columns, rows));
-            self.each(chosen, &merge.bound_columns(columns), "INSERT INTO", text).await?;
+            self.execute_in_chunks(chosen, &merge.bound_columns(columns), "INSERT INTO", text).await?;
         }
         Ok(())
     }
 
     /// Reports the records whose key has no row as bad.
-    async fn all_there<'c>(
+    async fn require_rows<'c>(
         &mut self,
         batch: &Batch,
         chosen: impl IntoIterator<Item = SelectedRows<'c>>,
@@ -130,11 +132,11 @@ impl Writer<'_> {
 
     /// Runs a statement over the chosen rows in chunks, and binds these columns of each row. `text` returns
     /// the SQL for a number of rows.
-    async fn each(
+    async fn execute_in_chunks(
         &mut self,
         chosen: SelectedRows<'_>,
         columns: &[usize],
-        verb: &str,
+        operation: &str,
         text: impl Fn(usize) -> Option<String>,
     ) -> Result<(), SinkError> {
         let mut prepared: Option<(usize, String)> = None;
@@ -148,9 +150,9 @@ impl Writer<'_> {
                     None => return Ok(()),
                 },
             };
-            let arguments = self.arguments(chosen, columns, first..first + rows, verb)?;
+            let arguments = self.arguments(chosen, columns, first..first + rows, operation)?;
             let done = sqlx::query_with(&sql, arguments).execute(self.tx.sql()).await;
-            done.map_err(|error| self.failed(verb, error))?;
+            done.map_err(|error| self.failed(operation, error))?;
             first += rows;
             prepared = Some((rows, sql));
         }
@@ -159,16 +161,16 @@ impl Writer<'_> {
 
     /// Returns the records whose keys have no row.
     async fn missing<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
-        const VERB: &str = "SELECT FROM";
-        let Work { table, key, .. } = self.work;
+        const OPERATION: &str = "SELECT FROM";
+        let TableChanges { table, key, .. } = self.work;
         let mut missing = Vec::new();
         let mut first = 0;
         while first < chosen.len() {
             let rows = self.rows_of_next(chosen.len() - first, key.len())?;
             let sql = statement::missing(table, key, rows);
-            let arguments = self.arguments(chosen, key, first..first + rows, VERB)?;
+            let arguments = self.arguments(chosen, key, first..first + rows, OPERATION)?;
             let found = sqlx::query_with(&sql, arguments).fetch_all(self.tx.sql()).await;
-            for row in found.map_err(|error| self.failed(VERB, error))? {
+            for row in found.map_err(|error| self.failed(OPERATION, error))? {
                 let place: i64 = row.try_get(0)?;
                 let place = usize::try_from(place).ok().and_then(|place| chosen.sources.get(first + place));
                 missing.extend(place.into_iter().flatten());
@@ -195,11 +197,11 @@ impl Writer<'_> {
         chosen: SelectedRows<'c>,
         columns: &[usize],
         rows: std::ops::Range<usize>,
-        verb: &str,
+        operation: &str,
     ) -> Result<SqliteArguments<'c>, SinkError> {
         let mut arguments = SqliteArguments::default();
         arguments.reserve(rows.len() * columns.len(), 0);
-        let mut add = |cell| arguments.add(Bound(cell));
+        let mut add = |cell| arguments.add(EncodedParameter(cell));
         let whole = columns == chosen.group.columns;
         for row in rows {
             let added = if whole {
@@ -210,20 +212,20 @@ impl Writer<'_> {
                     add(chosen.cells(row).nth(nth).flatten())
                 })
             };
-            added.map_err(|error| self.failed(verb, sqlx::Error::Encode(error)))?;
+            added.map_err(|error| self.failed(operation, sqlx::Error::Encode(error)))?;
         }
         Ok(arguments)
     }
 
     /// Converts a database error, and adds the operation and the table.
-    fn failed(&self, verb: &str, error: sqlx::Error) -> SinkError {
+    fn failed(&self, operation: &str, error: sqlx::Error) -> SinkError {
         let table = self.work.table.display();
         match SinkError::from(error) {
             SinkError::Failed(mut failure) => {
                 if let Some(data) = &mut failure.data {
                     data.table.get_or_insert_with(|| table.clone());
                 }
-                SinkError::Failed(failure.context(&format!("{verb} {table}")))
+                SinkError::Failed(failure.context(&format!("{operation} {table}")))
             }
             bad => bad,
         }

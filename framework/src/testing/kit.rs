@@ -14,25 +14,25 @@ use super::conformance;
 use super::message::Message;
 use super::report::{Finding, Line, Report, Verdict};
 use super::scenario::Scenario;
-use super::subject::{Material, Subject};
+use super::subject::{KitInputs, Subject};
 use super::target::{SqlTarget, Target};
 
 /// The default size of the largest batch. Even with one parameter for each record, it exceeds the limit of
 /// 65,535 parameters in Postgres and MySQL, and that of 32,766 in SQLite.
-const LARGE: usize = 70_000;
+const LARGE_BATCH_RECORDS: usize = 70_000;
 /// The time allowed for taking over from a frozen owner. It is many times the lock timeout of a claim plus
 /// the time needed to end a session.
-const TAKEN_OVER: Duration = Duration::from_secs(30);
+const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The shorter wait that is used when the author has declared that a frozen owner cannot be taken over.
-const NOT_TAKEN_OVER: Duration = Duration::from_secs(3);
+const DECLARED_TAKEOVER_TIMEOUT: Duration = Duration::from_secs(3);
 /// A scenario that takes longer than this is considered to hang.
-const LONGEST: Duration = Duration::from_secs(300);
+const SCENARIO_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs the conformance scenarios against one connector on a temporary target. See the [module
 /// documentation](super) for an example.
 pub struct Kit<T: Target> {
     target: T,
-    material: Material,
+    inputs: KitInputs,
     differs: BTreeMap<Scenario, String>,
     only: Option<Vec<Scenario>>,
 }
@@ -40,7 +40,7 @@ pub struct Kit<T: Target> {
 impl<T: Target> Kit<T> {
     /// Creates a kit for the target of a custom store.
     pub fn of(target: T) -> Self {
-        let material = Material {
+        let inputs = KitInputs {
             topic: "kit".into(),
             config: String::new(),
             schemas: Schemas::default(),
@@ -48,10 +48,10 @@ impl<T: Target> Kit<T> {
             again: None,
             bad: None,
             extremes: Vec::new(),
-            large: LARGE,
-            taken_over: TAKEN_OVER,
+            large: LARGE_BATCH_RECORDS,
+            takeover_timeout: TAKEOVER_TIMEOUT,
         };
-        Self { target, material, differs: BTreeMap::new(), only: None }
+        Self { target, inputs, differs: BTreeMap::new(), only: None }
     }
 
     /// Sets the connector's own options as TOML, as they would appear in `[sinks.<name>.target]` without the
@@ -59,7 +59,7 @@ impl<T: Target> Kit<T> {
     /// is empty.
     #[must_use]
     pub fn config(mut self, toml: &str) -> Self {
-        toml.clone_into(&mut self.material.config);
+        toml.clone_into(&mut self.inputs.config);
         self
     }
 
@@ -67,14 +67,14 @@ impl<T: Target> Kit<T> {
     /// not contact a schema registry.
     #[must_use]
     pub fn schemas(mut self, schemas: Schemas) -> Self {
-        self.material.schemas = schemas;
+        self.inputs.schemas = schemas;
         self
     }
 
     /// Sets the name of the topic. The default is `kit`.
     #[must_use]
     pub fn topic(mut self, topic: &str) -> Self {
-        self.material.topic = topic.into();
+        self.inputs.topic = topic.into();
         self.target.set_topic(topic);
         self
     }
@@ -84,7 +84,7 @@ impl<T: Target> Kit<T> {
     /// on.
     #[must_use]
     pub fn records<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
-        self.material.make = Some(Box::new(move |n| make(n).into()));
+        self.inputs.make = Some(Box::new(move |n| make(n).into()));
         self
     }
 
@@ -92,7 +92,7 @@ impl<T: Target> Kit<T> {
     /// record itself is repeated.
     #[must_use]
     pub fn again<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
-        self.material.again = Some(Box::new(move |n| make(n).into()));
+        self.inputs.again = Some(Box::new(move |n| make(n).into()));
         self
     }
 
@@ -100,7 +100,7 @@ impl<T: Target> Kit<T> {
     /// `n`th record and a value that is neither JSON nor UTF-8.
     #[must_use]
     pub fn bad<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
-        self.material.bad = Some(Box::new(move |n| make(n).into()));
+        self.inputs.bad = Some(Box::new(move |n| make(n).into()));
         self
     }
 
@@ -118,7 +118,7 @@ impl<T: Target> Kit<T> {
         records: impl IntoIterator<Item = (M, Option<&'static str>)>,
     ) -> Self {
         let given = records.into_iter().map(|(message, row)| (message.into(), row.map(ToOwned::to_owned)));
-        self.material.extremes.extend(given);
+        self.inputs.extremes.extend(given);
         self
     }
 
@@ -126,7 +126,7 @@ impl<T: Target> Kit<T> {
     /// default is 70,000.
     #[must_use]
     pub fn large(mut self, records: usize) -> Self {
-        self.material.large = records;
+        self.inputs.large = records;
         self
     }
 
@@ -136,7 +136,7 @@ impl<T: Target> Kit<T> {
     pub fn differs(mut self, scenario: Scenario, why: &str) -> Self {
         self.differs.insert(scenario, why.to_owned());
         if scenario == Scenario::FrozenOwner {
-            self.material.taken_over = NOT_TAKEN_OVER;
+            self.inputs.takeover_timeout = DECLARED_TAKEOVER_TIMEOUT;
         }
         self
     }
@@ -151,7 +151,7 @@ impl<T: Target> Kit<T> {
 
     /// Combines the connector and the target into a [`Subject`] for the functions in [`conformance`].
     pub fn subject<K: Sink<T::Store>>(self) -> Subject<T, K> {
-        Subject { target: self.target, material: self.material, sink: PhantomData }
+        Subject { target: self.target, inputs: self.inputs, sink: PhantomData }
     }
 
     /// Runs the scenarios in order, and then removes the temporary targets. Requires a tokio runtime.
@@ -159,15 +159,15 @@ impl<T: Target> Kit<T> {
     where
         T: Target<Store = S>,
     {
-        let Self { target, material, differs, only } = self;
-        let mut subject: Subject<T, K> = Subject { target, material, sink: PhantomData };
+        let Self { target, inputs, differs, only } = self;
+        let mut subject: Subject<T, K> = Subject { target, inputs, sink: PhantomData };
         let mut lines = Vec::new();
         let not_begun = subject.ready().await.err().map(|failure| failure.to_string());
         let wanted = |scenario: &Scenario| only.as_ref().is_none_or(|only| only.contains(scenario));
         let asked = Scenario::ALL.into_iter().filter(|scenario| not_begun.is_none() && wanted(scenario));
         for scenario in asked {
             let began = Instant::now();
-            let found = guarded(scenario, &mut subject).await;
+            let found = run_isolated(scenario, &mut subject).await;
             let verdict = match (found, differs.get(&scenario)) {
                 (Ok(()), None) => Verdict::Passed,
                 (Err(finding), None) => Verdict::Failed(finding),
@@ -182,19 +182,19 @@ impl<T: Target> Kit<T> {
 }
 
 /// Runs a scenario and turns a panic or a timeout into a failure, so that the next scenario still runs.
-async fn guarded<T: Target, K: Sink<T::Store>>(
+async fn run_isolated<T: Target, K: Sink<T::Store>>(
     scenario: Scenario,
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
     let run = AssertUnwindSafe(conformance::run(scenario, subject)).catch_unwind();
-    match tokio::time::timeout(LONGEST, run).await {
+    match tokio::time::timeout(SCENARIO_TIMEOUT, run).await {
         Ok(Ok(found)) => found,
         Ok(Err(panic)) => {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
             Err(Finding::new("no panic", format!("a panic: {text}")))
         }
-        Err(_) => Err(Finding::new(format!("an end within {} s", LONGEST.as_secs()), "none")),
+        Err(_) => Err(Finding::new(format!("an end within {} s", SCENARIO_TIMEOUT.as_secs()), "none")),
     }
 }
 
@@ -227,7 +227,7 @@ impl Kit<super::MysqlTarget> {
     /// Creates a kit for MySQL or MariaDB. Set the server with [`url`](Kit::url) or the environment variable
     /// `ONCESINK_TEST_MYSQL`, as in `mysql://user@host`. The account must be allowed to create databases.
     pub fn mysql() -> Self {
-        crate::mysql::know_errors();
+        crate::mysql::register_error_classifier();
         Self::of(super::MysqlTarget::default())
     }
 }
@@ -238,7 +238,7 @@ impl Kit<super::PostgresTarget> {
     /// `ONCESINK_TEST_POSTGRES`, as in `postgres://user@host/database`. The role must be allowed to create
     /// schemas.
     pub fn postgres() -> Self {
-        crate::postgres::know_errors();
+        crate::postgres::register_error_classifier();
         Self::of(super::PostgresTarget::default())
     }
 }
@@ -249,7 +249,7 @@ impl Kit<super::SqliteTarget> {
     /// names another. [`Scenario::FrozenOwner`] is declared to differ, because only one process at a time can
     /// own a database file.
     pub fn sqlite() -> Self {
-        crate::sqlite::know_errors();
+        crate::sqlite::register_error_classifier();
         Self::of(super::SqliteTarget::default()).differs(
             Scenario::FrozenOwner,
             "one process has a file: a frozen one is named, and waited for until it ends",
@@ -262,7 +262,7 @@ impl Kit<super::KafkaTarget> {
     /// variable `ONCESINK_TEST_KAFKA`. The kit creates and deletes its own topics. The input topic gets a
     /// unique name unless [`topic`](Kit::topic) sets one.
     pub fn kafka() -> Self {
-        Self::of(super::KafkaTarget::new()).topic(&super::target::unique())
+        Self::of(super::KafkaTarget::new()).topic(&super::target::unique_name())
     }
 
     /// Sets the bootstrap servers, as `host:port`.

@@ -65,9 +65,9 @@ pub mod conformance;
 mod kit;
 mod message;
 mod owner;
-mod probe;
 mod report;
 mod scenario;
+mod scripted;
 mod subject;
 mod target;
 

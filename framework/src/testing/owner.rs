@@ -16,38 +16,43 @@ use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wante
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Part, Reason, Sink, TopicPartition};
 use uuid::Uuid;
 
-use super::probe::{Moment, Probe, Script, Scripted, Through};
 use super::report::Finding;
+use super::scripted::{Breakpoint, FaultScript, ScriptedConfig, ScriptedSink, ScriptedStore};
 use super::subject::topic;
 
 /// The timeout for a single call. A connector that takes longer on the kit's batches is considered to hang.
-const CALL_MAX: Duration = Duration::from_secs(40);
+const CALL_TIMEOUT: Duration = Duration::from_secs(40);
 /// How long a claim or a transaction is retried.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(50);
+pub(crate) const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-type ConfigOf<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
-pub(crate) type Landing<S, K> = EndedAttempt<Probe<S>, Through<K>>;
-pub(crate) type Flying<S, K> = Pin<Box<dyn Future<Output = Landing<S, K>> + Send>>;
+type ConfigFactory<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
+pub(crate) type FinishedAttempt<S, K> = EndedAttempt<ScriptedStore<S>, ScriptedSink<K>>;
+pub(crate) type AttemptFuture<S, K> = Pin<Box<dyn Future<Output = FinishedAttempt<S, K>> + Send>>;
 
-pub(crate) struct Owner<S: Store, K: Sink<S>> {
-    pub(crate) store: Arc<Probe<S>>,
-    pub(crate) script: Arc<Script>,
+pub(crate) struct SimulatedOwner<S: Store, K: Sink<S>> {
+    pub(crate) store: Arc<ScriptedStore<S>>,
+    pub(crate) script: Arc<FaultScript>,
     identity: Identity,
     topic: Arc<str>,
-    config: ConfigOf<K::Config>,
-    connection: Option<SinkConnection<Probe<S>, Through<K>>>,
+    config: ConfigFactory<K::Config>,
+    connection: Option<SinkConnection<ScriptedStore<S>, ScriptedSink<K>>>,
     held: BTreeMap<i32, (Fence, i64)>,
     reread: bool,
-    flights: u64,
+    attempts: u64,
     /// The policy for bad records.
     pub(crate) policy: OnBadRecord,
 }
 
-impl<S: Store, K: Sink<S>> Owner<S, K> {
-    pub(crate) fn new(store: S, identity: Identity, topic: Arc<str>, config: ConfigOf<K::Config>) -> Self {
-        let script = Arc::new(Script::default());
-        let store = Arc::new(Probe { inner: store, script: Arc::clone(&script) });
+impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
+    pub(crate) fn new(
+        store: S,
+        identity: Identity,
+        topic: Arc<str>,
+        config: ConfigFactory<K::Config>,
+    ) -> Self {
+        let script = Arc::new(FaultScript::default());
+        let store = Arc::new(ScriptedStore { inner: store, script: Arc::clone(&script) });
         Self {
             store,
             script,
@@ -57,7 +62,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
             connection: None,
             held: BTreeMap::new(),
             reread: false,
-            flights: 0,
+            attempts: 0,
             policy: OnBadRecord::DeadLetter,
         }
     }
@@ -68,7 +73,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
 
     /// Claims a partition, retrying while another session locks it. Returns the stored offset.
     pub(crate) async fn claim(&mut self, partition: i32) -> Result<i64, Finding> {
-        self.claim_within(partition, PATIENCE).await
+        self.claim_within(partition, RETRY_TIMEOUT).await
     }
 
     pub(crate) async fn claim_within(&mut self, partition: i32, patience: Duration) -> Result<i64, Finding> {
@@ -87,10 +92,10 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
                         format!("{other:?}"),
                     ));
                 }
-                Err(failure) if waits(failure.class) => last = failure.to_string(),
+                Err(failure) if is_retryable(failure.class) => last = failure.to_string(),
                 Err(failure) => return Err(failure.context("claim").into()),
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         Err(Finding::new(format!("partition {partition} to be claimed within {patience:?}"), last))
     }
@@ -127,28 +132,31 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
     }
 
     /// Builds the future of the transaction that a writer would run for these parts, without starting it.
-    pub(crate) fn flight(&mut self, parts: Vec<Part>) -> Flying<S, K> {
-        self.flights += 1;
+    pub(crate) fn build_attempt(&mut self, parts: Vec<Part>) -> AttemptFuture<S, K> {
+        self.attempts += 1;
         let (config, script) = (Arc::clone(&self.config), Arc::clone(&self.script));
-        let flight = WriteAttempt::<Probe<S>, Through<K>> {
+        let attempt = WriteAttempt::<ScriptedStore<S>, ScriptedSink<K>> {
             store: Arc::clone(&self.store),
-            config: Arc::new(move || Ok(Scripted { config: config()?, script: Arc::clone(&script) })),
+            config: Arc::new(move || Ok(ScriptedConfig { config: config()?, script: Arc::clone(&script) })),
             steps: self.steps(&parts),
             batch: Batch::new(parts),
             gate: Arc::new(CommitGate::default()),
             policy: self.policy,
             reread: std::mem::take(&mut self.reread),
-            call_max: CALL_MAX,
-            next_number: self.flights,
+            call_max: CALL_TIMEOUT,
+            next_number: self.attempts,
             sink: None,
             took: PhaseDurations::default(),
             inbox: None,
         };
-        Box::pin(flight.run(self.connection.take()))
+        Box::pin(attempt.run(self.connection.take()))
     }
 
     /// Takes back the connection from a finished transaction, and returns the outcome.
-    pub(crate) fn landed(&mut self, (attempt, connection, outcome): Landing<S, K>) -> TransactionOutcome {
+    pub(crate) fn finish_attempt(
+        &mut self,
+        (attempt, connection, outcome): FinishedAttempt<S, K>,
+    ) -> TransactionOutcome {
         self.connection = connection;
         if matches!(outcome, TransactionOutcome::Committed(_)) {
             self.stored(attempt.batch.parts());
@@ -157,30 +165,30 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
     }
 
     /// Runs one transaction without retrying, and returns its outcome.
-    pub(crate) async fn fly(&mut self, parts: Vec<Part>) -> TransactionOutcome {
-        let landed = self.flight(parts).await;
-        self.landed(landed)
+    pub(crate) async fn run_attempt(&mut self, parts: Vec<Part>) -> TransactionOutcome {
+        let finished = self.build_attempt(parts).await;
+        self.finish_attempt(finished)
     }
 
     /// Runs a transaction until it pauses at the given breakpoint. Returns the outcome as an error if the
     /// transaction ends before that.
-    pub(crate) async fn fly_to(
+    pub(crate) async fn run_until(
         &mut self,
         parts: Vec<Part>,
-        moment: Moment,
-    ) -> Result<Flying<S, K>, TransactionOutcome> {
-        self.script.stop_at([moment]);
+        breakpoint: Breakpoint,
+    ) -> Result<AttemptFuture<S, K>, TransactionOutcome> {
+        self.script.stop_at([breakpoint]);
         let script = Arc::clone(&self.script);
-        let mut flying = self.flight(parts);
-        let landed = tokio::select! {
+        let mut running = self.build_attempt(parts);
+        let finished = tokio::select! {
             biased;
-            landed = &mut flying => Some(landed),
+            finished = &mut running => Some(finished),
             _ = script.reached() => None,
         };
         self.script.stop_at([]);
-        match landed {
-            None => Ok(flying),
-            Some(landed) => Err(self.landed(landed)),
+        match finished {
+            None => Ok(running),
+            Some(finished) => Err(self.finish_attempt(finished)),
         }
     }
 
@@ -198,12 +206,12 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         let began = Instant::now();
         let mut todo = VecDeque::from([parts]);
         while let Some(parts) = todo.pop_front() {
-            let outcome = self.fly(parts.clone()).await;
+            let outcome = self.run_attempt(parts.clone()).await;
             match outcome {
                 TransactionOutcome::Committed(_) => {}
                 TransactionOutcome::Bad(bad) => todo.push_front(set_aside(parts, bad)?),
                 TransactionOutcome::RolledBack(failure) if failure.class == Class::BadRecord => {
-                    for pieces in narrowed(parts, &failure)?.into_iter().rev() {
+                    for pieces in split_batch(parts, &failure)?.into_iter().rev() {
                         todo.push_front(pieces);
                     }
                 }
@@ -213,18 +221,18 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
                     }
                 }
                 TransactionOutcome::RolledBack(failure)
-                    if waits(failure.class) && began.elapsed() < PATIENCE =>
+                    if is_retryable(failure.class) && began.elapsed() < RETRY_TIMEOUT =>
                 {
                     self.reread = failure.class == Class::StaleCatalog;
-                    tokio::time::sleep(PAUSE).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                     todo.push_front(parts);
                 }
-                TransactionOutcome::Contended(_) if began.elapsed() < PATIENCE => {
-                    tokio::time::sleep(PAUSE).await;
+                TransactionOutcome::Contended(_) if began.elapsed() < RETRY_TIMEOUT => {
+                    tokio::time::sleep(RETRY_DELAY).await;
                     todo.push_front(parts);
                 }
                 other => {
-                    return Err(Finding::new(format!("{parts:?} to be committed"), told(&other)));
+                    return Err(Finding::new(format!("{parts:?} to be committed"), describe_outcome(&other)));
                 }
             }
         }
@@ -239,8 +247,8 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
         for (step, settled) in steps.iter().zip(settled) {
             match settled {
                 Settled::Mine { offset, fence } => {
-                    let stands = offset == step.interval.to;
-                    if !stands && offset != step.interval.from {
+                    let committed = offset == step.interval.to;
+                    if !committed && offset != step.interval.from {
                         return Err(Finding::new(
                             format!(
                                 "settle to find {} at {} or {}",
@@ -250,7 +258,7 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
                         ));
                     }
                     self.held.insert(step.place.partition, (fence, offset));
-                    done.push(stands);
+                    done.push(committed);
                 }
                 Settled::Fenced => {
                     return Err(Finding::new(format!("settle to find {} still mine", step.place), "Fenced"));
@@ -278,8 +286,8 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
                         format!("{} answers", settled.len()),
                     ));
                 }
-                Err(failure) if waits(failure.class) && began.elapsed() < PATIENCE => {
-                    tokio::time::sleep(PAUSE).await;
+                Err(failure) if is_retryable(failure.class) && began.elapsed() < RETRY_TIMEOUT => {
+                    tokio::time::sleep(RETRY_DELAY).await;
                 }
                 Err(failure) => return Err(failure.context("settle").into()),
             }
@@ -288,12 +296,12 @@ impl<S: Store, K: Sink<S>> Owner<S, K> {
 }
 
 /// Returns whether a failure of this class is worth retrying.
-pub(crate) fn waits(class: Class) -> bool {
+pub(crate) fn is_retryable(class: Class) -> bool {
     !matches!(class, Class::Fatal | Class::BadRecord)
 }
 
 /// Describes an outcome for the report.
-pub(crate) fn told(outcome: &TransactionOutcome) -> String {
+pub(crate) fn describe_outcome(outcome: &TransactionOutcome) -> String {
     match outcome {
         TransactionOutcome::Committed(_) => "committed".to_owned(),
         TransactionOutcome::NotMine(matched) => format!("refused by the advance: matched {matched:?}"),
@@ -320,13 +328,13 @@ pub(crate) fn told(outcome: &TransactionOutcome) -> String {
 /// Returns the same parts with the given bad records set aside.
 fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Finding> {
     let named = bad.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
-    let mut news = false;
+    let mut changed = false;
     for bad in bad {
         for part in &mut parts {
-            news |= part.set_aside(bad.clone());
+            changed |= part.set_aside(bad.clone());
         }
     }
-    if news {
+    if changed {
         return Ok(parts);
     }
     Err(Finding::new(
@@ -337,7 +345,7 @@ fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Fin
 
 /// Returns the smaller batches to try after a data error that did not identify the record. It splits by
 /// partition and then in halves. A single remaining record is marked as bad.
-fn narrowed(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>, Finding> {
+fn split_batch(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>, Finding> {
     if parts.len() > 1 {
         return Ok(parts.into_iter().map(|part| vec![part]).collect());
     }

@@ -12,49 +12,49 @@ use oncesink_engine::{BadRecord, Failure, Part, Reason, Sink, SliceBuilder, Topi
 use serde::de::DeserializeOwned;
 
 use super::message::Message;
-use super::owner::Owner;
+use super::owner::SimulatedOwner;
 use super::report::{Finding, ensure};
 use super::target::Target;
 
 /// The consumer group that the kit uses.
 pub(crate) const GROUP: &str = "oncesink-kit";
 /// The base for the timestamps of records that have none, in milliseconds since the Unix epoch.
-const TIME: i64 = 1_700_000_000_000;
+const BASE_TIMESTAMP: i64 = 1_700_000_000_000;
 
-type Make = Box<dyn Fn(u64) -> Message + Send + Sync>;
+type RecordGenerator = Box<dyn Fn(u64) -> Message + Send + Sync>;
 
 /// The options and record generators that the author passed to the kit.
-pub(crate) struct Material {
+pub(crate) struct KitInputs {
     pub(crate) topic: Arc<str>,
     pub(crate) config: String,
     pub(crate) schemas: Schemas,
-    pub(crate) make: Option<Make>,
-    pub(crate) again: Option<Make>,
-    pub(crate) bad: Option<Make>,
+    pub(crate) make: Option<RecordGenerator>,
+    pub(crate) again: Option<RecordGenerator>,
+    pub(crate) bad: Option<RecordGenerator>,
     pub(crate) extremes: Vec<(Message, Option<String>)>,
     pub(crate) large: usize,
     /// How long a frozen owner may hold its partition.
-    pub(crate) taken_over: Duration,
+    pub(crate) takeover_timeout: Duration,
 }
 
 /// A connector under test, with its target and test records. Every function in
 /// [`conformance`](super::conformance) takes one. Create it with [`Kit::subject`](super::Kit::subject).
 pub struct Subject<T: Target, K: Sink<T::Store>> {
     pub(crate) target: T,
-    pub(crate) material: Material,
+    pub(crate) inputs: KitInputs,
     pub(crate) sink: PhantomData<fn() -> K>,
 }
 
 /// An in-memory topic: the records of some partitions, starting at offset 0.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Log {
+pub(crate) struct TestTopic {
     pub(crate) messages: BTreeMap<i32, Vec<Message>>,
     /// The partition and offset of each record that is marked as bad before the connector sees it. This
     /// produces dead letters even with a connector that accepts everything.
     pub(crate) aside: BTreeSet<(i32, i64)>,
 }
 
-impl Log {
+impl TestTopic {
     /// Returns the number of records in a partition.
     pub(crate) fn len(&self, partition: i32) -> i64 {
         self.messages.get(&partition).map_or(0, |messages| messages.len() as i64)
@@ -69,7 +69,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     /// Checks the options and the target before any scenario runs, since a problem with them would fail every
     /// scenario.
     pub(crate) async fn ready(&mut self) -> Result<(), Failure> {
-        read_config::<K::Config>(&self.material.config)?;
+        read_config::<K::Config>(&self.inputs.config)?;
         self.target.fresh().await?;
         self.target.rows().await.map(drop)
     }
@@ -90,17 +90,17 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     /// Creates an owner that has its own store and no claims.
-    pub(crate) async fn owner(&self, name: &str) -> Result<Owner<T::Store, K>, Finding> {
+    pub(crate) async fn owner(&self, name: &str) -> Result<SimulatedOwner<T::Store, K>, Finding> {
         let store = self.target.store(GROUP).await?;
         store.take_possession().await?;
-        let text = self.material.config.clone();
+        let text = self.inputs.config.clone();
         let config = Arc::new(move || read_config::<K::Config>(&text));
-        Ok(Owner::new(store, identity(name), Arc::clone(&self.material.topic), config))
+        Ok(SimulatedOwner::new(store, identity(name), Arc::clone(&self.inputs.topic), config))
     }
 
     /// Parses the connector's own options.
     pub(crate) fn config(&self) -> Result<K::Config, Finding> {
-        Ok(read_config::<K::Config>(&self.material.config)?)
+        Ok(read_config::<K::Config>(&self.inputs.config)?)
     }
 
     /// Creates an owner that has claimed these partitions.
@@ -108,7 +108,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         &self,
         name: &str,
         partitions: &[i32],
-    ) -> Result<Owner<T::Store, K>, Finding> {
+    ) -> Result<SimulatedOwner<T::Store, K>, Finding> {
         let mut owner = self.owner(name).await?;
         for partition in partitions {
             owner.claim(*partition).await?;
@@ -134,33 +134,33 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
 
     /// Returns the `n`th record from the author's generator.
     pub(crate) fn message(&self, n: u64) -> Message {
-        self.material.make.as_ref().map_or_else(|| Message::value(format!("{{\"n\":{n}}}")), |make| make(n))
+        self.inputs.make.as_ref().map_or_else(|| Message::value(format!("{{\"n\":{n}}}")), |make| make(n))
     }
 
     /// Builds a topic with `records` distinct records in each partition.
-    pub(crate) fn log(&self, partitions: i32, records: i64) -> Log {
+    pub(crate) fn log(&self, partitions: i32, records: i64) -> TestTopic {
         let of = |partition: i32| {
             let number = |offset: i64| (offset * i64::from(partitions) + i64::from(partition)) as u64;
             (0..records).map(|offset| self.message(number(offset))).collect()
         };
-        Log {
+        TestTopic {
             messages: (0..partitions).map(|partition| (partition, of(partition))).collect(),
             aside: BTreeSet::new(),
         }
     }
 
     pub(crate) fn place(&self, partition: i32) -> TopicPartition {
-        TopicPartition::new(Arc::clone(&self.material.topic), partition)
+        TopicPartition::new(Arc::clone(&self.inputs.topic), partition)
     }
 
     /// Returns the records from `from` up to `to`, as the writer would pass them to the sink.
-    pub(crate) fn part(&self, log: &Log, partition: i32, from: i64, to: i64) -> Part {
+    pub(crate) fn part(&self, log: &TestTopic, partition: i32, from: i64, to: i64) -> Part {
         let mut slice = SliceBuilder::new(self.place(partition), from);
         let messages = log.messages.get(&partition).map_or(&[][..], Vec::as_slice);
         for offset in from..to {
             let Some(message) = messages.get(offset as usize) else { break };
             let headers = message.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
-            let timestamp = message.timestamp.unwrap_or(TIME + offset);
+            let timestamp = message.timestamp.unwrap_or(BASE_TIMESTAMP + offset);
             slice.push(
                 offset,
                 Some(timestamp),
@@ -172,7 +172,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         }
         slice.pass_to(to);
         let mut part = Part::whole(Arc::new(slice.build()));
-        self.material.schemas.serve(std::slice::from_ref(&part));
+        self.inputs.schemas.serve(std::slice::from_ref(&part));
         for (_, offset) in
             log.aside.iter().filter(|(of, offset)| *of == partition && (from..to).contains(offset))
         {
@@ -184,7 +184,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
 
     /// Returns the rows of an uninterrupted run. One owner writes to a fresh target in batches of `each`
     /// records, one partition after another. The rows stay in the target.
-    pub(crate) async fn oracle(&mut self, log: &Log, each: i64) -> Result<Vec<String>, Finding> {
+    pub(crate) async fn oracle(&mut self, log: &TestTopic, each: i64) -> Result<Vec<String>, Finding> {
         self.fresh(log.partitions().len() as i32).await?;
         let mut owner = self.claimed("oracle", &log.partitions()).await?;
         for partition in log.partitions() {
@@ -200,13 +200,18 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
 
     /// Checks that the stored rows equal `oracle`, that the offsets are at the end of the log, and that
     /// exactly the records that were set aside are dead letters.
-    pub(crate) async fn expect(&self, log: &Log, oracle: &[String], after: &str) -> Result<(), Finding> {
+    pub(crate) async fn expect(
+        &self,
+        log: &TestTopic,
+        oracle: &[String],
+        after: &str,
+    ) -> Result<(), Finding> {
         self.expect_offsets(log, after).await?;
         same_rows(oracle, &self.rows().await?, after)
     }
 
     /// Checks the stored offsets and dead letters, but not the rows.
-    pub(crate) async fn expect_offsets(&self, log: &Log, after: &str) -> Result<(), Finding> {
+    pub(crate) async fn expect_offsets(&self, log: &TestTopic, after: &str) -> Result<(), Finding> {
         for partition in log.partitions() {
             let (offset, end) = (self.offset(partition).await?, log.len(partition));
             ensure(
@@ -226,7 +231,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     pub(crate) fn topic(&self) -> TopicIdentity {
-        topic(&self.material.topic)
+        topic(&self.inputs.topic)
     }
 
     pub(crate) fn wanted(&self, partition: i32) -> Wanted {
@@ -274,8 +279,8 @@ fn read_config<C: DeserializeOwned>(text: &str) -> Result<C, Failure> {
 
 /// Checks that two sorted lists contain the same rows, counting duplicates.
 pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Result<(), Finding> {
-    let missing = beyond(expected, seen);
-    let surplus = beyond(seen, expected);
+    let missing = multiset_difference(expected, seen);
+    let surplus = multiset_difference(seen, expected);
     ensure(
         missing.is_empty() && surplus.is_empty(),
         format!("{after}: the {} rows of an undisturbed run", expected.len()),
@@ -296,7 +301,7 @@ pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Re
 }
 
 /// Returns the multiset difference of `all` and `taken`. Both must be sorted.
-fn beyond<'r>(all: &'r [String], taken: &[String]) -> Vec<&'r String> {
+fn multiset_difference<'r>(all: &'r [String], taken: &[String]) -> Vec<&'r String> {
     let mut taken = taken.iter().peekable();
     let mut beyond = Vec::new();
     for row in all {

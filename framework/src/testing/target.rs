@@ -82,6 +82,6 @@ pub trait SqlTarget: Target {
 }
 
 /// Returns a unique lower-case name that needs no quoting.
-pub(crate) fn unique() -> String {
+pub(crate) fn unique_name() -> String {
     format!("oncesink_kit_{}", uuid::Uuid::new_v4().simple())
 }

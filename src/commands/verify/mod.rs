@@ -9,7 +9,7 @@ use std::any::TypeId;
 use clap::Args;
 use oncesink::config::SinkSection;
 use oncesink::plan::Keys;
-use oncesink::verify::{Counts, Report, Request, Verdict, Verifiable, verify};
+use oncesink::verify::{MismatchCounts, SinkReport, Verifiable, VerifyOutcome, VerifyRequest, verify};
 use oncesink::{Failure, TableSink};
 use serde::Serialize;
 
@@ -35,10 +35,10 @@ pub(crate) struct VerifyArgs {
 
 #[derive(Serialize)]
 struct VerifySummary<'s> {
-    result: Verdict,
+    result: VerifyOutcome,
     #[serde(flatten)]
-    counts: Counts,
-    sinks: &'s [Report],
+    counts: MismatchCounts,
+    sinks: &'s [SinkReport],
 }
 
 pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Result<Exit, CliError> {
@@ -46,16 +46,17 @@ pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Res
     for sink in selected_sinks(context, arguments.sink.as_deref())? {
         reports.push(verify_sink(context, sink, arguments).await?);
     }
-    let mut summary = VerifySummary { result: Verdict::Equal, counts: Counts::default(), sinks: &reports };
+    let mut summary =
+        VerifySummary { result: VerifyOutcome::Equal, counts: MismatchCounts::default(), sinks: &reports };
     for report in &reports {
         summary.result = summary.result.max(report.result);
         summary.counts += report.counts;
     }
     context.output.print(&summary, &reports.iter().map(text::render).collect::<Vec<_>>().join("\n"))?;
     Ok(match summary.result {
-        Verdict::Equal => Exit::Done,
-        Verdict::Different => Exit::Refused,
-        Verdict::Incomplete => Exit::Fatal,
+        VerifyOutcome::Equal => Exit::Done,
+        VerifyOutcome::Different => Exit::Refused,
+        VerifyOutcome::Incomplete => Exit::Fatal,
     })
 }
 
@@ -86,7 +87,7 @@ async fn verify_sink(
     context: &CommandContext,
     sink: &SinkSection,
     arguments: &VerifyArgs,
-) -> Result<Report, CliError> {
+) -> Result<SinkReport, CliError> {
     let sink_type = context.registry.connector(sink)?.sink_type();
     let report = if is_table_sink::<oncesink_postgres::Postgres>(sink_type) {
         verify_tables::<oncesink_postgres::Postgres>(context, sink, arguments).await
@@ -95,7 +96,7 @@ async fn verify_sink(
     } else if is_table_sink::<oncesink_sqlite::Sqlite>(sink_type) {
         verify_tables::<oncesink_sqlite::Sqlite>(context, sink, arguments).await
     } else {
-        Ok(Report::unsupported(&sink.name, &sink.target.kind))
+        Ok(SinkReport::unsupported(&sink.name, &sink.target.kind))
     };
     report.map_err(|failure| sink_error(sink, failure.of_sink(&sink.name)))
 }
@@ -109,13 +110,13 @@ async fn verify_tables<D>(
     context: &CommandContext,
     sink: &SinkSection,
     arguments: &VerifyArgs,
-) -> Result<Report, Failure>
+) -> Result<SinkReport, Failure>
 where
     D: Verifiable<Store: Operated>,
 {
     let store = <D::Store as Operated>::of(sink, &sink.group, &operator_name())?;
     let progress = ProgressReporter::start("verifying", "records", None);
-    let request = Request {
+    let request = VerifyRequest {
         kafka: &context.config.kafka,
         sink,
         examples: arguments.examples,

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use oncesink::verify::{Counts, Example, Kind, Limit, Records, Report, TableReport, Verdict};
+use oncesink::verify::{
+    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, SinkReport, TableReport, VerificationGap,
+    VerifyOutcome,
+};
 
 use crate::output::counted;
 
 /// Returns the lines for one sink. The last line has its verdict.
-pub(super) fn render(report: &Report) -> String {
+pub(super) fn render(report: &SinkReport) -> String {
     let mut lines: Vec<String> = report.tables.iter().flat_map(table).collect();
     lines.extend(report.not_verified.iter().map(|one| format!("sink {}: {}", report.sink, limit(one))));
     let (verdict, records) = (verdict(report.result, report.counts), records(report.records));
@@ -15,17 +18,19 @@ pub(super) fn render(report: &Report) -> String {
     lines.join("\n")
 }
 
-fn verdict(verdict: Verdict, counts: Counts) -> String {
-    let Counts { missing, extra, different, unverified, .. } = counts;
+fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
+    let MismatchCounts { missing, extra, different, unverified, .. } = counts;
     let text = match verdict {
-        Verdict::Equal => "equal".to_owned(),
-        Verdict::Incomplete => "incomplete: no difference found, but not everything was compared".to_owned(),
-        Verdict::Different => format!("{missing} missing, {extra} extra, {different} different"),
+        VerifyOutcome::Equal => "equal".to_owned(),
+        VerifyOutcome::Incomplete => {
+            "incomplete: no difference found, but not everything was compared".to_owned()
+        }
+        VerifyOutcome::Different => format!("{missing} missing, {extra} extra, {different} different"),
     };
     if unverified == 0 { text } else { format!("{text}, {unverified} unverified") }
 }
 
-fn records(records: Records) -> String {
+fn records(records: RecordCounts) -> String {
     let left_out = [
         (records.dead_letters, "dead letter"),
         (records.bad, "bad record"),
@@ -62,12 +67,12 @@ fn table(table: &TableReport) -> Vec<String> {
     lines
 }
 
-fn limit(limit: &Limit) -> String {
+fn limit(limit: &VerificationGap) -> String {
     let rows = if limit.rows == 0 { String::new() } else { format!(" ({})", counted(limit.rows, "row")) };
     format!("not verified{rows}: {}", limit.message)
 }
 
-fn example(example: &Example) -> Vec<String> {
+fn example(example: &MismatchExample) -> Vec<String> {
     let mut parts = Vec::new();
     if !example.key.is_empty() {
         parts.push(values(&example.key));
@@ -87,9 +92,9 @@ fn example(example: &Example) -> Vec<String> {
         parts.push(format!("{} times", example.rows));
     }
     let kind = match example.kind {
-        Kind::Missing => "missing",
-        Kind::Extra => "extra",
-        Kind::Different => "different",
+        MismatchKind::Missing => "missing",
+        MismatchKind::Extra => "extra",
+        MismatchKind::Different => "different",
     };
     let mut lines = vec![format!("  {kind:<10} {}", parts.join("; "))];
     for (label, row) in [("expected:", &example.expected), ("found:", &example.found)] {

@@ -43,7 +43,7 @@ fn every_partition_state_is_listed() {
     states.extend(returned_by("src/diagnosis.rs", "fn word(self)"));
     // The remaining states are written by SQL statements, or are a constant.
     for (file, before) in [
-        ("connectors/sql/src/offsets/notes.rs", "state = '"),
+        ("connectors/sql/src/offsets/partition_state.rs", "state = '"),
         ("connectors/sql/src/offsets/operator.rs", "state = '"),
         ("framework/engine/src/runtime/supervisor/live.rs", "ESTRANGED: &str = \""),
     ] {

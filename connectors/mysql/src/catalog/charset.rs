@@ -33,7 +33,7 @@ const LATIN1_HOLES: [u32; 5] = [0x81, 0x8d, 0x8f, 0x90, 0x9d];
 
 impl Charset {
     /// Returns the character set with this name in the catalog.
-    pub(crate) fn of(name: &str) -> Self {
+    pub(crate) fn from_name(name: &str) -> Self {
         match name {
             "utf8mb4" => Self::Utf8mb4,
             "utf8mb3" | "utf8" => Self::Utf8mb3,
@@ -88,24 +88,24 @@ pub(crate) struct Collation {
     pub(crate) charset: String,
     /// Whether trailing spaces are ignored in comparisons (PAD SPACE).
     pub(crate) pads: bool,
-    pub(crate) equality: Equality,
+    pub(crate) equality: CollationEquality,
 }
 
 /// What we know about which texts a collation considers equal, apart from trailing spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Equality {
+pub(crate) enum CollationEquality {
     /// Texts are equal only if their bytes are.
     Bytes,
     /// Texts of simple ASCII characters are equal if they differ only in case. For other texts, the server
     /// must be asked.
-    Folded,
+    CaseInsensitive,
     /// The server must always be asked.
-    Asked,
+    Unknown,
 }
 
 /// The collations in which simple ASCII characters are equal only if they differ just in case.
 /// Language-specific ones are left out, because they may treat letters such as v and w as equal.
-pub(super) const FOLDED: [&str; 13] = [
+pub(super) const CASE_INSENSITIVE: [&str; 13] = [
     "utf8mb4_general_ci",
     "utf8mb4_general_nopad_ci",
     "utf8mb4_unicode_ci",
@@ -124,7 +124,7 @@ pub(super) const FOLDED: [&str; 13] = [
 impl Collation {
     /// Builds a collation from its names in the catalog. Returns `None` if a name is not safe to put into a
     /// statement.
-    pub(crate) fn of(charset: &str, name: &str) -> Option<Self> {
+    pub(crate) fn from_names(charset: &str, name: &str) -> Option<Self> {
         let plain = |name: &str| {
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
         };
@@ -132,9 +132,11 @@ impl Collation {
             return None;
         }
         let equality = match name {
-            _ if name == "binary" || name.ends_with("_bin") => Equality::Bytes,
-            _ if FOLDED.contains(&name.replace("utf8_", "utf8mb3_").as_str()) => Equality::Folded,
-            _ => Equality::Asked,
+            _ if name == "binary" || name.ends_with("_bin") => CollationEquality::Bytes,
+            _ if CASE_INSENSITIVE.contains(&name.replace("utf8_", "utf8mb3_").as_str()) => {
+                CollationEquality::CaseInsensitive
+            }
+            _ => CollationEquality::Unknown,
         };
         // In MySQL 8, exactly the UCA 9.0.0 collations are NO PAD. MariaDB says so in the name.
         let pads = !(name == "binary" || name.contains("_0900_") || name.contains("nopad"));
@@ -146,7 +148,7 @@ impl Collation {
     pub(crate) fn form(&self, fixed: bool, text: &[u8], out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(if self.pads || fixed { trimmed(text) } else { text });
-        if self.equality == Equality::Folded
+        if self.equality == CollationEquality::CaseInsensitive
             && self.is_certain(text)
             && let Some(text) = out.get_mut(start..)
         {
@@ -158,9 +160,9 @@ impl Collation {
     /// are also different for the server.
     pub(crate) fn is_certain(&self, text: &[u8]) -> bool {
         match self.equality {
-            Equality::Bytes => true,
-            Equality::Folded => trimmed(text).iter().all(|byte| is_plain(*byte)),
-            Equality::Asked => false,
+            CollationEquality::Bytes => true,
+            CollationEquality::CaseInsensitive => trimmed(text).iter().all(|byte| is_plain(*byte)),
+            CollationEquality::Unknown => false,
         }
     }
 }
@@ -189,7 +191,7 @@ mod tests {
             ("latin1", "\u{9d}", "\u{80}"),
             ("latin1", "", "😀"),
         ] {
-            let charset = Charset::of(charset);
+            let charset = Charset::from_name(charset);
             assert_eq!(charset.check(fits.as_bytes()), Ok(()), "{fits:?}");
             assert_eq!(
                 charset.check(does_not.as_bytes()).unwrap_err().reason,
@@ -212,13 +214,13 @@ mod tests {
             ("utf8mb4_general_ci", "ä", "a", false, false),
             ("utf8mb4_swedish_ci", "v", "w", false, false),
         ] {
-            let collation = Collation::of("utf8mb4", collation).unwrap();
+            let collation = Collation::from_names("utf8mb4", collation).unwrap();
             let (mut first, mut second) = (Vec::new(), Vec::new());
             collation.form(false, one.as_bytes(), &mut first);
             collation.form(false, other.as_bytes(), &mut second);
             let sure = collation.is_certain(one.as_bytes()) && collation.is_certain(other.as_bytes());
             assert_eq!((first == second, sure), (same, certain), "{collation:?} {one:?} {other:?}");
         }
-        assert!(Collation::of("utf8mb4", "x; DROP TABLE t").is_none());
+        assert!(Collation::from_names("utf8mb4", "x; DROP TABLE t").is_none());
     }
 }

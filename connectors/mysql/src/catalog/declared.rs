@@ -5,8 +5,8 @@ use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
-use super::{Kind, Table, Unique};
-use crate::value::Wire;
+use super::{ColumnType, Table, UniqueIndex};
+use crate::value::WireType;
 
 /// The MySQL type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
@@ -22,10 +22,10 @@ fn extended(table: &Table, more: Table) -> Table {
 }
 
 fn table(declared: &DeclaredTable) -> Table {
-    let unique = declared.keys().map(|(name, columns)| Unique {
+    let unique = declared.keys().map(|(name, columns)| UniqueIndex {
         name,
         columns: columns.into_iter().map(Some).collect(),
-        partly: false,
+        has_prefix: false,
     });
     let mut table = Table {
         schema: declared.schema.clone().unwrap_or_else(|| "<database>".to_owned()),
@@ -36,19 +36,21 @@ fn table(declared: &DeclaredTable) -> Table {
     };
     for column in &declared.columns {
         let kind = kind(&column.of);
-        table.columns.push(declared.column(column, kind.as_ref().map_or(Takes::Unsupported, Kind::takes)));
-        table.wires.push(kind.as_ref().map_or(Wire::Text, Wire::of));
+        table
+            .columns
+            .push(declared.column(column, kind.as_ref().map_or(Takes::Unsupported, ColumnType::takes)));
+        table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
         table.kinds.push(kind);
     }
     table
 }
 
-fn kind(of: &DeclaredType) -> Option<Kind> {
+fn kind(of: &DeclaredType) -> Option<ColumnType> {
     let (size, scale) = (of.number(0).map(i64::from), of.number(1).map(i64::from));
     let name = match of.name.split(' ').next()? {
-        "any" => return Some(Kind::Any),
-        "bool" | "boolean" => return Some(Kind::Boolean { unsigned: false }),
-        "serial" => return Some(Kind::Unsigned(64)),
+        "any" => return Some(ColumnType::Any),
+        "bool" | "boolean" => return Some(ColumnType::Boolean { unsigned: false }),
+        "serial" => return Some(ColumnType::Unsigned(64)),
         "integer" => "int",
         "numeric" | "dec" | "fixed" => "decimal",
         "real" => "double",
@@ -66,7 +68,7 @@ fn kind(of: &DeclaredType) -> Option<Kind> {
         _ => 1,
     });
     let sign = if of.name.contains(" unsigned") || of.name.contains(" zerofill") { " unsigned" } else { "" };
-    Kind::of(&super::kind::Declared {
+    ColumnType::from_declared(&super::kind::CatalogColumnType {
         name,
         full: &format!("{name}{}{sign}", of.list()),
         characters: Some(length),
@@ -77,6 +79,6 @@ fn kind(of: &DeclaredType) -> Option<Kind> {
         charset: Some("utf8mb4"),
         collation: Some("utf8mb4_bin"),
         json: false,
-        late: false,
+        until_2106: false,
     })
 }

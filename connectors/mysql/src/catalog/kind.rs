@@ -9,11 +9,11 @@ use std::sync::Arc;
 use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Class;
 
-use super::charset::{Charset, Collation, Equality};
+use super::charset::{Charset, Collation, CollationEquality};
 
 /// The type of a MySQL or MariaDB column, with its limits.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum ColumnType {
     /// A signed integer with this many bits.
     Signed(u8),
     /// An unsigned integer with this many bits.
@@ -23,13 +23,13 @@ pub(crate) enum Kind {
     /// A bit field of this length.
     Bits(u8),
     /// An exact decimal with a precision and a scale.
-    Decimal { bounds: Bounds, unsigned: bool },
+    Decimal { bounds: DecimalBounds, unsigned: bool },
     /// A 32-bit float.
-    Float { bounds: Option<Bounds>, unsigned: bool },
+    Float { bounds: Option<DecimalBounds>, unsigned: bool },
     /// A 64-bit float.
-    Double { bounds: Option<Bounds>, unsigned: bool },
+    Double { bounds: Option<DecimalBounds>, unsigned: bool },
     /// Any of the CHAR, VARCHAR and TEXT types.
-    Text(Arc<Text>),
+    Text(Arc<TextColumn>),
     /// A JSON document, in either MySQL's native binary type or MariaDB's checked text.
     Json { native: bool },
     /// Exactly this many bytes.
@@ -46,7 +46,7 @@ pub(crate) enum Kind {
     Timestamp {
         digits: u8,
         /// Whether the server's TIMESTAMP range ends in 2106 instead of 2038.
-        late: bool,
+        until_2106: bool,
     },
     /// A year from 1901 to 2155.
     Year,
@@ -67,14 +67,14 @@ pub(crate) enum Kind {
 
 /// The total number of digits of a numeric column, and the number after the decimal point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Bounds {
+pub(crate) struct DecimalBounds {
     pub(crate) precision: u32,
     pub(crate) scale: u32,
 }
 
 /// The length limits, character set and collation of a text column.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Text {
+pub(crate) struct TextColumn {
     /// The maximum length in characters.
     pub(crate) characters: Option<u32>,
     /// The maximum length in bytes, in the column's character set.
@@ -87,7 +87,7 @@ pub(crate) struct Text {
 
 /// The type of a column as `information_schema.COLUMNS` describes it.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Declared<'d> {
+pub(crate) struct CatalogColumnType<'d> {
     /// The name of the type, such as `decimal`.
     pub(crate) name: &'d str,
     /// The full type, such as `decimal(10,2) unsigned`.
@@ -103,7 +103,7 @@ pub(crate) struct Declared<'d> {
     /// Whether the column has MariaDB's `json_valid` check.
     pub(crate) json: bool,
     /// Whether the server's TIMESTAMP range ends in 2106 instead of 2038.
-    pub(crate) late: bool,
+    pub(crate) until_2106: bool,
 }
 
 /// The catalog name of each supported type with the values that it accepts, in the order of the
@@ -144,9 +144,9 @@ pub(crate) const NAMES: [(&str, Takes); 33] = [
     ("inet6", Takes::Plain),
 ];
 
-impl Kind {
+impl ColumnType {
     /// Returns the type of a column, or `None` if the sink cannot write it.
-    pub(crate) fn of(declared: &Declared<'_>) -> Option<Self> {
+    pub(crate) fn from_declared(declared: &CatalogColumnType<'_>) -> Option<Self> {
         let unsigned = declared.full.contains(" unsigned");
         let whole = |bits| if unsigned { Self::Unsigned(bits) } else { Self::Signed(bits) };
         let digits = || u8::try_from(declared.digits.unwrap_or(0)).ok().filter(|digits| *digits <= 6);
@@ -173,7 +173,7 @@ impl Kind {
             "date" => Self::Date,
             "time" => Self::Time(digits()?),
             "datetime" => Self::Datetime(digits()?),
-            "timestamp" => Self::Timestamp { digits: digits()?, late: declared.late },
+            "timestamp" => Self::Timestamp { digits: digits()?, until_2106: declared.until_2106 },
             "year" => Self::Year,
             "enum" => Self::Enum(labels(declared.full.strip_prefix("enum")?)?),
             "set" => Self::Set(labels(declared.full.strip_prefix("set")?)?),
@@ -222,16 +222,17 @@ impl Kind {
 
     /// Returns whether this is a text type whose collation we cannot name in a statement, so that we cannot
     /// even ask the server to compare two values.
-    pub(crate) fn is_foreign(&self) -> bool {
+    pub(crate) fn has_unknown_collation(&self) -> bool {
         matches!(self, Self::Text(text) if text.collation.is_none())
     }
 
     /// Returns whether the server may consider two values with different bytes equal.
-    pub(crate) fn is_loose(&self) -> bool {
+    pub(crate) fn has_inexact_equality(&self) -> bool {
         match self {
-            Self::Text(text) => {
-                text.collation.as_ref().is_some_and(|collation| collation.equality != Equality::Bytes)
-            }
+            Self::Text(text) => text
+                .collation
+                .as_ref()
+                .is_some_and(|collation| collation.equality != CollationEquality::Bytes),
             _ => false,
         }
     }
@@ -245,24 +246,24 @@ impl Kind {
     }
 }
 
-impl Declared<'_> {
+impl CatalogColumnType<'_> {
     /// Returns the precision and scale. A float has both, as in `double(10,2)`, or neither.
-    fn bounds(&self) -> Option<Bounds> {
-        Some(Bounds {
+    fn bounds(&self) -> Option<DecimalBounds> {
+        Some(DecimalBounds {
             precision: u32::try_from(self.precision?).ok()?,
             scale: u32::try_from(self.scale?).ok()?,
         })
     }
 
-    fn text(&self) -> Option<Kind> {
+    fn text(&self) -> Option<ColumnType> {
         let fixed = self.name == "char";
         let counted = fixed || self.name == "varchar";
         let (charset, collation) = (self.charset?, self.collation?);
-        Some(Kind::Text(Arc::new(Text {
+        Some(ColumnType::Text(Arc::new(TextColumn {
             characters: if counted { Some(u32::try_from(self.characters?).ok()?) } else { None },
             bytes: if counted { None } else { Some(u64::try_from(self.bytes?).ok()?) },
-            charset: Charset::of(charset),
-            collation: Collation::of(charset, collation),
+            charset: Charset::from_name(charset),
+            collation: Collation::from_names(charset, collation),
             fixed,
         })))
     }
@@ -332,7 +333,7 @@ mod tests {
                 "enum" | "set" => format!("{name}('a')"),
                 name => name.to_owned(),
             };
-            let declared = Declared {
+            let declared = CatalogColumnType {
                 name: name.trim_end_matches("(1)"),
                 full: &full,
                 characters: Some(5),
@@ -343,9 +344,9 @@ mod tests {
                 charset: Some("utf8mb4"),
                 collation: Some("utf8mb4_bin"),
                 json: false,
-                late: false,
+                until_2106: false,
             };
-            assert_eq!(Kind::of(&declared).map(|kind| kind.takes()), Some(takes), "{name}");
+            assert_eq!(ColumnType::from_declared(&declared).map(|kind| kind.takes()), Some(takes), "{name}");
         }
     }
 
@@ -357,7 +358,7 @@ mod tests {
                 "enum" | "set" => format!("{name}('a')"),
                 _ => format!("{name} {signs}"),
             };
-            let declared = Declared {
+            let declared = CatalogColumnType {
                 name: name.strip_suffix("(1)").unwrap_or(name),
                 full: full.trim_end(),
                 characters: Some(9),
@@ -368,9 +369,9 @@ mod tests {
                 charset: Some("utf8mb4"),
                 collation: Some("utf8mb4_general_ci"),
                 json: false,
-                late: false,
+                until_2106: false,
             };
-            Kind::of(&declared).map(|kind| kind.class())
+            ColumnType::from_declared(&declared).map(|kind| kind.class())
         };
         let mut listed = Vec::new();
         for class in Class::ALL {
@@ -392,14 +393,20 @@ mod tests {
     #[test]
     fn declarations_are_read() {
         let of = |name, full| {
-            Kind::of(&Declared { name, full, precision: Some(7), digits: Some(3), ..Declared::default() })
+            ColumnType::from_declared(&CatalogColumnType {
+                name,
+                full,
+                precision: Some(7),
+                digits: Some(3),
+                ..CatalogColumnType::default()
+            })
         };
-        assert_eq!(of("tinyint", "tinyint(1)"), Some(Kind::Boolean { unsigned: false }));
-        assert_eq!(of("tinyint", "tinyint(10) unsigned"), Some(Kind::Unsigned(8)));
-        assert_eq!(of("int", "int unsigned zerofill"), Some(Kind::Unsigned(32)));
-        assert_eq!(of("bit", "bit(7)"), Some(Kind::Bits(7)));
-        assert_eq!(of("float", "float"), Some(Kind::Float { bounds: None, unsigned: false }));
-        assert_eq!(of("datetime", "datetime(3)"), Some(Kind::Datetime(3)));
+        assert_eq!(of("tinyint", "tinyint(1)"), Some(ColumnType::Boolean { unsigned: false }));
+        assert_eq!(of("tinyint", "tinyint(10) unsigned"), Some(ColumnType::Unsigned(8)));
+        assert_eq!(of("int", "int unsigned zerofill"), Some(ColumnType::Unsigned(32)));
+        assert_eq!(of("bit", "bit(7)"), Some(ColumnType::Bits(7)));
+        assert_eq!(of("float", "float"), Some(ColumnType::Float { bounds: None, unsigned: false }));
+        assert_eq!(of("datetime", "datetime(3)"), Some(ColumnType::Datetime(3)));
         assert_eq!(of("geometry", "geometry"), None);
         assert_eq!(of("vector", "vector(5)"), None);
     }

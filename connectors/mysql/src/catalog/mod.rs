@@ -19,14 +19,14 @@ use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{Fault, Form};
 
 pub(crate) use charset::Collation;
-pub(crate) use kind::{Bounds, Kind, Text};
 #[cfg(feature = "testing")]
-pub(crate) use kind::{Declared, NAMES};
-pub(crate) use read::{Needs, held_definition, read, vacancy};
-pub(crate) use unique::Unique;
+pub(crate) use kind::{CatalogColumnType, NAMES};
+pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
+pub(crate) use read::{RequiredOperations, locked_definition, read, vacancy};
+pub(crate) use unique::UniqueIndex;
 
 use crate::quote;
-use crate::value::{self, Wire};
+use crate::value::{self, WireType};
 
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
 /// names and the order match the documentation.
@@ -39,7 +39,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
 /// so that a test can check this.
 #[doc(hidden)]
 pub fn folded_collations() -> impl Iterator<Item = &'static str> {
-    charset::FOLDED.into_iter()
+    charset::CASE_INSENSITIVE.into_iter()
 }
 
 /// The description of a MySQL or MariaDB table that a sink writes to.
@@ -50,17 +50,17 @@ pub struct Table {
     /// The columns, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
     /// For each column, its type if the sink can write it.
-    pub(crate) kinds: Vec<Option<Kind>>,
+    pub(crate) kinds: Vec<Option<ColumnType>>,
     /// For each column, the protocol type in which its values are sent.
-    pub(crate) wires: Vec<Wire>,
+    pub(crate) wires: Vec<WireType>,
     /// The index of the AUTO_INCREMENT column, if the server would replace a 0 in it with a generated number.
-    pub(crate) numbered: Option<usize>,
+    pub(crate) auto_increment: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
     /// Whether our account may read the table.
     pub(crate) readable: bool,
     /// The unique indexes, including the primary key.
-    pub(crate) unique: Vec<Unique>,
+    pub(crate) unique: Vec<UniqueIndex>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
     /// The default time zone of the server's sessions, unless it is UTC.
@@ -76,7 +76,7 @@ impl Table {
     }
 
     /// Returns the type of a column, if the sink can write it.
-    pub(crate) fn kind(&self, column: usize) -> Option<&Kind> {
+    pub(crate) fn kind(&self, column: usize) -> Option<&ColumnType> {
         self.kinds.get(column).and_then(Option::as_ref)
     }
 
@@ -112,14 +112,14 @@ impl plan::Table for Table {
     }
 
     fn class(&self, column: usize) -> Option<Class> {
-        self.kind(column).map(Kind::class)
+        self.kind(column).map(ColumnType::class)
     }
 
     fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
         let Some(kind) = self.kind(column) else { return Err(Fault::new(Reason::WrongType, "a value")) };
         let start = out.len();
         value::encode(kind, cell, form, out)?;
-        if self.numbered == Some(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
+        if self.auto_increment == Some(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
             return Err(Fault::new(
                 Reason::OutOfRange,
                 "0, which AUTO_INCREMENT would replace with a generated number,",
@@ -131,17 +131,19 @@ impl plan::Table for Table {
     fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
         let (Some(kind), start) = (self.kind(column), out.len()) else { return false };
         value::typed::encode(kind, value, out).is_some()
-            && !(self.numbered == Some(column) && is_zero(kind, &out[start..]))
+            && !(self.auto_increment == Some(column) && is_zero(kind, &out[start..]))
     }
 
     fn detail(&self, column: usize) -> Detail {
         let mut detail = Detail::default();
         match self.kind(column) {
-            Some(Kind::Time(digits) | Kind::Datetime(digits) | Kind::Timestamp { digits, .. }) => {
-                detail.digits = *digits
-            }
-            Some(Kind::Bits(length)) => detail.bits = (*length).into(),
-            kind => detail.is_single = matches!(kind, Some(Kind::Float { .. })),
+            Some(
+                ColumnType::Time(digits)
+                | ColumnType::Datetime(digits)
+                | ColumnType::Timestamp { digits, .. },
+            ) => detail.digits = *digits,
+            Some(ColumnType::Bits(length)) => detail.bits = (*length).into(),
+            kind => detail.is_single = matches!(kind, Some(ColumnType::Float { .. })),
         }
         detail
     }
@@ -159,7 +161,7 @@ impl plan::Table for Table {
     }
 
     fn knows_equal_keys(&self, column: usize) -> bool {
-        !self.kind(column).is_some_and(Kind::is_loose)
+        !self.kind(column).is_some_and(ColumnType::has_inexact_equality)
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
@@ -201,9 +203,9 @@ impl plan::Table for Table {
 }
 
 /// Returns whether an encoded number is zero.
-fn is_zero(kind: &Kind, cell: &[u8]) -> bool {
+fn is_zero(kind: &ColumnType, cell: &[u8]) -> bool {
     match kind {
-        Kind::Signed(_) | Kind::Boolean { unsigned: false } => *cell == (i64::MIN).to_be_bytes(),
+        ColumnType::Signed(_) | ColumnType::Boolean { unsigned: false } => *cell == (i64::MIN).to_be_bytes(),
         _ => cell.iter().all(|byte| *byte == 0),
     }
 }

@@ -9,12 +9,12 @@ use oncesink_sql::plan::{self, Column, Mode, Section, TableName, Takes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
-use super::kind::Declared;
-use super::triggers::{self, Does};
-use super::{Kind, Table, Unique};
+use super::kind::CatalogColumnType;
+use super::triggers::{self, SqlOperation};
+use super::{ColumnType, Table, UniqueIndex};
 use crate::quote;
 use crate::store::Tx;
-use crate::value::Wire;
+use crate::value::WireType;
 
 /// A query for the current database and account, the case sensitivity of table names, and whether 0 is a
 /// valid AUTO_INCREMENT value.
@@ -72,16 +72,16 @@ const SIMILAR: &str = "
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Needs {
+pub(crate) struct RequiredOperations {
     insert: bool,
     update: bool,
     delete: bool,
     select: bool,
 }
 
-impl Needs {
+impl RequiredOperations {
     /// Returns the operations that a section's options require.
-    pub(crate) fn of(config: &Section) -> Self {
+    pub(crate) fn from_section(config: &Section) -> Self {
         let delete = config.deletes();
         Self {
             insert: config.mode() != Mode::Update,
@@ -93,14 +93,18 @@ impl Needs {
     }
 
     /// Returns the operations that can fire the table's triggers.
-    fn ways(self) -> Vec<Does> {
-        let ways = [(self.insert, Does::Insert), (self.update, Does::Update), (self.delete, Does::Delete)];
-        ways.into_iter().filter(|(needed, _)| *needed).map(|(_, does)| does).collect()
+    fn operations(self) -> Vec<SqlOperation> {
+        let operations = [
+            (self.insert, SqlOperation::Insert),
+            (self.update, SqlOperation::Update),
+            (self.delete, SqlOperation::Delete),
+        ];
+        operations.into_iter().filter(|(needed, _)| *needed).map(|(_, operation)| operation).collect()
     }
 }
 
 /// The settings of the current session that affect how the catalog is read.
-struct Here {
+struct SessionFacts {
     database: Option<String>,
     folds: bool,
     /// Whether new table names are stored in lower case.
@@ -108,7 +112,7 @@ struct Here {
     account: String,
     zero: bool,
     /// Whether the TIMESTAMP range ends in 2106, as it does since MariaDB 11.5.
-    late: bool,
+    until_2106: bool,
     /// The default time zone of the server's sessions, unless it is UTC.
     zone: Option<String>,
 }
@@ -121,10 +125,10 @@ pub(crate) async fn read(
     tx: &mut Tx,
     name: &TableName,
     section: &str,
-    needs: Needs,
+    needs: RequiredOperations,
 ) -> Result<Table, SinkError> {
-    let here = here(tx).await?;
-    let Some(schema) = name.schema.clone().or_else(|| here.database.clone()) else {
+    let session = session_facts(tx).await?;
+    let Some(schema) = name.schema.clone().or_else(|| session.database.clone()) else {
         return Err(Failure::fatal(format!(
             "no database is specified: add it after the host in url, or set {section} table = \
              \"database.{}\"",
@@ -132,29 +136,29 @@ pub(crate) async fn read(
         ))
         .into());
     };
-    let Some(relation) = relation(tx, &schema, &name.table, here.folds).await? else {
+    let Some(relation) = relation(tx, &schema, &name.table, session.folds).await? else {
         return Err(missing(tx, &schema, name, section).await?.into());
     };
     let mut table = Table {
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
-        server_zone: here.zone.clone(),
+        server_zone: session.zone.clone(),
         ..Table::default()
     };
     refuse_unfit(&table, &relation)?;
     table.definition =
-        definition(tx, &table).await.map_err(|error| undefined(&table, &here.account, error))?;
+        definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
     let filled: i64 =
         sqlx::query_scalar(FILLED).bind(&table.schema).bind(&table.name).fetch_one(tx.sql()).await?;
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     for row in &rows {
-        add_column(&mut table, row, filled > 0, &here)?;
+        add_column(&mut table, row, filled > 0, &session)?;
     }
     read_unique(tx, &mut table).await?;
     table.cascades = cascades(tx, &table).await?;
-    refuse_forbidden(tx, &mut table, &rows, needs, &here.account).await?;
-    triggers::refuse_lasting(tx, &table, &needs.ways()).await?;
+    refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
+    triggers::refuse_nontransactional_writes(tx, &table, &needs.operations()).await?;
     Ok(table)
 }
 
@@ -162,7 +166,7 @@ pub(crate) async fn read(
 async fn definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
     let show = format!("SHOW CREATE TABLE {}", table.sql());
     let row = tx.sql().fetch_one(show.as_str()).await?;
-    Ok(unnumbered(row.try_get_unchecked(1)?))
+    Ok(without_counter(row.try_get_unchecked(1)?))
 }
 
 /// Explains a failed SHOW CREATE TABLE. Column-level grants let an account write to a table, but not read its
@@ -199,7 +203,7 @@ fn grantee(account: &str) -> String {
 /// Locks a table's metadata until the end of the transaction, and returns its definition. A statement that
 /// affects no rows takes the lock in the same round trip. If the account may not read the table, that
 /// statement is an EXPLAIN of an INSERT.
-pub(crate) async fn held_definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
+pub(crate) async fn locked_definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
     let name = table.sql();
     let hold = if table.readable {
         format!("SELECT 1 FROM {name} LIMIT 0")
@@ -208,16 +212,15 @@ pub(crate) async fn held_definition(tx: &mut Tx, table: &Table) -> Result<String
     };
     let rows = tx.sql().fetch_all(&*format!("{hold}; SHOW CREATE TABLE {name}")).await?;
     let row = rows.last().ok_or(sqlx::Error::RowNotFound)?;
-    Ok(unnumbered(row.try_get_unchecked(1)?))
+    Ok(without_counter(row.try_get_unchecked(1)?))
 }
 
-fn unnumbered(mut text: String) -> String {
+fn without_counter(mut text: String) -> String {
     const NUMBER: &str = " AUTO_INCREMENT=";
     // Search only after the columns, in whose comments line breaks are escaped, and before any quoted text
     // from the user.
     let options = text.find("\n) ").unwrap_or(text.len());
-    let until =
-        text.get(options..).and_then(|behind| behind.find('\'')).map_or(text.len(), |at| options + at);
+    let until = text.get(options..).and_then(|after| after.find('\'')).map_or(text.len(), |at| options + at);
     if let Some(at) = text.get(options..until).and_then(|line| line.find(NUMBER)).map(|at| options + at) {
         let digits = text.get(at + NUMBER.len()..).unwrap_or_default();
         let length = digits.bytes().take_while(u8::is_ascii_digit).count();
@@ -226,23 +229,23 @@ fn unnumbered(mut text: String) -> String {
     text
 }
 
-async fn here(tx: &mut Tx) -> Result<Here, sqlx::Error> {
-    let late = tx.server().is_mariadb && has_late_instants(&tx.server().version);
+async fn session_facts(tx: &mut Tx) -> Result<SessionFacts, sqlx::Error> {
+    let until_2106 = tx.server().is_mariadb && has_extended_timestamps(&tx.server().version);
     let row = sqlx::query(SESSION).fetch_one(tx.sql()).await?;
-    Ok(Here {
+    Ok(SessionFacts {
         database: text(&row, "here")?,
         folds: row.try_get::<i64, _>("folds")? != 0,
         lowers: row.try_get::<i64, _>("folds")? == 1,
         account: text(&row, "account")?.unwrap_or_default(),
         zero: row.try_get::<i64, _>("zero")? != 0,
-        late,
+        until_2106,
         zone: text(&row, "zone")?.filter(|zone| !UTC.contains(&zone.as_str())),
     })
 }
 
 /// Returns whether a MariaDB version supports timestamps until 2106. The version may have a prefix for old
 /// clients, as in `5.5.5-11.8.2-MariaDB`.
-fn has_late_instants(version: &str) -> bool {
+fn has_extended_timestamps(version: &str) -> bool {
     let version = version.strip_prefix("5.5.5-").unwrap_or(version);
     let mut numbers = version.split(['.', '-']).map_while(|part| part.parse::<u32>().ok());
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (11, 5)
@@ -274,10 +277,10 @@ async fn relation(
 
 /// See [`oncesink_sql::Database::vacancy`].
 pub(crate) async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, sqlx::Error> {
-    let here = here(tx).await?;
-    let Some(schema) = name.schema.clone().or(here.database) else { return Ok(None) };
-    let stored = |name: &str| if here.lowers { name.to_lowercase() } else { name.to_owned() };
-    let is_vacant = relation(tx, &schema, &name.table, here.folds).await?.is_none();
+    let session = session_facts(tx).await?;
+    let Some(schema) = name.schema.clone().or(session.database) else { return Ok(None) };
+    let stored = |name: &str| if session.lowers { name.to_lowercase() } else { name.to_owned() };
+    let is_vacant = relation(tx, &schema, &name.table, session.folds).await?.is_none();
     Ok(is_vacant.then(|| TableName { schema: Some(stored(&schema)), table: stored(&name.table) }))
 }
 
@@ -339,7 +342,7 @@ async fn refuse_forbidden(
     tx: &mut Tx,
     table: &mut Table,
     columns: &[MySqlRow],
-    needs: Needs,
+    needs: RequiredOperations,
     account: &str,
 ) -> Result<(), SinkError> {
     let mut granted = String::new();
@@ -388,11 +391,11 @@ async fn read_unique(tx: &mut Tx, table: &mut Table) -> Result<(), SinkError> {
     for row in sqlx::query(UNIQUE).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await? {
         let name = text(&row, "name")?.unwrap_or_default();
         if table.unique.last().is_none_or(|last| last.name != name) {
-            table.unique.push(Unique { name, columns: Vec::new(), partly: false });
+            table.unique.push(UniqueIndex { name, columns: Vec::new(), has_prefix: false });
         }
         if let Some(index) = table.unique.last_mut() {
             index.columns.push(text(&row, "col")?);
-            index.partly |= row.try_get::<i64, _>("partly")? != 0;
+            index.has_prefix |= row.try_get::<i64, _>("partly")? != 0;
         }
     }
     Ok(())
@@ -423,7 +426,7 @@ fn add_column(
     table: &mut Table,
     row: &MySqlRow,
     filled_by_trigger: bool,
-    here: &Here,
+    session: &SessionFacts,
 ) -> Result<(), sqlx::Error> {
     let name = text(row, "name")?.unwrap_or_default();
     let (sort, declared) =
@@ -436,7 +439,7 @@ fn add_column(
     let flag = |column: &str| row.try_get::<i64, _>(column).map(|flag| flag != 0);
     let generated = flag("computed")?;
     let json = checks_json(&table.definition, &name);
-    let kind = Kind::of(&Declared {
+    let kind = ColumnType::from_declared(&CatalogColumnType {
         name: &sort,
         full: &declared,
         characters: row.try_get("characters")?,
@@ -447,11 +450,11 @@ fn add_column(
         charset: charset.as_deref(),
         collation: collation.as_deref(),
         json,
-        late: here.late,
+        until_2106: session.until_2106,
     });
-    let numbered = extra.contains("auto_increment");
-    if numbered && !here.zero {
-        table.numbered = Some(table.columns.len());
+    let auto_increment = extra.contains("auto_increment");
+    if auto_increment && !session.zero {
+        table.auto_increment = Some(table.columns.len());
     }
     let not_null = text(row, "nullable")?.as_deref() == Some("NO") && !filled_by_trigger;
     let may = |word: &str| granted.split(',').any(|granted| granted == word);
@@ -464,12 +467,12 @@ fn add_column(
             None => Takes::Unsupported,
         },
         not_null,
-        required: not_null && !generated && !numbered && !flag("filled")?,
+        required: not_null && !generated && !auto_increment && !flag("filled")?,
         insert_only: false,
         insertable: may("insert"),
         updatable: may("update"),
     });
-    table.wires.push(kind.as_ref().map_or(Wire::Text, Wire::of));
+    table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
     table.kinds.push(kind);
     Ok(())
 }

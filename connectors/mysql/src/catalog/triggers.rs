@@ -33,7 +33,7 @@ const ENGINE: &str = "
 
 /// The operation that a statement performs on a table or procedure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Does {
+pub(super) enum SqlOperation {
     Insert,
     /// An INSERT in the body of a trigger or procedure, which may also update an existing row.
     Upsert,
@@ -43,8 +43,8 @@ pub(super) enum Does {
     Call,
 }
 
-impl Does {
-    fn of(word: &str) -> Option<Self> {
+impl SqlOperation {
+    fn from_keyword(word: &str) -> Option<Self> {
         Some(match word.to_ascii_uppercase().as_str() {
             "INSERT" => Self::Upsert,
             "REPLACE" => Self::Replace,
@@ -70,8 +70,8 @@ impl Does {
 
 /// A statement in a trigger or procedure, reduced to its operation and its target.
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct Action {
-    does: Does,
+struct TriggerAction {
+    operation: SqlOperation,
     schema: Option<String>,
     name: String,
 }
@@ -81,24 +81,29 @@ struct Action {
 ///
 /// # Errors
 /// Returns a `Fatal` failure that names the first trigger, the table that it reaches, and the fix.
-pub(super) async fn refuse_lasting(tx: &mut Tx, table: &Table, ways: &[Does]) -> Result<(), SinkError> {
-    let mut seen: HashSet<(Does, String, String)> = HashSet::new();
+pub(super) async fn refuse_nontransactional_writes(
+    tx: &mut Tx,
+    table: &Table,
+    operations: &[SqlOperation],
+) -> Result<(), SinkError> {
+    let mut seen: HashSet<(SqlOperation, String, String)> = HashSet::new();
     // Each entry also has the trigger on the target table through which it was reached.
-    let start = |does: &Does| (*does, table.schema.clone(), table.name.clone(), None);
-    let mut next: Vec<(Does, String, String, Option<String>)> = ways.iter().map(start).collect();
-    while let Some((does, schema, name, by)) = next.pop() {
-        if !seen.insert((does, schema.clone(), name.clone())) {
+    let start = |operation: &SqlOperation| (*operation, table.schema.clone(), table.name.clone(), None);
+    let mut next: Vec<(SqlOperation, String, String, Option<String>)> =
+        operations.iter().map(start).collect();
+    while let Some((operation, schema, name, by)) = next.pop() {
+        if !seen.insert((operation, schema.clone(), name.clone())) {
             continue;
         }
-        if let (Some(by), true) = (&by, does != Does::Call)
-            && let Some(engine) = lasting(tx, &schema, &name).await?
+        if let (Some(by), true) = (&by, operation != SqlOperation::Call)
+            && let Some(engine) = nontransactional_engine(tx, &schema, &name).await?
         {
             return Err(refusal(table, by, &schema, &name, &engine));
         }
-        for (trigger, body) in bodies(tx, does, &schema, &name).await? {
+        for (trigger, body) in bodies(tx, operation, &schema, &name).await? {
             let by = by.clone().or(trigger);
             next.extend(actions(&body).into_iter().map(|action| {
-                (action.does, action.schema.unwrap_or_else(|| schema.clone()), action.name, by.clone())
+                (action.operation, action.schema.unwrap_or_else(|| schema.clone()), action.name, by.clone())
             }));
         }
     }
@@ -118,7 +123,11 @@ fn refusal(table: &Table, trigger: &str, schema: &str, name: &str, engine: &str)
 }
 
 /// Returns the engine of a table if that engine has no transactions.
-async fn lasting(tx: &mut Tx, schema: &str, name: &str) -> Result<Option<String>, sqlx::Error> {
+async fn nontransactional_engine(
+    tx: &mut Tx,
+    schema: &str,
+    name: &str,
+) -> Result<Option<String>, sqlx::Error> {
     let row = sqlx::query(ENGINE).bind(schema).bind(name).fetch_optional(tx.sql()).await?;
     row.map(|row| row.try_get_unchecked(0)).transpose()
 }
@@ -127,19 +136,19 @@ async fn lasting(tx: &mut Tx, schema: &str, name: &str) -> Result<Option<String>
 /// see them. A trigger comes with its name.
 async fn bodies(
     tx: &mut Tx,
-    does: Does,
+    operation: SqlOperation,
     schema: &str,
     name: &str,
 ) -> Result<Vec<(Option<String>, String)>, sqlx::Error> {
     let mut bodies = Vec::new();
-    if does == Does::Call {
+    if operation == SqlOperation::Call {
         for row in sqlx::query(PROCEDURE).bind(schema).bind(name).fetch_all(tx.sql()).await? {
             bodies.push((None, row.try_get_unchecked::<Option<String>, _>(0)?.unwrap_or_default()));
         }
         return Ok(bodies);
     }
     for row in sqlx::query(TRIGGERS).bind(schema).bind(name).fetch_all(tx.sql()).await? {
-        if does.fires(&row.try_get_unchecked::<String, _>(2)?) {
+        if operation.fires(&row.try_get_unchecked::<String, _>(2)?) {
             bodies.push((Some(row.try_get_unchecked(0)?), row.try_get_unchecked(1)?));
         }
     }
@@ -148,7 +157,7 @@ async fn bodies(
 
 /// A token of a trigger or procedure body: a quoted or unquoted word, or a punctuation character.
 #[derive(Debug, PartialEq, Eq)]
-enum Token {
+enum SqlToken {
     Word { text: String, plain: bool },
     Mark(char),
 }
@@ -157,18 +166,18 @@ enum Token {
 const BETWEEN: [&str; 7] = ["INTO", "FROM", "IGNORE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK"];
 
 /// Returns the writes and calls in a body. For a multi-table statement, only the first table counts.
-fn actions(body: &str) -> Vec<Action> {
+fn actions(body: &str) -> Vec<TriggerAction> {
     let tokens = tokens(body);
     let plain = |at: usize| match tokens.get(at) {
-        Some(Token::Word { text, plain: true }) => Some(text.as_str()),
+        Some(SqlToken::Word { text, plain: true }) => Some(text.as_str()),
         _ => None,
     };
     let word = |at: usize| match tokens.get(at) {
-        Some(Token::Word { text, .. }) => Some(text.clone()),
+        Some(SqlToken::Word { text, .. }) => Some(text.clone()),
         _ => None,
     };
     let found = (0..tokens.len()).filter_map(|at| {
-        let does = Does::of(plain(at)?)?;
+        let operation = SqlOperation::from_keyword(plain(at)?)?;
         // ON DUPLICATE KEY UPDATE is followed by a column, not a table.
         if at > 0 && plain(at - 1).is_some_and(|before| before.eq_ignore_ascii_case("KEY")) {
             return None;
@@ -178,17 +187,17 @@ fn actions(body: &str) -> Vec<Action> {
         };
         let at = (at + 1..).find(|at| !between(at))?;
         let first = word(at)?;
-        let second = word(at + 2).filter(|_| tokens.get(at + 1) == Some(&Token::Mark('.')));
+        let second = word(at + 2).filter(|_| tokens.get(at + 1) == Some(&SqlToken::Mark('.')));
         Some(match second {
-            Some(name) => Action { does, schema: Some(first), name },
-            None => Action { does, schema: None, name: first },
+            Some(name) => TriggerAction { operation, schema: Some(first), name },
+            None => TriggerAction { operation, schema: None, name: first },
         })
     });
     found.collect()
 }
 
 /// Splits a body into tokens, and drops comments, whitespace and single-quoted strings.
-fn tokens(body: &str) -> Vec<Token> {
+fn tokens(body: &str) -> Vec<SqlToken> {
     let mut tokens = Vec::new();
     let mut rest = body;
     while let Some(first) = rest.chars().next() {
@@ -203,18 +212,18 @@ fn tokens(body: &str) -> Vec<Token> {
         } else if rest.starts_with("/*") {
             rest.split_once("*/").map_or("", |(_, rest)| rest)
         } else if matches!(first, '\'' | '"' | '`') {
-            let (text, behind) = quoted(rest, first);
+            let (text, after) = quoted(rest, first);
             if first != '\'' {
-                tokens.push(Token::Word { text, plain: false });
+                tokens.push(SqlToken::Word { text, plain: false });
             }
-            behind
+            after
         } else if is_of_a_word(first) {
             let end = rest.find(|c| !is_of_a_word(c)).unwrap_or(rest.len());
-            let (text, behind) = rest.split_at(end);
-            tokens.push(Token::Word { text: text.to_owned(), plain: true });
-            behind
+            let (text, after) = rest.split_at(end);
+            tokens.push(SqlToken::Word { text: text.to_owned(), plain: true });
+            after
         } else {
-            tokens.push(Token::Mark(first));
+            tokens.push(SqlToken::Mark(first));
             rest.strip_prefix(first).unwrap_or_default()
         };
     }
@@ -262,9 +271,9 @@ mod tests {
             ("SET @x = 'it''s \\' INSERT INTO a', @y = (SELECT n FROM log FOR UPDATE)", ""),
             ("SET NEW.n = INSERT(NEW.s, 1, 2, 'x')", ""),
         ] {
-            let told = |action: &Action| {
+            let told = |action: &TriggerAction| {
                 let schema = action.schema.as_ref().map(|schema| format!("{schema}.")).unwrap_or_default();
-                format!("{:?} {schema}{}", action.does, action.name)
+                format!("{:?} {schema}{}", action.operation, action.name)
             };
             let found: Vec<String> = actions(body).iter().map(told).collect();
             assert_eq!(found.join(", "), expected, "{body}");

@@ -6,23 +6,23 @@
 
 use oncesink_sql::plan::{self, Mode};
 
-use super::{Kind, Table};
+use super::{ColumnType, Table};
 use crate::quote;
 
 /// A unique index or the primary key of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Unique {
+pub(crate) struct UniqueIndex {
     pub(crate) name: String,
     /// The indexed columns, with `None` for an expression.
     pub(crate) columns: Vec<Option<String>>,
     /// Whether any column is indexed only by a prefix.
-    pub(crate) partly: bool,
+    pub(crate) has_prefix: bool,
 }
 
-impl Unique {
+impl UniqueIndex {
     /// Returns whether the index has no expressions or prefixes.
     fn is_whole(&self) -> bool {
-        !self.partly && self.columns.iter().all(Option::is_some)
+        !self.has_prefix && self.columns.iter().all(Option::is_some)
     }
 
     /// Returns whether the index has exactly these columns.
@@ -39,13 +39,13 @@ impl Unique {
     fn display(&self) -> String {
         let columns: Vec<_> =
             self.columns.iter().map(|column| column.as_deref().unwrap_or("<expression>")).collect();
-        let partly = if self.partly { ", prefix only" } else { "" };
-        format!("{} ({}{partly})", self.name, columns.join(", "))
+        let has_prefix = if self.has_prefix { ", prefix only" } else { "" };
+        format!("{} ({}{has_prefix})", self.name, columns.join(", "))
     }
 }
 
 /// Returns the unique index on exactly the key's columns.
-pub(crate) fn of_key<'t>(table: &'t Table, key: &[usize]) -> Option<&'t Unique> {
+pub(crate) fn of_key<'t>(table: &'t Table, key: &[usize]) -> Option<&'t UniqueIndex> {
     let names: Vec<&str> = table.names(key).collect();
     table.unique.iter().find(|index| index.is_on(&names))
 }
@@ -54,7 +54,7 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
     let display = plan::Table::display(table);
     for index in key {
         let Some(column) = table.columns.get(*index) else { continue };
-        if table.kind(*index).is_some_and(Kind::is_foreign) {
+        if table.kind(*index).is_some_and(ColumnType::has_unknown_collation) {
             return Err(format!(
                 "key column {display}.{} is {} with a collation that this version does not know, so \
                  different values may compare as equal. Use another collation, for instance utf8mb4_bin",
@@ -139,6 +139,6 @@ pub(super) fn check_accepted(
 }
 
 fn indexes(table: &Table) -> String {
-    let all: Vec<_> = table.unique.iter().map(Unique::display).collect();
+    let all: Vec<_> = table.unique.iter().map(UniqueIndex::display).collect();
     if all.is_empty() { "it has none".to_owned() } else { format!("it has {}", all.join(", ")) }
 }

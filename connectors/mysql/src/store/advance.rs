@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::frozen_sessions;
 use super::names::literal;
-use super::places::{by_topic, list, place};
+use super::partition_lists::{by_topic, list, place};
 use super::tx::Tx;
 
 /// Advances all offsets in sorted order, with one statement for every 200 partitions of a topic.
@@ -77,13 +77,13 @@ async fn marked(
 ) -> Result<HashSet<TopicPartition>, Failure> {
     let mut moved = HashSet::new();
     for (topic, steps) in lists {
-        let question = format!(
+        let query = format!(
             "SELECT topic, partition_id FROM {} WHERE consumer_group = {} AND topic = {topic} AND partition_id IN ({}) AND holder = '{mark}'",
             tx.names.offsets,
             literal(group),
             list(steps.iter().map(|step| step.place.partition))
         );
-        for row in tx.connection().fetch_all(&*question).await? {
+        for row in tx.connection().fetch_all(&*query).await? {
             moved.insert(place(&row)?);
         }
     }

@@ -4,16 +4,16 @@
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::Preflight;
 use oncesink_sql::bookkeeping::{self, needed};
-use oncesink_sql::offsets::{self, Names};
+use oncesink_sql::offsets::{self, OwnTableNames};
 use sqlx::{Executor, MySqlConnection};
 
-use super::own_transaction::OwnTransaction;
+use super::control_transaction::ControlTransaction;
 use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
 use super::{Mysql, classify};
 
 /// Returns the GRANT statements that give an account the privileges of a sink on oncesink's tables.
-pub(super) fn grants(names: &Names, account: &str) -> String {
+pub(super) fn grants(names: &OwnTableNames, account: &str) -> String {
     let grants = bookkeeping::granted(&names.table).map(|(table, needed)| {
         let table = DIALECT.qualified(&names.schema, table);
         format!("GRANT {} ON {table} TO {};\n", needed.join(", "), quoted(account))
@@ -28,7 +28,7 @@ impl Mysql {
     /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
     /// instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
-        let mut control = self.control().await?;
+        let mut control = self.begin_control().await?;
         let server = control.session().server().clone();
         let mut found = Preflight {
             server_version: server.version,
@@ -38,8 +38,8 @@ impl Mysql {
             problems: Vec::new(),
         };
         let applied = offsets::versions(&mut control).await?;
-        if let Some(cut_off) = offsets::cut_off(&self.names, &applied) {
-            found.problems.push(cut_off);
+        if let Some(interrupted) = offsets::interrupted_adoption(&self.names, &applied) {
+            found.problems.push(interrupted);
         } else {
             match offsets::present(&mut control).await?.problem(&found.offsets, &applied) {
                 Some(problem) => {
@@ -51,7 +51,7 @@ impl Mysql {
                         grant(&found, &self.names.offsets, &["SELECT", "INSERT", "UPDATE"])
                     });
                 }
-                None => look(&mut control, &self.names, &applied, &mut found).await?,
+                None => check_tables(&mut control, &self.names, &applied, &mut found).await?,
             }
         }
         control.rollback().await?.close().await;
@@ -59,9 +59,9 @@ impl Mysql {
     }
 }
 
-async fn look(
-    control: &mut OwnTransaction,
-    names: &Names,
+async fn check_tables(
+    control: &mut ControlTransaction,
+    names: &OwnTableNames,
     applied: &[i32],
     found: &mut Preflight,
 ) -> Result<(), Failure> {
@@ -75,9 +75,9 @@ async fn look(
         let stored_as = storage(control.sql(), &names.schema, table).await?;
         if let Some(problem) = stored_as.problem(&names.schema, table) {
             let missing = matches!(stored_as, super::storage::Storage::Missing);
-            let remedy =
+            let fix =
                 missing.then(|| format!(". Run: {}", oncesink_engine::command_hints::command("migrate")));
-            found.problems.push(format!("{problem}{}", remedy.unwrap_or_default()));
+            found.problems.push(format!("{problem}{}", fix.unwrap_or_default()));
         }
     }
     if found.problems.is_empty() {
@@ -110,13 +110,13 @@ pub(super) async fn lacking(
 ) -> Result<Vec<&'static str>, Failure> {
     let mut lacking = Vec::new();
     for privilege in needed {
-        let question = match *privilege {
+        let query = match *privilege {
             "SELECT" => format!("SELECT 1 FROM {table} LIMIT 0"),
             "INSERT" => format!("INSERT INTO {table} (consumer_group) SELECT '' FROM DUAL WHERE 1 = 0"),
             "DELETE" => format!("DELETE FROM {table} WHERE 1 = 0"),
             _ => format!("UPDATE {table} SET consumer_group = consumer_group WHERE 1 = 0"),
         };
-        match connection.execute(&*question).await {
+        match connection.execute(&*query).await {
             Ok(_) => {}
             Err(error) => match classify::number(&error) {
                 Some(1142 | 1143 | 1044) => lacking.push(*privilege),

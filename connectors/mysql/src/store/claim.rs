@@ -16,9 +16,9 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 use uuid::Uuid;
 
+use super::control_transaction::ControlTransaction;
 use super::names::literal;
-use super::own_transaction::OwnTransaction;
-use super::places::{CHUNK, by_topic, in_order, list, maybe_text, place, table, text};
+use super::partition_lists::{CHUNK, by_partition, by_topic, list, maybe_text, place, table, text};
 use super::{Mysql, classify, frozen_sessions};
 
 /// The columns that are read from a locked offset row.
@@ -30,8 +30,8 @@ pub(super) async fn claim(
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<Vec<Claim>, Failure> {
-    store.same_group(&identity.group)?;
-    let mut control = store.control().await?;
+    store.check_same_group(&identity.group)?;
+    let mut control = store.begin_control().await?;
     let absent = absent(store, &mut control, identity, wanted).await?;
     let locked = lock_free(store, &mut control, identity, wanted).await?;
     finish(store, control, identity, wanted, absent, locked).await
@@ -44,13 +44,17 @@ pub(super) async fn claim_waiting(
     wanted: &Wanted,
     end_frozen: bool,
 ) -> Result<Claim, Failure> {
-    store.same_group(&identity.group)?;
+    store.check_same_group(&identity.group)?;
     if end_frozen {
-        frozen_sessions::look(store, std::slice::from_ref(&wanted.place), frozen_sessions::FROZEN_AFTER)
-            .await;
+        frozen_sessions::terminate_frozen(
+            store,
+            std::slice::from_ref(&wanted.place),
+            frozen_sessions::FROZEN_AFTER,
+        )
+        .await;
     }
     let wanted = std::slice::from_ref(wanted);
-    let mut control = store.control().await?;
+    let mut control = store.begin_control().await?;
     let absent = absent(store, &mut control, identity, wanted).await?;
     let locked = match lock_one(store, &mut control, identity, &wanted[0].place).await {
         Ok(locked) => locked,
@@ -67,20 +71,20 @@ pub(super) async fn claim_waiting(
 /// Checks the locked rows, raises the fences of those that can be claimed, and commits.
 async fn finish(
     store: &Mysql,
-    mut control: OwnTransaction,
+    mut control: ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
     absent: HashMap<TopicPartition, Claim>,
     locked: HashMap<TopicPartition, Locked>,
 ) -> Result<Vec<Claim>, Failure> {
-    let (claims, raises) = claim_rules::claims(identity, wanted, absent, locked);
-    if raises.is_empty() {
+    let (claims, new_fences) = claim_rules::claims(identity, wanted, absent, locked);
+    if new_fences.is_empty() {
         control.rollback().await?.close().await;
         return Ok(claims);
     }
-    raise(store, &mut control, identity, &raises).await?;
+    write_fences(store, &mut control, identity, &new_fences).await?;
     control.commit().await?.close().await;
-    store.over(raises.iter().map(|(want, _)| &want.place));
+    store.forget_unanswered(new_fences.iter().map(|(want, _)| &want.place));
     Ok(claims)
 }
 
@@ -88,7 +92,7 @@ async fn finish(
 /// count are read in one snapshot before locking. A row that is inserted later is found by the locking query.
 async fn absent(
     store: &Mysql,
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<HashMap<TopicPartition, Claim>, Failure> {
@@ -106,7 +110,7 @@ async fn absent(
             store.names.offsets
         );
         let rows = control.sql().fetch_all(&*statement).await?;
-        let recorded = in_order(&rows, |row| {
+        let recorded = by_partition(&rows, |row| {
             let recorded: (Option<i32>, Option<String>) = (row.try_get_unchecked(2)?, maybe_text(row, 3)?);
             Ok(recorded)
         })?;
@@ -140,7 +144,7 @@ pub(super) fn token(row: &MySqlRow, index: usize) -> Result<Uuid, sqlx::Error> {
 /// statements do.
 async fn lock_free(
     store: &Mysql,
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<HashMap<TopicPartition, Locked>, Failure> {
@@ -159,7 +163,7 @@ async fn lock_free(
             literal(&identity.group)
         );
         let rows = control.sql().fetch_all(&*statement).await?;
-        locked.extend(in_order(&rows, read)?);
+        locked.extend(by_partition(&rows, read)?);
     }
     Ok(locked)
 }
@@ -167,7 +171,7 @@ async fn lock_free(
 /// Locks one row by its full primary key, and waits for the lock.
 async fn lock_one(
     store: &Mysql,
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &TopicPartition,
 ) -> Result<HashMap<TopicPartition, Locked>, sqlx::Error> {
@@ -188,21 +192,21 @@ async fn lock_one(
 /// MySQL evaluates assignments from left to right, so `owner` and `state` come after those that read them. A
 /// list of partitions is safe here: we have locked these rows, and under READ COMMITTED an UPDATE does not
 /// wait for other rows that it scans.
-async fn raise(
+async fn write_fences(
     store: &Mysql,
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
-    raises: &[(&Wanted, Fence)],
+    new_fences: &[(&Wanted, Fence)],
 ) -> Result<(), Failure> {
     let mut raised = 0;
     let blocked = format!("state = 'blocked' AND owner = {}", literal(&identity.owner));
-    for (topic, raises) in by_topic(raises, |(want, _)| &want.place) {
+    for (topic, new_fences) in by_topic(new_fences, |(want, _)| &want.place) {
         let (mut epochs, mut tokens) = (String::new(), String::new());
-        for (want, fence) in &raises {
+        for (want, fence) in &new_fences {
             let _ = write!(epochs, " WHEN {} THEN {}", want.place.partition, fence.epoch);
             let _ = write!(tokens, " WHEN {} THEN '{}'", want.place.partition, fence.token);
         }
-        let Some((first, _)) = raises.first() else { continue };
+        let Some((first, _)) = new_fences.first() else { continue };
         let statement = format!(
             "UPDATE {}
              SET owner_epoch = CASE partition_id{epochs} END,
@@ -218,7 +222,7 @@ async fn raise(
              WHERE consumer_group = {} AND topic = {topic} AND partition_id IN ({})",
             store.names.offsets,
             literal(&identity.group),
-            list(raises.iter().map(|(want, _)| want.place.partition))
+            list(new_fences.iter().map(|(want, _)| want.place.partition))
         );
         raised += sqlx::query(&statement)
             .persistent(false)
@@ -230,5 +234,5 @@ async fn raise(
             .await?
             .rows_affected();
     }
-    claim_rules::all_raised(raises.len(), raised)
+    claim_rules::all_raised(new_fences.len(), raised)
 }

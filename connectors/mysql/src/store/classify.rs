@@ -8,7 +8,7 @@ use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
 use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
 
-use super::ignored::Hidden;
+use super::ignored::IgnoredError;
 
 /// Returns the error number if the error came from the server.
 pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
@@ -21,11 +21,11 @@ pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
 }
 
 /// Classifies a borrowed error, which the caller will return or ignore.
-pub(super) fn of_reference(error: &sqlx::Error) -> Failure {
+pub(super) fn classify_borrowed(error: &sqlx::Error) -> Failure {
     match error {
         sqlx::Error::Database(error) => match error.try_downcast_ref::<MySqlDatabaseError>() {
-            Some(error) => answered(error),
-            None => match error.try_downcast_ref::<Hidden>() {
+            Some(error) => classify_server_error(error),
+            None => match error.try_downcast_ref::<IgnoredError>() {
                 Some(hidden) => hidden.failure(),
                 None => Failure::new(Class::Transient, "an error from another database driver"),
             },
@@ -39,32 +39,32 @@ pub(super) fn of_reference(error: &sqlx::Error) -> Failure {
 }
 
 /// Classifies an error if it comes from the MySQL driver.
-pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
-    if let Some(hidden) = error.try_downcast_ref::<Hidden>() {
+pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
+    if let Some(hidden) = error.try_downcast_ref::<IgnoredError>() {
         return Some(hidden.failure());
     }
-    error.try_downcast_ref::<MySqlDatabaseError>().map(answered)
+    error.try_downcast_ref::<MySqlDatabaseError>().map(classify_server_error)
 }
 
 /// Classifies an error that the server sent.
-fn answered(error: &MySqlDatabaseError) -> Failure {
-    judged(error.number(), error.code().unwrap_or_default(), error.message())
+fn classify_server_error(error: &MySqlDatabaseError) -> Failure {
+    classify_error(error.number(), error.code().unwrap_or_default(), error.message())
 }
 
-pub(super) fn judged(number: u16, state: &str, words: &str) -> Failure {
-    let (class, suspicion) = class(number, state, words);
-    let place = Place::of(words);
-    let told = match condition(number, state) {
-        Some(condition) => place.describe(condition),
-        None if is_known(number) => words.to_owned(),
-        None => words.split(['\'', '"', '`']).next().unwrap_or_default().trim_end().to_owned(),
+pub(super) fn classify_error(number: u16, state: &str, text: &str) -> Failure {
+    let (class, suspicion) = class(number, state, text);
+    let location = ErrorLocation::parse(text);
+    let message = match condition(number, state) {
+        Some(condition) => location.describe(condition),
+        None if is_known(number) => text.to_owned(),
+        None => text.split(['\'', '"', '`']).next().unwrap_or_default().trim_end().to_owned(),
     };
-    let mut failure = Failure::new(class, format!("{told} (error {number}){}", remedy(number)));
+    let mut failure = Failure::new(class, format!("{message} (error {number}){}", fix(number)));
     failure.source = Some(Box::new(oncesink_engine::FailureCause::ErrorNumber(number)));
     failure.sql_state = (!state.is_empty()).then(|| state.to_owned());
     failure.session_alive = !ends_the_session(number);
     if class == Class::BadRecord {
-        let Place { table, column, constraint } = place;
+        let ErrorLocation { table, column, constraint } = location;
         // Report a violated constraint in place of a column, so that dead letters can be grouped by it.
         let column = column.or(constraint);
         failure.data = Some(Box::new(DataError { reason: reason(number, state), table, column }));
@@ -93,7 +93,7 @@ fn is_raised(number: u16, state: &str) -> bool {
 }
 
 /// Returns the class of an error, and what a record may have to do with it if its cause is not known.
-fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
+fn class(number: u16, state: &str, text: &str) -> (Class, Option<Suspicion>) {
     if is_raised(number, state) {
         return (Class::BadRecord, None);
     }
@@ -130,7 +130,7 @@ fn class(number: u16, state: &str, words: &str) -> (Class, Option<Suspicion>) {
         | 4031 => Class::Transient,
         // The server is read-only or offline. Another server in the URL may work, or this one later.
         1792 | 1836 | 3032 => Class::WrongServer,
-        1290 if words.contains("read-only") || words.contains("read_only") => Class::WrongServer,
+        1290 if text.contains("read-only") || text.contains("read_only") => Class::WrongServer,
         // The statement timed out or was interrupted.
         1317 | 1907 | 1969 | 3024 => Class::Timeout,
         // A lock was not granted, a privilege is missing, or a table or tablespace has a problem.
@@ -304,7 +304,7 @@ fn is_known(number: u16) -> bool {
 }
 
 /// Returns the fix for an error whose own message does not suggest one.
-fn remedy(number: u16) -> &'static str {
+fn fix(number: u16) -> &'static str {
     match number {
         1399 | 1400 => {
             ". A statement must not end the sink's transaction with COMMIT, ROLLBACK or DDL, not even in a \
@@ -337,52 +337,52 @@ const OF_INDEXES: [&str; 5] = [
 
 /// The table, column and constraint that a server error refers to.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Place {
+struct ErrorLocation {
     table: Option<String>,
     column: Option<String>,
     constraint: Option<String>,
 }
 
-impl Place {
+impl ErrorLocation {
     /// Parses the location from the server's message. A quoted value comes before the location, so the last
     /// match is used. A message in any other form gives an empty location.
-    fn of(words: &str) -> Self {
-        if let Some((_, rest)) = words.rsplit_once(" for column ")
+    fn parse(text: &str) -> Self {
+        if let Some((_, rest)) = text.rsplit_once(" for column ")
             && let Some((names, _)) = rest.rsplit_once(" at row ")
         {
             return Self::column(names);
         }
         if let Some(names) =
-            words.strip_prefix("Column ").and_then(|rest| rest.strip_suffix(" cannot be null"))
+            text.strip_prefix("Column ").and_then(|rest| rest.strip_suffix(" cannot be null"))
         {
             return Self::column(names);
         }
         if let Some(names) =
-            words.strip_prefix("Field ").and_then(|rest| rest.strip_suffix(" doesn't have a default value"))
+            text.strip_prefix("Field ").and_then(|rest| rest.strip_suffix(" doesn't have a default value"))
         {
             return Self::column(names);
         }
-        if let Some((_, rest)) = words.rsplit_once(" for key ") {
+        if let Some((_, rest)) = text.rsplit_once(" for key ") {
             return Self::key(rest);
         }
-        if let Some((_, rest)) = words.split_once("a foreign key constraint fails (")
+        if let Some((_, rest)) = text.split_once("a foreign key constraint fails (")
             && let Some((table, rest)) = rest.split_once(", CONSTRAINT ")
         {
             let constraint = rest.split_once(" FOREIGN KEY").map(|(name, _)| unquoted(name));
             return Self { table: Self::dotted(table), column: None, constraint };
         }
         if let Some((name, rest)) =
-            words.strip_prefix("CONSTRAINT ").and_then(|rest| rest.split_once(" failed for "))
+            text.strip_prefix("CONSTRAINT ").and_then(|rest| rest.split_once(" failed for "))
         {
             return Self { table: Self::dotted(rest), column: None, constraint: Some(unquoted(name)) };
         }
         if let Some(name) =
-            words.strip_prefix("Check constraint ").and_then(|rest| rest.strip_suffix(" is violated."))
+            text.strip_prefix("Check constraint ").and_then(|rest| rest.strip_suffix(" is violated."))
         {
             return Self { constraint: Some(unquoted(name)), ..Self::default() };
         }
-        if OF_INDEXES.iter().any(|begin| words.starts_with(begin))
-            && let Some((_, rest)) = words.split_once(" index '")
+        if OF_INDEXES.iter().any(|begin| text.starts_with(begin))
+            && let Some((_, rest)) = text.split_once(" index '")
         {
             let constraint = rest.split_once('\'').map(|(name, _)| name.to_owned());
             return Self { constraint, ..Self::default() };

@@ -27,7 +27,7 @@ pub(super) fn room(tx: &Tx) -> DeadLetterLimit {
 }
 
 /// Stores dead letters, using statements of bounded size.
-pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let packet = tx.server().max_allowed_packet;
     let table = tx.names.shown(bookkeeping::DEAD_LETTERS);
     let mut rest = letters;
@@ -95,11 +95,11 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
         .rows_affected();
     // The server counts 1 for each inserted row and 2 for each updated row.
     if kept < letters.len() as u64 {
-        let told = format!(
+        let message = format!(
             "{table}: stored only {kept} of {} dead letters; check whether a trigger on it drops rows",
             letters.len()
         );
-        return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, told) });
+        return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, message) });
     }
     Ok(())
 }

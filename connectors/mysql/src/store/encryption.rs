@@ -95,10 +95,10 @@ pub(super) async fn over_socket(options: &MySqlConnectOptions) -> Option<&'stati
         stream.set_read_timeout(Some(GREETING_MAX)).ok()?;
         greeting(&mut stream)
     });
-    way_past_socket(&look.await.ok()??, is_disabled)
+    socket_fix(&look.await.ok()??, is_disabled)
 }
 
-fn way_past_socket(greeting: &[u8], is_disabled: bool) -> Option<&'static str> {
+fn socket_fix(greeting: &[u8], is_disabled: bool) -> Option<&'static str> {
     let is_mariadb = greeting.windows(7).any(|part| part == b"MariaDB");
     match flags(greeting)? & CAN_TLS != 0 {
         _ if is_mariadb => None,
@@ -181,7 +181,7 @@ mod tests {
         let helps = |version: &str, flags: u16, is_disabled| {
             let mut greeting = format!("\n{version}\0\u{1}\0\0\0abcdefgh\0").into_bytes();
             greeting.extend(flags.to_le_bytes());
-            way_past_socket(&greeting, is_disabled).map(|way| &way[..10])
+            socket_fix(&greeting, is_disabled).map(|way| &way[..10])
         };
         assert_eq!(helps("8.4.2", CAN_TLS, true), Some("Remove ssl"));
         assert_eq!(helps("8.4.2", CAN_TLS, false), None, "it was sent by TLS, and is wrong");

@@ -19,8 +19,8 @@ use tracing::{debug, warn};
 use super::Mysql;
 use super::classify;
 use super::names::literal;
-use super::places::maybe_text;
-use super::session::{Session, SessionId, names_begin};
+use super::partition_lists::maybe_text;
+use super::session::{Session, SessionId, lock_name_prefix};
 
 /// A transaction that blocks a claim is considered frozen once it has been seen to lock the row for this
 /// long. This applies only after the framework has decided that the claim has waited long enough.
@@ -36,21 +36,21 @@ pub(super) fn mark(id: &SessionId, unique: &str) -> String {
 
 /// For each partition, the open transaction that was last seen locking its row, and when it was first seen.
 #[derive(Default)]
-pub(super) struct Suspects(Mutex<HashMap<TopicPartition, (String, Instant)>>);
+pub(super) struct RowLockHolders(Mutex<HashMap<TopicPartition, (String, Instant)>>);
 
-impl Suspects {
+impl RowLockHolders {
     /// Records the transaction that locks a row now. Returns whether the same one has locked it for at least
     /// `age`.
-    fn has_long(&self, place: &TopicPartition, holder: Option<&str>, age: Duration) -> bool {
-        let mut suspects = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+    fn has_held_for(&self, place: &TopicPartition, holder: Option<&str>, age: Duration) -> bool {
+        let mut lock_holders = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(holder) = holder else {
-            suspects.remove(place);
+            lock_holders.remove(place);
             return false;
         };
-        match suspects.get(place) {
+        match lock_holders.get(place) {
             Some((known, since)) if known == holder => since.elapsed() >= age,
             _ => {
-                suspects.insert(place.clone(), (holder.to_owned(), Instant::now()));
+                lock_holders.insert(place.clone(), (holder.to_owned(), Instant::now()));
                 false
             }
         }
@@ -59,7 +59,7 @@ impl Suspects {
 
 /// Terminates our own sessions that have been seen to lock these rows for at least `age`. A failure is only
 /// logged.
-pub(super) async fn look(store: &Mysql, places: &[TopicPartition], age: Duration) {
+pub(super) async fn terminate_frozen(store: &Mysql, places: &[TopicPartition], age: Duration) {
     if let Err(failure) = end_holders(store, places, age).await {
         debug!(%failure, "cannot check for sessions that lock an offset row");
     }
@@ -69,7 +69,7 @@ async fn end_holders(store: &Mysql, places: &[TopicPartition], age: Duration) ->
     let mut session = store.session().await?;
     for place in places {
         let holder = uncommitted(&mut session, store, place).await?;
-        if store.suspects.has_long(place, holder.as_deref(), age)
+        if store.lock_holders.has_held_for(place, holder.as_deref(), age)
             && let Some((name, _)) = holder.as_deref().and_then(|holder| holder.split_once(MARK))
             && end(store, &mut session, name).await?
         {
@@ -86,7 +86,7 @@ async fn uncommitted(
     store: &Mysql,
     place: &TopicPartition,
 ) -> Result<Option<String>, Failure> {
-    let question = format!(
+    let query = format!(
         "SELECT holder FROM {} WHERE consumer_group = {} AND topic = {} AND partition_id = {}",
         store.names.offsets,
         literal(store.group()),
@@ -94,7 +94,7 @@ async fn uncommitted(
         place.partition
     );
     let text = format!(
-        "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; START TRANSACTION; {question}; COMMIT; START TRANSACTION; {question}; COMMIT"
+        "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; START TRANSACTION; {query}; COMMIT; START TRANSACTION; {query}; COMMIT"
     );
     let rows = session.connection.fetch_all(&*text).await?;
     let [seen, committed] = rows.as_slice() else { return Ok(None) };
@@ -105,7 +105,7 @@ async fn uncommitted(
 /// Terminates the session with this name. Returns whether it existed.
 async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, Failure> {
     // Validate the name, because it goes into a statement and comes from a row that others can write.
-    let ours = name.strip_prefix(&names_begin(store.group()));
+    let ours = name.strip_prefix(&lock_name_prefix(store.group()));
     if !ours.is_some_and(|rest| rest.len() == 32 && rest.bytes().all(|byte| byte.is_ascii_hexdigit())) {
         return Ok(false);
     }
@@ -113,7 +113,7 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
     let Some(number): Option<u64> = row.try_get_unchecked(0)? else { return Ok(false) };
     match session.connection.execute(&*format!("KILL {number}")).await {
         Ok(_) => {
-            store.count_ended();
+            store.count_terminated();
             Ok(true)
         }
         // The session has already ended, or belongs to another account.
@@ -137,23 +137,23 @@ mod tests {
 
     #[test]
     fn only_one_transaction_that_stays_is_taken_for_frozen() {
-        let suspects = Suspects::default();
+        let lock_holders = RowLockHolders::default();
         let place = TopicPartition::new("t", 0);
-        assert!(!suspects.has_long(&place, Some("a#1"), FROZEN_AFTER));
-        assert!(!suspects.has_long(&place, Some("a#1"), FROZEN_AFTER), "too early");
+        assert!(!lock_holders.has_held_for(&place, Some("a#1"), FROZEN_AFTER));
+        assert!(!lock_holders.has_held_for(&place, Some("a#1"), FROZEN_AFTER), "too early");
         let earlier = Instant::now().checked_sub(FROZEN_AFTER).unwrap();
         let age = |holder: &str| {
-            suspects.0.lock().unwrap().insert(place.clone(), (holder.to_owned(), earlier));
+            lock_holders.0.lock().unwrap().insert(place.clone(), (holder.to_owned(), earlier));
         };
         age("a#1");
         assert!(
-            !suspects.has_long(&place, Some("a#2"), FROZEN_AFTER),
+            !lock_holders.has_held_for(&place, Some("a#2"), FROZEN_AFTER),
             "another transaction of the same session"
         );
         age("a#2");
-        assert!(!suspects.has_long(&place, None, FROZEN_AFTER));
-        assert!(!suspects.has_long(&place, Some("a#2"), FROZEN_AFTER), "free in between");
+        assert!(!lock_holders.has_held_for(&place, None, FROZEN_AFTER));
+        assert!(!lock_holders.has_held_for(&place, Some("a#2"), FROZEN_AFTER), "free in between");
         age("a#2");
-        assert!(suspects.has_long(&place, Some("a#2"), FROZEN_AFTER));
+        assert!(lock_holders.has_held_for(&place, Some("a#2"), FROZEN_AFTER));
     }
 }

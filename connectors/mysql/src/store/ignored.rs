@@ -36,7 +36,7 @@ pub(crate) fn may_hide(sql: &str) -> bool {
 }
 
 /// Raises the warning limit before a statement with IGNORE. MySQL denies this to most accounts with
-/// error 1227. The default then applies, and [`look`] detects lost warnings by their count.
+/// error 1227. The default then applies, and [`check_warnings`] detects lost warnings by their count.
 pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
     match connection.execute(KEEP_ALL).await {
         Err(error) if classify::number(&error) != Some(1227) => Err(error),
@@ -46,15 +46,14 @@ pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<()
 
 /// Returns the first hidden error of the last statement, other than a duplicate key. Lost warnings are an
 /// error too.
-pub(super) async fn look(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
+pub(super) async fn check_warnings(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
     let rows = connection.fetch_all("SHOW COUNT(*) WARNINGS; SHOW WARNINGS").await?;
     let Some((count, warnings)) = rows.split_first() else { return Err(sqlx::Error::RowNotFound) };
     for warning in warnings {
-        let (level, number, words): (String, String, String) =
+        let (level, number, text): (String, String, String) =
             (warning.try_get_unchecked(0)?, warning.try_get_unchecked(1)?, warning.try_get_unchecked(2)?);
         // A note would not have been an error without IGNORE either.
-        if let Some(hidden) = number.parse().ok().filter(|_| level != "Note").and_then(|n| hidden(n, &words))
-        {
+        if let Some(hidden) = number.parse().ok().filter(|_| level != "Note").and_then(|n| hidden(n, &text)) {
             return Err(sqlx::Error::Database(Box::new(hidden)));
         }
     }
@@ -64,32 +63,32 @@ pub(super) async fn look(connection: &mut MySqlConnection) -> Result<(), sqlx::E
     }
     let message = "a statement with IGNORE raised more warnings than the server keeps".to_owned();
     let data = DataError { reason: Reason::ServerData, table: None, column: None };
-    Err(sqlx::Error::Database(Box::new(Hidden { message, data, lacks_partition: false })))
+    Err(sqlx::Error::Database(Box::new(IgnoredError { message, data, lacks_partition: false })))
 }
 
-fn hidden(number: u16, words: &str) -> Option<Hidden> {
+fn hidden(number: u16, text: &str) -> Option<IgnoredError> {
     // A row is also lost if it fails a view's condition or if its table has no partition for it.
     let is_lost = classify::is_data(number) || matches!(number, 1369 | 1526 | 1591);
     if !is_lost || matches!(number, 1062 | 1169 | 1586) {
         return None;
     }
     let lacks_partition = matches!(number, 1526 | 1591);
-    let failure = classify::judged(number, "", words);
+    let failure = classify::classify_error(number, "", text);
     let message = format!("IGNORE would have hidden this: {}", failure.message);
     let data = DataError { reason: Reason::ServerData, table: None, column: None };
-    Some(Hidden { message, data: failure.data.map_or(data, |data| *data), lacks_partition })
+    Some(IgnoredError { message, data: failure.data.map_or(data, |data| *data), lacks_partition })
 }
 
 /// A warning that would have been an error without IGNORE. The message is our own, because the server's
 /// quotes values.
 #[derive(Debug)]
-pub(super) struct Hidden {
+pub(super) struct IgnoredError {
     message: String,
     data: DataError,
     lacks_partition: bool,
 }
 
-impl Hidden {
+impl IgnoredError {
     pub(super) fn failure(&self) -> Failure {
         let mut failure = Failure::new(Class::BadRecord, self.message.clone());
         failure.session_alive = true;
@@ -102,15 +101,15 @@ impl Hidden {
     }
 }
 
-impl fmt::Display for Hidden {
+impl fmt::Display for IgnoredError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }
 }
 
-impl Error for Hidden {}
+impl Error for IgnoredError {}
 
-impl DatabaseError for Hidden {
+impl DatabaseError for IgnoredError {
     fn message(&self) -> &str {
         &self.message
     }

@@ -3,16 +3,16 @@
 use async_trait::async_trait;
 use oncesink_engine::tables::Alteration;
 use oncesink_engine::{Class, Failure, FailureCause};
-use oncesink_sql::offsets::managed::Alters;
+use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::table_id;
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{self, FEWER_COLUMNS};
 use sqlx::{Executor, Row};
 
 use super::classify;
+use super::control_transaction::ControlTransaction;
 use super::names::literal;
-use super::own_transaction::OwnTransaction;
-use super::row_size::Server;
+use super::row_size::RowSizeRules;
 use super::tables::DIALECT;
 
 // These are error numbers of the server.
@@ -21,7 +21,7 @@ const ACCESS_DENIED: u16 = 1142;
 const NO_SUCH_TABLE: u16 = 1146;
 
 #[async_trait]
-impl Alters for OwnTransaction {
+impl DdlTransaction for ControlTransaction {
     /// A server without named locks is accepted. The second of two identical statements then fails, which has
     /// the same effect.
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {
@@ -68,7 +68,7 @@ impl Alters for OwnTransaction {
     }
 }
 
-impl OwnTransaction {
+impl ControlTransaction {
     /// Returns the reason and the fix if the server would refuse the table because of its row size.
     async fn too_wide(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
         let settings = "SELECT CAST(@@innodb_strict_mode AS SIGNED), CAST(@@innodb_page_size AS SIGNED), \
@@ -78,7 +78,7 @@ impl OwnTransaction {
         if number(0)? == 0 {
             return Ok(None);
         }
-        let server = Server {
+        let server = RowSizeRules {
             page_size: usize::try_from(number(1)?).unwrap_or(usize::MAX),
             is_mariadb: number(2)? != 0,
         };

@@ -22,8 +22,8 @@ pub use server::Server;
 mod session;
 pub use session::{Session, SessionId};
 
+mod control_transaction;
 mod outbox;
-mod own_transaction;
 mod row_size;
 
 mod sql;
@@ -36,7 +36,7 @@ mod claim;
 mod dead_letters;
 mod frozen_sessions;
 pub(crate) mod ignored;
-mod places;
+mod partition_lists;
 mod seen;
 
 mod settle;
@@ -61,20 +61,20 @@ use oncesink_engine::store::{
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
-use oncesink_sql::hosts::Writable;
-use oncesink_sql::offsets::Names;
+use oncesink_sql::hosts::CurrentPrimary;
+use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
-use self::frozen_sessions::Suspects;
-use self::own_transaction::OwnTransaction;
+use self::control_transaction::ControlTransaction;
+use self::frozen_sessions::RowLockHolders;
 
 /// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {
     config: MysqlConfig,
     timeouts: Timeouts,
-    names: Arc<Names>,
-    writable: Writable,
+    names: Arc<OwnTableNames>,
+    primary: CurrentPrimary,
     group: Arc<str>,
     who: Arc<str>,
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
@@ -83,17 +83,17 @@ pub struct Mysql {
     /// The sessions that sent COMMIT and got no reply, with their partitions. A settlement terminates them
     /// first.
     unanswered: Mutex<HashMap<SessionId, Vec<TopicPartition>>>,
-    suspects: Suspects,
+    lock_holders: RowLockHolders,
     sessions_ended: AtomicU64,
     /// Set once a rollback could not undo a write to a non-transactional table. No transaction is begun after
     /// that.
-    left_behind: AtomicBool,
+    incomplete_rollback: AtomicBool,
 }
 
 /// Registers the MySQL error classifier. Call it before running a query without a store.
 #[doc(hidden)]
-pub fn know_errors() {
-    translate_errors_of("mysql", classify::translated);
+pub fn register_error_classifier() {
+    translate_errors_of("mysql", classify::classify_driver_error);
 }
 
 impl Mysql {
@@ -102,7 +102,7 @@ impl Mysql {
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: MysqlConfig, group: &str) -> Result<Self, Failure> {
-        know_errors();
+        register_error_classifier();
         bookkeeping::check_group(group)?;
         // Validate the URL now. The connection options are built again for each connection.
         let servers = url::servers(&config)?;
@@ -112,14 +112,14 @@ impl Mysql {
             timeouts: config.timeouts,
             config,
             names: Arc::new(names),
-            writable: Writable::default(),
+            primary: CurrentPrimary::default(),
             group: group.into(),
             who: format!("oncesink {group}").into(),
             spare: Mutex::new(None),
             unanswered: Mutex::new(HashMap::new()),
-            suspects: Suspects::default(),
+            lock_holders: RowLockHolders::default(),
             sessions_ended: AtomicU64::new(0),
-            left_behind: AtomicBool::new(false),
+            incomplete_rollback: AtomicBool::new(false),
         })
     }
 
@@ -140,7 +140,7 @@ impl Mysql {
         self.names.display()
     }
 
-    fn count_ended(&self) {
+    fn count_terminated(&self) {
         self.sessions_ended.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -149,7 +149,7 @@ impl Mysql {
     }
 
     /// Checks that `group` is this store's consumer group, whose name its sessions carry.
-    fn same_group(&self, group: &str) -> Result<(), Failure> {
+    fn check_same_group(&self, group: &str) -> Result<(), Failure> {
         bookkeeping::same_group(&self.group, group)
     }
 
@@ -158,12 +158,12 @@ impl Mysql {
         let connect = |server, options| async move {
             session::connect(server, &options, &self.timeouts, &self.group).await
         };
-        self.writable.find(url::servers(&self.config)?, connect).await
+        self.primary.find(url::servers(&self.config)?, connect).await
     }
 
     /// Returns whether a session is on the current primary.
     fn is_current(&self, session: &Session) -> bool {
-        self.writable.is(session.server.place_in_url)
+        self.primary.is(session.server.host_index)
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
@@ -172,28 +172,28 @@ impl Mysql {
     }
 
     /// Begins a control transaction on a new session.
-    async fn control(&self) -> Result<OwnTransaction, Failure> {
-        OwnTransaction::begin(self.session().await?, Arc::clone(&self.names)).await
+    async fn begin_control(&self) -> Result<ControlTransaction, Failure> {
+        ControlTransaction::begin(self.session().await?, Arc::clone(&self.names)).await
     }
 
     /// Begins a control transaction on the spare session, or on a new one if that no longer works.
-    async fn light(&self) -> Result<OwnTransaction, Failure> {
+    async fn begin_on_spare(&self) -> Result<ControlTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(session) = spare.filter(|session| self.is_current(session))
-            && let Ok(control) = OwnTransaction::begin(session, Arc::clone(&self.names)).await
+            && let Ok(control) = ControlTransaction::begin(session, Arc::clone(&self.names)).await
         {
             return Ok(control);
         }
-        self.control().await
+        self.begin_control().await
     }
 
     /// Keeps a session as the spare for the next short query.
-    fn keep(&self, session: Session) {
+    fn keep_spare(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 
     /// Records that COMMIT is about to be sent for this transaction.
-    fn sent(&self, tx: &Tx) {
+    fn record_commit_sent(&self, tx: &Tx) {
         let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
         unanswered.insert(tx.session_id(), tx.places.clone());
     }
@@ -212,7 +212,7 @@ impl Mysql {
 
     /// Forgets the unanswered commits of these partitions. We have just locked their rows, so those
     /// transactions have ended.
-    fn over<'a>(&self, places: impl Iterator<Item = &'a TopicPartition>) {
+    fn forget_unanswered<'a>(&self, places: impl Iterator<Item = &'a TopicPartition>) {
         let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
         for place in places {
             unanswered.retain(|_, moved| !moved.contains(place));
@@ -255,7 +255,7 @@ impl Store for Mysql {
     }
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
-        self.same_group(&identity.group)?;
+        self.check_same_group(&identity.group)?;
         offsets::register(self, &identity.cluster_id, starts).await
     }
 
@@ -273,12 +273,12 @@ impl Store for Mysql {
     }
 
     async fn rested(&self, mut session: Session) -> Option<Session> {
-        (self.is_current(&session) && session.is_there().await).then_some(session)
+        (self.is_current(&session) && session.is_alive().await).then_some(session)
     }
 
     async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-        if self.left_behind.load(Ordering::Relaxed) {
-            return Err(tx::left_behind());
+        if self.incomplete_rollback.load(Ordering::Relaxed) {
+            return Err(tx::incomplete_rollback());
         }
         tx::begin(session, Arc::clone(&self.names), &self.timeouts, statements).await
     }
@@ -288,7 +288,7 @@ impl Store for Mysql {
     }
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        dead_letters::keep(tx, &self.group, letters).await
+        dead_letters::store(tx, &self.group, letters).await
     }
 
     fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
@@ -296,7 +296,7 @@ impl Store for Mysql {
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::seen::SqlSeen(self)))
+        Some(Box::new(offsets::seen::SqlInbox(self)))
     }
 
     fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
@@ -309,7 +309,7 @@ impl Store for Mysql {
 
     async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
         let id = tx.session_id();
-        self.sent(&tx);
+        self.record_commit_sent(&tx);
         let answer = tx::commit(tx).await;
         if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
             self.answered(&id);
@@ -318,7 +318,7 @@ impl Store for Mysql {
     }
 
     async fn rollback(&self, tx: Tx) -> Option<Session> {
-        tx::rollback(tx, &self.left_behind).await
+        tx::rollback(tx, &self.incomplete_rollback).await
     }
 
     async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {

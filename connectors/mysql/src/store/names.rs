@@ -4,7 +4,7 @@
 //! truncate it.
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 
 use super::tables::DIALECT;
 
@@ -31,7 +31,7 @@ pub(super) fn literal(text: &str) -> String {
 }
 
 /// Parses `database.table`, or a `table` in the database of the URL.
-pub(super) fn parse(offsets: Option<&str>, of_url: Option<&str>) -> Result<Names, Failure> {
+pub(super) fn parse(offsets: Option<&str>, of_url: Option<&str>) -> Result<OwnTableNames, Failure> {
     let text = offsets.unwrap_or(DEFAULT_OFFSETS);
     let (database, table) = match text.split_once('.') {
         Some((database, table)) => (Some(database), table),
@@ -50,7 +50,7 @@ pub(super) fn parse(offsets: Option<&str>, of_url: Option<&str>) -> Result<Names
             )));
         }
     }
-    Ok(Names::new(&DIALECT, database, table))
+    Ok(OwnTableNames::new(&DIALECT, database, table))
 }
 
 #[cfg(test)]

@@ -6,8 +6,10 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
 use oncesink_engine::relay::{Entry, Event, Page};
-use oncesink_sql::offsets::{Names, Row};
-use oncesink_sql::outbox::{Column, Described, OutboxStore, Table, TriggerCopy, Words};
+use oncesink_sql::offsets::{OwnTableNames, ResultRow};
+use oncesink_sql::outbox::{
+    OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerCopy,
+};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row as _};
 use uuid::Uuid;
@@ -40,7 +42,7 @@ const PARTITIONS: &str = "
 
 #[async_trait]
 impl OutboxStore for Mysql {
-    const WORDS: Words = Words {
+    const TEMPLATES: OutboxTemplates = OutboxTemplates {
         kind: "mysql",
         templates: [
             include_str!("../../migrations/relays.sql"),
@@ -55,11 +57,11 @@ impl OutboxStore for Mysql {
         renumber: "UPDATE @table@ AS o JOIN @numbers@ AS n ON o.@position@ = n.old SET o.@position@ = n.new",
     };
 
-    fn names(tx: &Tx) -> Arc<Names> {
+    fn names(tx: &Tx) -> Arc<OwnTableNames> {
         Arc::clone(&tx.names)
     }
 
-    async fn ask(tx: &mut Tx, sql: &str) -> Result<Vec<Row>, Failure> {
+    async fn query(tx: &mut Tx, sql: &str) -> Result<Vec<ResultRow>, Failure> {
         Ok(tx.connection().fetch_all(sql).await?.iter().map(row).collect::<Result<_, _>>()?)
     }
 
@@ -67,11 +69,14 @@ impl OutboxStore for Mysql {
         Ok(check::quoted(&tx.server().account))
     }
 
-    async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<Described, Failure> {
+    async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<OutboxDescription, Failure> {
         let columns = sqlx::query(COLUMNS).bind(schema).bind(table).bind(schema).bind(table);
         let columns =
             columns.fetch_all(tx.connection()).await?.iter().map(column).collect::<Result<_, _>>()?;
-        let blind = match tx.connection().execute("SELECT count(*) FROM information_schema.INNODB_TRX").await
+        let hidden_writers = match tx
+            .connection()
+            .execute("SELECT count(*) FROM information_schema.INNODB_TRX")
+            .await
         {
             Ok(_) => None,
             Err(error) if classify::number(&error) == Some(1227) => Some(format!(
@@ -88,12 +93,12 @@ impl OutboxStore for Mysql {
             .await?
             .try_get_unchecked(0)?;
         let partitions = sqlx::query(PARTITIONS).bind(schema).bind(table).fetch_one(tx.connection()).await?;
-        Ok(Described {
+        Ok(OutboxDescription {
             is_partitioned: partitions.try_get_unchecked::<i64, _>(0)? > 0,
             referrer,
             columns,
-            flaw: storage_of(tx, schema, table).await?.problem(schema, table),
-            blind,
+            problem: storage_of(tx, schema, table).await?.problem(schema, table),
+            hidden_writers,
         })
     }
 
@@ -107,7 +112,7 @@ impl OutboxStore for Mysql {
     }
 
     /// MySQL counts deleted rows only in the performance schema, which a relay's account cannot usually read.
-    async fn deleted_rows(_: &mut Tx, _: &Table) -> Result<Option<i64>, Failure> {
+    async fn deleted_rows(_: &mut Tx, _: &OutboxTable) -> Result<Option<i64>, Failure> {
         Ok(None)
     }
 
@@ -120,9 +125,9 @@ impl OutboxStore for Mysql {
         )
     }
 
-    async fn read(tx: &mut Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure> {
-        let look = table.look(&format!("FORCE INDEX ({})", table.index), floor, page.limit());
-        let mut rows = tx.connection().fetch(&*look);
+    async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut Page) -> Result<(), Failure> {
+        let poll = table.poll_query(&format!("FORCE INDEX ({})", table.index), floor, page.limit());
+        let mut rows = tx.connection().fetch(&*poll);
         while !page.overflows()
             && let Some(row) = rows.try_next().await?
         {
@@ -133,8 +138,8 @@ impl OutboxStore for Mysql {
 
     /// Deletes through the index. The optimizer prefers a table scan when most rows match, but a scan would
     /// wait for every uncommitted insert.
-    async fn delete(tx: &mut Tx, table: &Table, entries: &[Entry<'_>]) -> Result<u64, Failure> {
-        let Table { name, position, index, id, .. } = table;
+    async fn delete(tx: &mut Tx, table: &OutboxTable, entries: &[Entry<'_>]) -> Result<u64, Failure> {
+        let OutboxTable { name, position, index, id, .. } = table;
         let mut deleted = 0;
         for entries in entries.chunks(CHUNK) {
             let named = |entry: &Entry<'_>| {
@@ -153,14 +158,14 @@ impl OutboxStore for Mysql {
 
     /// `INNODB_TRX` is a cache that the server refreshes only after nobody has read it for 0.1 s. The result
     /// is known to be current only if it includes this very query.
-    async fn writers(tx: &mut Tx, _: &Table) -> Result<Option<Vec<String>>, Failure> {
-        let question = format!(
+    async fn writers(tx: &mut Tx, _: &OutboxTable) -> Result<Option<Vec<String>>, Failure> {
+        let query = format!(
             "SELECT trx_id, COALESCE(trx_query LIKE '%{}%', 0) FROM information_schema.INNODB_TRX
              WHERE trx_rows_modified > 0 OR trx_lock_structs > 0 OR trx_mysql_thread_id = CONNECTION_ID()",
             Uuid::new_v4()
         );
         let (mut writers, mut is_new) = (Vec::new(), false);
-        for row in tx.connection().fetch_all(&*question).await? {
+        for row in tx.connection().fetch_all(&*query).await? {
             match row.try_get_unchecked::<i64, _>(1)? {
                 0 => writers.push(row.try_get_unchecked(0)?),
                 _ => is_new = true,
@@ -170,7 +175,7 @@ impl OutboxStore for Mysql {
     }
 }
 
-fn column(row: &MySqlRow) -> Result<Column, sqlx::Error> {
+fn column(row: &MySqlRow) -> Result<OutboxColumn, sqlx::Error> {
     let text = |nth: usize| row.try_get_unchecked::<String, _>(nth);
     let (name, kind, is_nullable, made) = (text(0)?, text(1)?, text(2)? == "YES", text(3)?);
     let (quoted, base) = (quote(&name), kind.split(['(', ' ']).next().unwrap_or_default());
@@ -182,14 +187,14 @@ fn column(row: &MySqlRow) -> Result<Column, sqlx::Error> {
         _ => format!("CAST({quoted} AS CHAR)"),
     };
     let is_utc = base == "timestamp" || (base == "datetime" && made.contains("utc_timestamp"));
-    Ok(Column {
+    Ok(OutboxColumn {
         bytes: if is_bytes { quoted.clone() } else { text.clone() },
         from_text: if is_bytes { "UNHEX(REPLACE(@value@, '-', ''))" } else { "@value@" }.to_owned(),
         from_bytes: if is_bytes { "@value@" } else { "CONVERT(@value@ USING utf8mb4)" }.to_owned(),
         age: is_utc.then(|| format!("TIMESTAMPDIFF(MICROSECOND, {quoted}, UTC_TIMESTAMP(6)) DIV 1000")),
         is_counter: made.starts_with("auto_increment") && base.ends_with("int"),
         index: row.try_get_unchecked(4)?,
-        flaw: None,
+        problem: None,
         name,
         text,
         is_nullable,

@@ -12,12 +12,12 @@ const POINTER: usize = 20;
 
 /// The facts about a server that decide how large a row may be.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Server {
+pub(super) struct RowSizeRules {
     pub(super) is_mariadb: bool,
     pub(super) page_size: usize,
 }
 
-impl Server {
+impl RowSizeRules {
     /// Returns the size of the largest row and the limit, if the server refuses the table.
     pub(super) fn excess(self, table: &DeclaredTable, is_new: bool) -> Option<(usize, usize)> {
         let limit = (self.page_size.saturating_sub(132) / 2).min(16_383);
@@ -93,7 +93,7 @@ mod tests {
                 let columns: Vec<String> = (0..count).map(|nth| format!("c{nth} {of}")).collect();
                 let sql = format!("CREATE TABLE t ({})", columns.join(", "));
                 let table = &dry::tables(&sql, "", Target::Mysql).unwrap()[0];
-                Server { is_mariadb, page_size: 16_384 }.excess(table, is_new).is_some()
+                RowSizeRules { is_mariadb, page_size: 16_384 }.excess(table, is_new).is_some()
             };
             assert!(!is_refused(most) && is_refused(most + 1), "{of} {is_mariadb} {is_new}");
         }

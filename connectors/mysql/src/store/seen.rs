@@ -3,13 +3,13 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_sql::offsets::Names;
-use oncesink_sql::offsets::extra::Extra;
-use oncesink_sql::offsets::seen::{COLUMNS, PRIVILEGES, SeenTable, TABLE};
+use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::offsets::optional_table::OptionalTable;
+use oncesink_sql::offsets::seen::{COLUMNS, InboxTable, PRIVILEGES, TABLE};
 use sqlx::Executor;
 
+use super::control_transaction::ControlTransaction;
 use super::names::literal;
-use super::own_transaction::OwnTransaction;
 use super::storage::{Storage, storage};
 use super::tables::DIALECT;
 use super::tx::Tx;
@@ -21,8 +21,9 @@ const ROW_MAX: usize = 600;
 const CHUNK: usize = 5_000;
 
 #[async_trait]
-impl SeenTable for Mysql {
-    const SEEN: Extra = Extra { table: TABLE, template: include_str!("../../migrations/seen.sql") };
+impl InboxTable for Mysql {
+    const SEEN: OptionalTable =
+        OptionalTable { table: TABLE, template: include_str!("../../migrations/seen.sql") };
     const HEX: &'static str = "HEX(seen)";
     const LITERAL: &'static str = "X";
     const KEY: &'static str = "
@@ -49,7 +50,7 @@ impl SeenTable for Mysql {
         Ok(took)
     }
 
-    async fn unfit(control: &mut OwnTransaction) -> Result<Option<String>, Failure> {
+    async fn unfit(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
         let names = control.names();
         let stored = storage(control.sql(), &names.schema, TABLE).await?;
         if let Storage::Unfit(_) = stored {
@@ -79,7 +80,7 @@ impl SeenTable for Mysql {
     }
 }
 
-fn grant(names: &Names, privileges: &[&str], account: &str) -> String {
+fn grant(names: &OwnTableNames, privileges: &[&str], account: &str) -> String {
     let table = Mysql::SEEN.qualified(&DIALECT, names);
     format!("GRANT {} ON {table} TO {}", privileges.join(", "), check::quoted(account))
 }

@@ -20,7 +20,7 @@ pub struct Server {
     /// Whether some settings have their names from before MySQL 8, such as `tx_isolation`.
     pub(super) has_old_names: bool,
     /// The index of the server among the hosts of the URL.
-    pub(super) place_in_url: usize,
+    pub(super) host_index: usize,
 }
 
 /// The oldest supported versions.

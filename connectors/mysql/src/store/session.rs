@@ -19,7 +19,7 @@ use super::{encryption, session_settings};
 
 /// A session that has been idle for longer than this is pinged before use, because the server closes it after
 /// the idle timeout.
-const RESTED: Duration = Duration::from_secs(3);
+const PING_AFTER: Duration = Duration::from_secs(3);
 
 /// Identifies a session on the server by a lock with a random name, which the session holds for as long as it
 /// exists. Unlike a connection id, it cannot match a later session after a restart or on another server.
@@ -39,7 +39,7 @@ pub struct Session {
 }
 
 /// The first query on a new connection.
-const INTRODUCTION: &str = "SELECT VERSION(), CURRENT_USER(), @@max_allowed_packet";
+const FIRST_QUERY: &str = "SELECT VERSION(), CURRENT_USER(), @@max_allowed_packet";
 /// Reads the read-only settings. Any of them means that the server is not the primary. `sql_select_limit` is
 /// lifted first, because MySQL applies it to SHOW as well, which could hide these rows.
 const VARIABLES: &str = "SET sql_select_limit = 18446744073709551615; SHOW SESSION VARIABLES WHERE Variable_name IN
@@ -48,7 +48,7 @@ const CIPHER: &str = "SHOW SESSION STATUS LIKE 'Ssl_version'";
 
 /// Returns the prefix of the lock names of a group's sessions. A full name has 58 of the allowed 64
 /// characters.
-pub(super) fn names_begin(group: &str) -> String {
+pub(super) fn lock_name_prefix(group: &str) -> String {
     format!("oncesink/{:016x}/", fnv1a(group.as_bytes()))
 }
 
@@ -61,7 +61,7 @@ fn fnv1a(bytes: &[u8]) -> u64 {
 
 /// Opens a session and applies our settings. It rejects a read-only server.
 pub(super) async fn connect(
-    place_in_url: usize,
+    host_index: usize,
     options: &MySqlConnectOptions,
     timeouts: &Timeouts,
     group: &str,
@@ -72,8 +72,8 @@ pub(super) async fn connect(
         let connected = options.connect().await;
         drop(turn);
         match connected {
-            Ok(connection) => introduced(connection, place_in_url, options, timeouts, group).await,
-            Err(error) => Err(refused(error, options).await),
+            Ok(connection) => initialize(connection, host_index, options, timeouts, group).await,
+            Err(error) => Err(connect_failure(error, options).await),
         }
     };
     match tokio::time::timeout(timeouts.connect, connecting).await {
@@ -107,14 +107,14 @@ async fn turn(options: &MySqlConnectOptions, place: &str, patience: Duration) ->
     tokio::time::timeout(patience, turn.lock_owned()).await.ok()
 }
 
-async fn introduced(
+async fn initialize(
     mut connection: MySqlConnection,
-    place_in_url: usize,
+    host_index: usize,
     options: &MySqlConnectOptions,
     timeouts: &Timeouts,
     group: &str,
 ) -> Result<Session, Failure> {
-    let row = connection.fetch_one(INTRODUCTION).await?;
+    let row = connection.fetch_one(FIRST_QUERY).await?;
     let version: String = row.try_get_unchecked(0)?;
     let is_mariadb = server::is_mariadb(&version)?;
     let mut has_old_names = true;
@@ -149,12 +149,12 @@ async fn introduced(
         account: row.try_get_unchecked(1)?,
         encryption,
         has_old_names,
-        place_in_url,
+        host_index,
     };
     connection
         .execute(&*session_settings::statement(&server, timeouts))
         .await
-        .map_err(|error| unpinned(Failure::from(error)))?;
+        .map_err(|error| settings_failure(Failure::from(error)))?;
     session_settings::verify(&mut connection, &server, timeouts).await?;
     let id = named(&mut connection, group).await?;
     connection.execute("ROLLBACK").await?;
@@ -163,7 +163,7 @@ async fn introduced(
 
 /// Classifies a failure to apply the session settings. It is fatal unless it is transient or the server is
 /// read-only.
-fn unpinned(failure: Failure) -> Failure {
+fn settings_failure(failure: Failure) -> Failure {
     let class = match failure.class {
         Class::Transient | Class::WrongServer => failure.class,
         _ => Class::Fatal,
@@ -173,7 +173,7 @@ fn unpinned(failure: Failure) -> Failure {
 
 /// Takes the named lock that identifies the session.
 async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionId, Failure> {
-    let name = format!("{}{}", names_begin(group), Uuid::new_v4().simple());
+    let name = format!("{}{}", lock_name_prefix(group), Uuid::new_v4().simple());
     match connection.fetch_one(&*format!("SELECT GET_LOCK('{name}', 0)")).await {
         Ok(row) => {
             let taken = row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1);
@@ -188,7 +188,7 @@ const CHECK_ADDRESS: &str = "Check host and port in the target's url";
 
 /// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
 /// fatal, because retrying cannot fix it.
-async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
+async fn connect_failure(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
     let unreachable = matches!(&error, sqlx::Error::Io(_));
     if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
         && let Some(cause) = encryption::cause(&error, options).await
@@ -225,7 +225,7 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
         failure.message = format!("{}. {way}", failure.message);
         return failure;
     }
-    let remedy = match number {
+    let fix = match number {
         Some(1045 | 1698) if encryption::has_certificate(options) => {
             "Check the user and the password in the target's url, or the option password; the account may \
              also require a different certificate than the one in ssl-cert"
@@ -241,13 +241,13 @@ async fn refused(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
         None if unreachable => CHECK_ADDRESS,
         _ => return failure,
     };
-    failure.message = format!("{}. {remedy}", failure.message);
+    failure.message = format!("{}. {fix}", failure.message);
     failure
 }
 
 impl Session {
     /// Rebuilds the session after the server has confirmed the end of its transaction.
-    pub(super) fn again(connection: MySqlConnection, id: SessionId, server: Arc<Server>) -> Self {
+    pub(super) fn from_parts(connection: MySqlConnection, id: SessionId, server: Arc<Server>) -> Self {
         Self { connection, id, server, used: Instant::now() }
     }
 
@@ -262,8 +262,8 @@ impl Session {
     }
 
     /// Returns whether the session has replied recently, or replies to a ping now.
-    pub(super) async fn is_there(&mut self) -> bool {
-        if self.used.elapsed() < RESTED {
+    pub(super) async fn is_alive(&mut self) -> bool {
+        if self.used.elapsed() < PING_AFTER {
             return true;
         }
         let answers = self.connection.ping().await.is_ok();
@@ -290,8 +290,8 @@ mod tests {
 
     #[test]
     fn names_fit_and_differ_by_group() {
-        let name = format!("{}{}", names_begin(&"g".repeat(255)), Uuid::nil().simple());
+        let name = format!("{}{}", lock_name_prefix(&"g".repeat(255)), Uuid::nil().simple());
         assert_eq!(name.len(), 58);
-        assert_ne!(names_begin("a"), names_begin("b"));
+        assert_ne!(lock_name_prefix("a"), lock_name_prefix("b"));
     }
 }

@@ -17,8 +17,8 @@ use super::config::Timeouts;
 use super::server::Server;
 
 /// A session variable and the value that it must have. Some servers know it only by the name in
-/// [`Pin::other`].
-struct Pin {
+/// [`SessionVariable::other`].
+struct SessionVariable {
     name: &'static str,
     /// The name of the variable on MariaDB, if it differs.
     other: Option<&'static str>,
@@ -27,13 +27,13 @@ struct Pin {
     literal: String,
 }
 
-fn pin(name: &'static str, value: impl ToString) -> Pin {
+fn variable(name: &'static str, value: impl ToString) -> SessionVariable {
     let value = value.to_string();
-    Pin { name, other: None, literal: value.clone(), value }
+    SessionVariable { name, other: None, literal: value.clone(), value }
 }
 
-fn word(name: &'static str, value: &str) -> Pin {
-    Pin { name, other: None, literal: format!("'{value}'"), value: value.to_owned() }
+fn word(name: &'static str, value: &str) -> SessionVariable {
+    SessionVariable { name, other: None, literal: format!("'{value}'"), value: value.to_owned() }
 }
 
 /// The SQL modes that we set. They make the server strict, and none of them changes how statements are
@@ -53,39 +53,39 @@ fn seconds(duration: Duration) -> u64 {
     duration.as_millis().div_ceil(1000).max(1).try_into().unwrap_or(u64::MAX)
 }
 
-fn pins(server: &Server, timeouts: &Timeouts) -> Vec<Pin> {
-    let mut pins = vec![
-        pin("autocommit", "0"),
-        Pin { other: Some("tx_isolation"), ..word("transaction_isolation", "READ-COMMITTED") },
+fn settings(server: &Server, timeouts: &Timeouts) -> Vec<SessionVariable> {
+    let mut settings = vec![
+        variable("autocommit", "0"),
+        SessionVariable { other: Some("tx_isolation"), ..word("transaction_isolation", "READ-COMMITTED") },
         word("sql_mode", &SQL_MODE.join(",")),
         word("time_zone", "+00:00"),
         word("character_set_client", "utf8mb4"),
         word("character_set_connection", "utf8mb4"),
         word("character_set_results", "utf8mb4"),
-        pin("wait_timeout", seconds(timeouts.idle)),
-        pin("net_write_timeout", seconds(timeouts.idle)),
-        pin("innodb_lock_wait_timeout", seconds(timeouts.lock)),
-        pin("lock_wait_timeout", seconds(timeouts.lock)),
+        variable("wait_timeout", seconds(timeouts.idle)),
+        variable("net_write_timeout", seconds(timeouts.idle)),
+        variable("innodb_lock_wait_timeout", seconds(timeouts.lock)),
+        variable("lock_wait_timeout", seconds(timeouts.lock)),
         // These override server defaults that would change how a transaction ends, or would hide rows or
         // errors.
         word("completion_type", "NO_CHAIN"),
-        pin("foreign_key_checks", "1"),
-        pin("unique_checks", "1"),
-        pin("sql_safe_updates", "0"),
-        pin("sql_select_limit", u64::MAX),
+        variable("foreign_key_checks", "1"),
+        variable("unique_checks", "1"),
+        variable("sql_safe_updates", "0"),
+        variable("sql_select_limit", u64::MAX),
     ];
     if server.is_mariadb {
-        pins.push(pin("max_statement_time", seconds(timeouts.statement)));
+        settings.push(variable("max_statement_time", seconds(timeouts.statement)));
     }
-    pins
+    settings
 }
 
 /// Returns the statement that applies all settings in one round trip.
 pub(super) fn statement(server: &Server, timeouts: &Timeouts) -> String {
-    let pins = pins(server, timeouts);
-    let sets = pins.iter().map(|pin| {
-        let name = pin.other.filter(|_| server.has_old_names).unwrap_or(pin.name);
-        format!("{name} = {}", pin.literal)
+    let settings = settings(server, timeouts);
+    let sets = settings.iter().map(|variable| {
+        let name = variable.other.filter(|_| server.has_old_names).unwrap_or(variable.name);
+        format!("{name} = {}", variable.literal)
     });
     format!("SET SESSION {}", sets.collect::<Vec<_>>().join(", "))
 }
@@ -99,22 +99,22 @@ pub(super) async fn verify(
     server: &Server,
     timeouts: &Timeouts,
 ) -> Result<(), Failure> {
-    let pins = pins(server, timeouts);
-    let names = pins.iter().flat_map(|pin| [Some(pin.name), pin.other]).flatten();
+    let settings = settings(server, timeouts);
+    let names = settings.iter().flat_map(|variable| [Some(variable.name), variable.other]).flatten();
     let names: Vec<String> = names.map(|name| format!("'{name}'")).collect();
-    let question = format!("SHOW SESSION VARIABLES WHERE Variable_name IN ({})", names.join(", "));
-    let mut stands = HashMap::new();
-    for row in connection.fetch_all(&*question).await? {
+    let query = format!("SHOW SESSION VARIABLES WHERE Variable_name IN ({})", names.join(", "));
+    let mut actual = HashMap::new();
+    for row in connection.fetch_all(&*query).await? {
         let (name, value): (String, String) = (row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
-        stands.insert(name.to_ascii_lowercase(), value);
+        actual.insert(name.to_ascii_lowercase(), value);
     }
-    let problems: Vec<String> = pins
+    let problems: Vec<String> = settings
         .iter()
-        .filter_map(|pin| {
-            let stands = stands.get(pin.name).or_else(|| stands.get(pin.other?));
-            let stands = stands.map_or("unknown", String::as_str);
-            (!same(&pin.value, stands))
-                .then(|| format!("{} is {stands} and cannot be set to {}", pin.name, pin.value))
+        .filter_map(|variable| {
+            let actual = actual.get(variable.name).or_else(|| actual.get(variable.other?));
+            let actual = actual.map_or("unknown", String::as_str);
+            (!same(&variable.value, actual))
+                .then(|| format!("{} is {actual} and cannot be set to {}", variable.name, variable.value))
         })
         .collect();
     if problems.is_empty() {
@@ -129,8 +129,8 @@ pub(super) async fn verify(
 
 /// Returns whether a setting has the wanted value. The server reports switches as ON or OFF, seconds with
 /// decimals, and lists in its own order.
-fn same(wanted: &str, stands: &str) -> bool {
-    let switch = match stands {
+fn same(wanted: &str, actual: &str) -> bool {
+    let switch = match actual {
         "ON" => "1",
         "OFF" => "0",
         other => other,
@@ -138,8 +138,8 @@ fn same(wanted: &str, stands: &str) -> bool {
     if switch == wanted {
         return true;
     }
-    if let (Ok(wanted), Ok(stands)) = (wanted.parse::<f64>(), stands.parse::<f64>()) {
-        return wanted == stands;
+    if let (Ok(wanted), Ok(actual)) = (wanted.parse::<f64>(), actual.parse::<f64>()) {
+        return wanted == actual;
     }
     if wanted.contains(',') {
         let list = |text: &str| {
@@ -147,7 +147,7 @@ fn same(wanted: &str, stands: &str) -> bool {
             words.sort_unstable();
             words
         };
-        return list(wanted) == list(stands);
+        return list(wanted) == list(actual);
     }
     false
 }
@@ -158,12 +158,12 @@ mod tests {
 
     #[test]
     fn settings_read_back_are_compared_by_what_they_mean() {
-        for (wanted, stands) in
+        for (wanted, actual) in
             [("0", "OFF"), ("1", "ON"), ("30", "30.000000"), ("A,B", "B,A"), ("+00:00", "+00:00")]
         {
-            assert!(same(wanted, stands), "{wanted} {stands}");
+            assert!(same(wanted, actual), "{wanted} {actual}");
         }
-        for (wanted, stands) in [
+        for (wanted, actual) in [
             ("0", "ON"),
             ("30", "0.000000"),
             ("A,B", "A"),
@@ -171,7 +171,7 @@ mod tests {
             ("+00:00", "SYSTEM"),
             ("10", "unknown"),
         ] {
-            assert!(!same(wanted, stands), "{wanted} {stands}");
+            assert!(!same(wanted, actual), "{wanted} {actual}");
         }
     }
 

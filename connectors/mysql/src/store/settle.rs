@@ -13,13 +13,13 @@ use sqlx::{Executor, Row};
 use uuid::Uuid;
 
 use super::claim::token as token_of;
+use super::control_transaction::ControlTransaction;
 use super::names::literal;
-use super::own_transaction::OwnTransaction;
-use super::places::{CHUNK, by_topic, in_order, list, table};
+use super::partition_lists::{CHUNK, by_partition, by_topic, list, table};
 use super::{Mysql, frozen_sessions};
 
 /// How long an old session that this store does not know may lock a row before it is terminated.
-const PATIENCE: Duration = Duration::from_secs(5);
+const FROZEN_AFTER: Duration = Duration::from_secs(5);
 
 /// See [`oncesink_engine::store::Store::settle`]. It first terminates our own old session, whose statement
 /// may still be running and locking the rows. It then waits up to the lock timeout, after which the framework
@@ -28,27 +28,27 @@ pub(super) async fn settle(store: &Mysql, steps: &[Step], token: Uuid) -> Result
     for id in store.unanswered_of(steps) {
         frozen_sessions::end_session(store, &id).await.map_err(|failure| failure.context("settle"))?;
     }
-    let mut control = store.control().await?;
-    let verdicts = match shut(&mut control, store, steps, token).await {
-        Ok(verdicts) => verdicts,
+    let mut control = store.begin_control().await?;
+    let results = match fence_and_read(&mut control, store, steps, token).await {
+        Ok(results) => results,
         Err(failure) => {
             drop(control);
             if failure.class == Class::SickObject {
                 let places: Vec<TopicPartition> = steps.iter().map(|step| step.place.clone()).collect();
-                frozen_sessions::look(store, &places, PATIENCE).await;
+                frozen_sessions::terminate_frozen(store, &places, FROZEN_AFTER).await;
             }
             return Err(failure.context("settle"));
         }
     };
     control.commit().await?.close().await;
-    store.over(steps.iter().map(|step| &step.place));
-    Ok(verdicts)
+    store.forget_unanswered(steps.iter().map(|step| &step.place));
+    Ok(results)
 }
 
 /// Raises the fences that are still ours, in order, and then reads the rows. Under READ COMMITTED, the read
 /// sees everything committed so far and our own update.
-async fn shut(
-    control: &mut OwnTransaction,
+async fn fence_and_read(
+    control: &mut ControlTransaction,
     store: &Mysql,
     steps: &[Step],
     token: Uuid,
@@ -76,15 +76,15 @@ async fn shut(
     }
     let mut found = HashMap::new();
     for (topic, steps) in &lists {
-        let question = format!(
+        let query = format!(
             "SELECT topic, partition_id, owner_epoch, owner_token, last_offset
              FROM {}
              WHERE consumer_group = {group} AND topic = {topic} AND partition_id IN ({})",
             store.names.offsets,
             list(steps.iter().map(|step| step.place.partition))
         );
-        let rows = control.sql().fetch_all(&*question).await?;
-        found.extend(in_order(&rows, |row| {
+        let rows = control.sql().fetch_all(&*query).await?;
+        found.extend(by_partition(&rows, |row| {
             let fence = Fence { epoch: row.try_get_unchecked(2)?, token: token_of(row, 3)? };
             let offset: i64 = row.try_get_unchecked(4)?;
             Ok((fence, offset))
@@ -106,23 +106,23 @@ async fn shut(
 /// released before it returns.
 pub(super) async fn locked(store: &Mysql, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
     let group = literal(store.group());
-    let mut control = store.light().await?;
+    let mut control = store.begin_on_spare().await?;
     let mut places: Vec<&TopicPartition> = steps.iter().map(|step| &step.place).collect();
     places.sort_unstable();
     let (mut there, mut free) = (HashMap::new(), HashMap::new());
     for places in places.chunks(CHUNK) {
-        let question = format!(
+        let query = format!(
             "SELECT o.topic, o.partition_id
              FROM ({}) AS w
              STRAIGHT_JOIN {} AS o ON o.consumer_group = {group} AND o.topic = w.topic AND o.partition_id = w.partition_id",
             table(places.iter().copied()),
             store.names.offsets
         );
-        there.extend(in_order(&control.sql().fetch_all(&*question).await?, |_| Ok(()))?);
-        let look = format!("{question} FOR UPDATE SKIP LOCKED");
-        free.extend(in_order(&control.sql().fetch_all(&*look).await?, |_| Ok(()))?);
+        there.extend(by_partition(&control.sql().fetch_all(&*query).await?, |_| Ok(()))?);
+        let try_lock = format!("{query} FOR UPDATE SKIP LOCKED");
+        free.extend(by_partition(&control.sql().fetch_all(&*try_lock).await?, |_| Ok(()))?);
     }
-    store.keep(control.rollback().await?);
+    store.keep_spare(control.rollback().await?);
     let held = |place: &&TopicPartition| there.contains_key(*place) && !free.contains_key(*place);
     Ok(steps.iter().map(|step| &step.place).filter(held).cloned().collect())
 }

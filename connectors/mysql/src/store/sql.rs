@@ -27,30 +27,30 @@ use super::ignored;
 /// The transaction cannot commit after a statement has failed, or if a result was not read to its end.
 pub struct Sql {
     connection: MySqlConnection,
-    memory: Memory,
+    tracker: StatementTracker,
 }
 
 /// Tracks whether a connector's statements have failed or are still unfinished.
 #[derive(Default)]
-struct Memory {
+struct StatementTracker {
     /// The first error that occurred.
     failed: Option<Failure>,
     /// Whether the result of a statement has not been read to its end.
     open: bool,
 }
 
-impl Memory {
+impl StatementTracker {
     fn note(&mut self, error: &sqlx::Error) {
         self.open = false;
         if self.failed.is_none() {
-            self.failed = Some(super::classify::of_reference(error));
+            self.failed = Some(super::classify::classify_borrowed(error));
         }
     }
 }
 
 impl Sql {
     pub(super) fn new(connection: MySqlConnection) -> Self {
-        Self { connection, memory: Memory::default() }
+        Self { connection, tracker: StatementTracker::default() }
     }
 
     /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.
@@ -64,7 +64,7 @@ impl Sql {
 
     /// Returns a failure if the connector ignored an error or left a result unread.
     pub(super) fn flaw(&mut self) -> Option<Failure> {
-        if let Some(failure) = self.memory.failed.take() {
+        if let Some(failure) = self.tracker.failed.take() {
             let said = failure.to_string();
             let mut flaw = Failure::fatal(format!(
                 "the connector swallowed an error of a statement and continued: {said}"
@@ -73,7 +73,7 @@ impl Sql {
             flaw.session_alive = failure.session_alive;
             return Some(flaw);
         }
-        self.memory.open.then(|| {
+        self.tracker.open.then(|| {
             Failure::fatal(
                 "the connector did not read a statement's result to the end; the statement may still be \
                  running, and its error would be lost",
@@ -91,20 +91,20 @@ impl fmt::Debug for Sql {
 type Item = Result<Either<MySqlQueryResult, MySqlRow>, sqlx::Error>;
 
 /// A stream of results that records an error or its own end in the tracker.
-struct Remembered<'e> {
+struct TrackedResults<'e> {
     answer: BoxStream<'e, Item>,
-    memory: &'e mut Memory,
+    tracker: &'e mut StatementTracker,
 }
 
-impl Stream for Remembered<'_> {
+impl Stream for TrackedResults<'_> {
     type Item = Item;
 
     fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Item>> {
         let this = self.get_mut();
         let item = ready!(this.answer.poll_next_unpin(context));
         match &item {
-            None => this.memory.open = false,
-            Some(Err(error)) => this.memory.note(error),
+            None => this.tracker.open = false,
+            Some(Err(error)) => this.tracker.note(error),
             Some(Ok(_)) => {}
         }
         Poll::Ready(item)
@@ -112,7 +112,7 @@ impl Stream for Remembered<'_> {
 }
 
 /// Runs a statement with IGNORE. Returns its results, followed by the error that it hid, if any.
-async fn looked_at<'q, E: Execute<'q, MySql> + 'q>(
+async fn run_with_ignore<'q, E: Execute<'q, MySql> + 'q>(
     connection: &mut MySqlConnection,
     query: E,
 ) -> stream::Iter<std::vec::IntoIter<Item>> {
@@ -121,7 +121,7 @@ async fn looked_at<'q, E: Execute<'q, MySql> + 'q>(
         Err(error) => vec![Err(error)],
     };
     if answer.iter().all(Result::is_ok)
-        && let Err(error) = ignored::look(connection).await
+        && let Err(error) = ignored::check_warnings(connection).await
     {
         answer.push(Err(error));
     }
@@ -138,14 +138,14 @@ impl<'c> Executor<'c> for &'c mut Sql {
         'q: 'e,
         E: 'q,
     {
-        let Sql { connection, memory } = self;
-        memory.open = true;
+        let Sql { connection, tracker } = self;
+        tracker.open = true;
         let answer = if ignored::may_hide(query.sql()) {
-            looked_at(connection, query).flatten_stream().boxed()
+            run_with_ignore(connection, query).flatten_stream().boxed()
         } else {
             connection.fetch_many(query)
         };
-        Remembered { answer, memory }.boxed()
+        TrackedResults { answer, tracker }.boxed()
     }
 
     /// Keeps reading after the first row, because an error may follow and a procedure returns several
@@ -177,13 +177,13 @@ impl<'c> Executor<'c> for &'c mut Sql {
     where
         'c: 'e,
     {
-        let Sql { connection, memory } = self;
-        memory.open = true;
+        let Sql { connection, tracker } = self;
+        tracker.open = true;
         Box::pin(async move {
             let prepared = connection.prepare_with(sql, parameters).await;
             match &prepared {
-                Ok(_) => memory.open = false,
-                Err(error) => memory.note(error),
+                Ok(_) => tracker.open = false,
+                Err(error) => tracker.note(error),
             }
             prepared
         })
@@ -193,13 +193,13 @@ impl<'c> Executor<'c> for &'c mut Sql {
     where
         'c: 'e,
     {
-        let Sql { connection, memory } = self;
-        memory.open = true;
+        let Sql { connection, tracker } = self;
+        tracker.open = true;
         Box::pin(async move {
             let described = connection.describe(sql).await;
             match &described {
-                Ok(_) => memory.open = false,
-                Err(error) => memory.note(error),
+                Ok(_) => tracker.open = false,
+                Err(error) => tracker.note(error),
             }
             described
         })

@@ -10,12 +10,15 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::{self, BesideRows, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
+use oncesink_sql::offsets::{
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
+    SqlTransaction,
+};
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
+use super::control_transaction::ControlTransaction;
 use super::names::{self, literal, quote};
-use super::own_transaction::OwnTransaction;
 use super::tx::Tx;
 use super::{Mysql, check, classify, url};
 
@@ -28,10 +31,10 @@ pub(super) const DIALECT: Dialect = Dialect {
     now: "CURRENT_TIMESTAMP(6)",
     lock: "FOR UPDATE",
     // INSERT IGNORE is avoided, because it deadlocks and truncates long values.
-    or_keep: |column| format!("ON DUPLICATE KEY UPDATE {column} = {column}"),
+    on_conflict_keep: |column| format!("ON DUPLICATE KEY UPDATE {column} = {column}"),
     milliseconds: |column| format!("TIMESTAMPDIFF(MICROSECOND, '1970-01-01 00:00:00', {column}) DIV 1000"),
     same_table: "offsets_table = CONVERT($1 USING utf8mb4) COLLATE utf8mb4_general_ci",
-    recipe: "CAST(CONVERT(topic USING utf8mb4) AS BINARY) AS topic, partition_id, last_offset",
+    plain_columns: "CAST(CONVERT(topic USING utf8mb4) AS BINARY) AS topic, partition_id, last_offset",
     lost_race: |failure| {
         matches!(failure.sql_state.as_deref(), Some("23000" | "40001")) || failure.class == Class::SickObject
     },
@@ -56,7 +59,7 @@ oncesink_sql::operator_methods!(Mysql, MIGRATIONS);
 impl Mysql {
     /// Returns a script with which a DBA can create oncesink's tables. It does not connect.
     pub fn print(&self) -> String {
-        format!("{}COMMIT;\n", offsets::migration_text::<OwnTransaction>(&self.names, MIGRATIONS))
+        format!("{}COMMIT;\n", offsets::migration_text::<ControlTransaction>(&self.names, MIGRATIONS))
     }
 
     /// Returns the script for a DBA, followed by the grants for our account. Only the server knows which host
@@ -74,7 +77,7 @@ impl Mysql {
     }
 
     pub(super) async fn grantee(&self) -> Result<String, Failure> {
-        Ok(match self.control().await {
+        Ok(match self.begin_control().await {
             Ok(control) => {
                 let account = control.session().server().account.clone();
                 control.rollback().await?.close().await;
@@ -90,7 +93,7 @@ impl Mysql {
 
 #[async_trait]
 impl SqlStore for Mysql {
-    type Transaction = OwnTransaction;
+    type Transaction = ControlTransaction;
 
     fn group(&self) -> &str {
         &self.group
@@ -100,44 +103,49 @@ impl SqlStore for Mysql {
         &self.who
     }
 
-    async fn reading(&self) -> Result<OwnTransaction, Failure> {
-        self.light().await
+    async fn begin_read(&self) -> Result<ControlTransaction, Failure> {
+        self.begin_on_spare().await
     }
 
-    async fn writing(&self) -> Result<OwnTransaction, Failure> {
-        self.light().await
+    async fn begin_write(&self) -> Result<ControlTransaction, Failure> {
+        self.begin_on_spare().await
     }
 
-    async fn patient(&self, lock: Duration) -> Result<OwnTransaction, Failure> {
-        OwnTransaction::patient(self.session().await?, Arc::clone(&self.names), lock).await
+    async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
+        ControlTransaction::begin_with_lock_timeout(self.session().await?, Arc::clone(&self.names), lock)
+            .await
     }
 
-    async fn finish(&self, control: OwnTransaction) -> Result<(), Failure> {
-        let is_patient = control.is_patient();
+    async fn finish(&self, control: ControlTransaction) -> Result<(), Failure> {
+        let has_custom_timeout = control.has_custom_timeout();
         let session = control.commit().await?;
-        if is_patient {
+        if has_custom_timeout {
             session.close().await;
         } else {
-            self.keep(session);
+            self.keep_spare(session);
         }
         Ok(())
     }
 }
 
 #[async_trait]
-impl SqlTransaction for OwnTransaction {
+impl SqlTransaction for ControlTransaction {
     const DIALECT: Dialect = DIALECT;
 
-    fn names(&self) -> Arc<Names> {
+    fn names(&self) -> Arc<OwnTableNames> {
         Self::names(self)
     }
 
-    async fn execute(&mut self, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&Self::names(self), statement, values);
         Ok(self.sql().execute(&*sql).await?.rows_affected())
     }
 
-    async fn fetch(&mut self, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn fetch(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&Self::names(self), statement, values);
         let rows = self.sql().fetch_all(&*sql).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
@@ -149,9 +157,9 @@ impl SqlTransaction for OwnTransaction {
     }
 
     async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
-        let question = "SELECT LOWER(COLUMN_NAME) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
+        let query = "SELECT LOWER(COLUMN_NAME) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
         let names = Self::names(self);
-        let rows = sqlx::query(question).bind(&names.schema).bind(table).fetch_all(self.sql()).await?;
+        let rows = sqlx::query(query).bind(&names.schema).bind(table).fetch_all(self.sql()).await?;
         Ok(rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<_, _>>()?)
     }
 
@@ -165,11 +173,11 @@ impl SqlTransaction for OwnTransaction {
     /// Allows one migration of a database at a time, until the session ends. A server without named locks is
     /// accepted, because the statements are safe to run concurrently.
     async fn lock_migrations(&mut self) -> Result<(), Failure> {
-        let question = format!(
+        let query = format!(
             "SELECT GET_LOCK(CONCAT('oncesink_migrations/', MD5({})), @@innodb_lock_wait_timeout)",
             (DIALECT.text)(&Self::names(self).schema)
         );
-        match self.sql().fetch_one(&*question).await {
+        match self.sql().fetch_one(&*query).await {
             Ok(row) if row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1) => Ok(()),
             Err(error) if classify::number(&error).is_none() => Err(error.into()),
             Err(_) => Ok(()),
@@ -184,39 +192,45 @@ impl SqlTransaction for OwnTransaction {
 }
 
 #[async_trait]
-impl BesideRows for Mysql {
-    async fn execute(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+impl SinkTransactionSql for Mysql {
+    async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&tx.names, statement, values);
         Ok(tx.connection().execute(&*sql).await?.rows_affected())
     }
 
-    async fn fetch(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn fetch(
+        tx: &mut Tx,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&tx.names, statement, values);
         let rows = tx.connection().fetch_all(&*sql).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
 }
 
-fn filled(names: &Names, statement: &str, values: &[Value<'_>]) -> String {
+fn filled(names: &OwnTableNames, statement: &str, values: &[QueryParameter<'_>]) -> String {
     offsets::fill(statement, names, &DIALECT, |number| match values.get(number.wrapping_sub(1)) {
-        Some(Value::Text(Some(text))) => literal(text),
-        Some(Value::Int(Some(number))) => number.to_string(),
-        Some(Value::Token(token)) => format!("'{token}'"),
-        Some(Value::Text(None) | Value::Int(None)) | None => "NULL".to_owned(),
+        Some(QueryParameter::Text(Some(text))) => literal(text),
+        Some(QueryParameter::Int(Some(number))) => number.to_string(),
+        Some(QueryParameter::Token(token)) => format!("'{token}'"),
+        Some(QueryParameter::Text(None) | QueryParameter::Int(None)) | None => "NULL".to_owned(),
     })
 }
 
-pub(super) fn row(row: &MySqlRow) -> Result<Row, sqlx::Error> {
+pub(super) fn row(row: &MySqlRow) -> Result<ResultRow, sqlx::Error> {
     let cell = |column: &MySqlColumn| {
         let nth = column.ordinal();
         Ok(if column.type_info().name().contains("INT") {
-            row.try_get_unchecked::<Option<i64>, _>(nth)?.map(Cell::Int)
+            row.try_get_unchecked::<Option<i64>, _>(nth)?.map(ResultValue::Int)
         } else {
-            // Names stand in columns of bytes as records do, so the type does not tell them apart.
+            // Both names and record data are in binary columns, so the type does not tell them apart.
             let text = row.try_get_unchecked::<Option<Vec<u8>>, _>(nth)?.map(String::from_utf8);
-            text.map(|text| text.map_or_else(|other| Cell::Bytes(other.into_bytes()), Cell::Text))
+            text.map(|text| {
+                text.map_or_else(|other| ResultValue::Bytes(other.into_bytes()), ResultValue::Text)
+            })
         }
-        .unwrap_or(Cell::Null))
+        .unwrap_or(ResultValue::Null))
     };
-    Ok(Row(row.columns().iter().map(cell).collect::<Result<_, sqlx::Error>>()?))
+    Ok(ResultRow(row.columns().iter().map(cell).collect::<Result<_, sqlx::Error>>()?))
 }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::{Class, CommitFailure, Failure, Statements, TopicPartition};
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 use uuid::Uuid;
@@ -30,27 +30,27 @@ pub struct Tx {
     sql: Sql,
     id: SessionId,
     server: Arc<Server>,
-    pub(crate) names: Arc<Names>,
-    form: Form,
+    pub(crate) names: Arc<OwnTableNames>,
+    protection: TransactionProtection,
     /// The partitions whose offsets this transaction advances.
     pub(super) places: Vec<TopicPartition>,
 }
 
 /// The mechanism that detects whether a transaction was ended or partly rolled back.
 #[derive(Clone, Debug)]
-enum Form {
-    Known {
+enum TransactionProtection {
+    Savepoint {
         savepoint: String,
     },
     /// The fallback for a server that rejects XA. `rollbacks` is the number of rolled-back statements at the
     /// start.
-    Watched {
+    SavepointAndCount {
         savepoint: String,
-        undone: u64,
+        rollbacks: u64,
     },
     Xa {
         name: String,
-        undone: u64,
+        rollbacks: u64,
         ended: bool,
     },
 }
@@ -84,7 +84,7 @@ impl Tx {
 }
 
 /// A query for the number of statements that the server has rolled back in this session.
-const UNDONE: &str = "SHOW SESSION STATUS LIKE 'Handler_rollback'";
+const ROLLBACK_COUNT: &str = "SHOW SESSION STATUS LIKE 'Handler_rollback'";
 
 fn random_name() -> String {
     format!("oncesink_{}", Uuid::new_v4().simple())
@@ -94,39 +94,39 @@ fn random_name() -> String {
 /// again, because earlier statements may have changed them.
 pub(super) async fn begin(
     mut session: Session,
-    names: Arc<Names>,
+    names: Arc<OwnTableNames>,
     timeouts: &Timeouts,
     statements: Statements,
 ) -> Result<Tx, Failure> {
     let name = random_name();
     let connection = &mut session.connection;
-    let form = match statements {
+    let protection = match statements {
         Statements::Known => {
             let text = format!("START TRANSACTION; SAVEPOINT {name}");
             connection.execute(&*text).await.map_err(begin_failed)?;
-            Form::Known { savepoint: name }
+            TransactionProtection::Savepoint { savepoint: name }
         }
         Statements::Foreign => {
-            let pins = session_settings::statement(&session.server, timeouts);
-            let text = format!("{pins}; XA START '{name}'; {UNDONE}");
-            match undone(connection, &text).await {
-                Ok(undone) => Form::Xa { name, undone, ended: false },
+            let settings = session_settings::statement(&session.server, timeouts);
+            let text = format!("{settings}; XA START '{name}'; {ROLLBACK_COUNT}");
+            match rollback_count(connection, &text).await {
+                Ok(rollbacks) => TransactionProtection::Xa { name, rollbacks, ended: false },
                 Err(error) if classify::number(&error).is_some_and(refuses_xa) => {
-                    let text = format!("{pins}; START TRANSACTION; SAVEPOINT {name}; {UNDONE}");
-                    let undone = undone(connection, &text).await.map_err(begin_failed)?;
-                    Form::Watched { savepoint: name, undone }
+                    let text = format!("{settings}; START TRANSACTION; SAVEPOINT {name}; {ROLLBACK_COUNT}");
+                    let rollbacks = rollback_count(connection, &text).await.map_err(begin_failed)?;
+                    TransactionProtection::SavepointAndCount { savepoint: name, rollbacks }
                 }
                 Err(error) => return Err(begin_failed(error)),
             }
         }
     };
     let Session { connection, id, server, .. } = session;
-    Ok(Tx { sql: Sql::new(connection), id, server, names, form, places: Vec::new() })
+    Ok(Tx { sql: Sql::new(connection), id, server, names, protection, places: Vec::new() })
 }
 
 /// Begins a transaction that reads from one snapshot, and allows its statements to run long and to sort wide
 /// rows. It cannot be committed, and its session must not be used again.
-pub(super) async fn begin_snapshot(session: Session, names: Arc<Names>) -> Result<Tx, Failure> {
+pub(super) async fn begin_snapshot(session: Session, names: Arc<OwnTableNames>) -> Result<Tx, Failure> {
     let Session { mut connection, id, server, .. } = session;
     let time_limit = if server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
     let text = format!(
@@ -135,8 +135,8 @@ pub(super) async fn begin_snapshot(session: Session, names: Arc<Names>) -> Resul
          SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
     );
     connection.execute(&*text).await.map_err(begin_failed)?;
-    let form = Form::Known { savepoint: random_name() };
-    Ok(Tx { sql: Sql::new(connection), id, server, names, form, places: Vec::new() })
+    let protection = TransactionProtection::Savepoint { savepoint: random_name() };
+    Ok(Tx { sql: Sql::new(connection), id, server, names, protection, places: Vec::new() })
 }
 
 fn begin_failed(error: sqlx::Error) -> Failure {
@@ -144,7 +144,7 @@ fn begin_failed(error: sqlx::Error) -> Failure {
 }
 
 /// Runs a script whose only result row is the count of rolled-back statements, and returns that count.
-async fn undone(connection: &mut MySqlConnection, text: &str) -> Result<u64, sqlx::Error> {
+async fn rollback_count(connection: &mut MySqlConnection, text: &str) -> Result<u64, sqlx::Error> {
     let rows = connection.fetch_all(text).await?;
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
     let count: String = row.try_get_unchecked(1)?;
@@ -164,19 +164,24 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     if let Some(flaw) = tx.sql.flaw() {
         return Err(flaw);
     }
-    let (text, before) = match &tx.form {
-        Form::Known { .. } => return Ok(()),
-        Form::Watched { undone, .. } => (UNDONE.to_owned(), *undone),
-        Form::Xa { name, undone, .. } => (format!("{UNDONE}; XA END '{name}'"), *undone),
+    let (text, before) = match &tx.protection {
+        TransactionProtection::Savepoint { .. } => return Ok(()),
+        TransactionProtection::SavepointAndCount { rollbacks, .. } => (ROLLBACK_COUNT.to_owned(), *rollbacks),
+        TransactionProtection::Xa { name, rollbacks, .. } => {
+            (format!("{ROLLBACK_COUNT}; XA END '{name}'"), *rollbacks)
+        }
     };
-    let after = undone(tx.connection(), &text).await.map_err(|error| broken(error).context("guard"))?;
-    if let Form::Xa { ended, .. } = &mut tx.form {
+    let after =
+        rollback_count(tx.connection(), &text).await.map_err(|error| broken(error).context("guard"))?;
+    if let TransactionProtection::Xa { ended, .. } = &mut tx.protection {
         *ended = true;
     }
     if after != before {
         // Only without XA can the connector have rolled back by itself.
-        let or = match tx.form {
-            Form::Watched { .. } => "the connector rolled the transaction back by itself, or ",
+        let or = match tx.protection {
+            TransactionProtection::SavepointAndCount { .. } => {
+                "the connector rolled the transaction back by itself, or "
+            }
             _ => "",
         };
         let mut failure = Failure::fatal(format!(
@@ -214,19 +219,26 @@ fn broken(error: sqlx::Error) -> Failure {
 /// Sends COMMIT exactly once. A failure counts as a rollback only if the server says so. Any other failure is
 /// in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
-    let text = match &tx.form {
-        Form::Known { savepoint } | Form::Watched { savepoint, .. } => {
+    let text = match &tx.protection {
+        TransactionProtection::Savepoint { savepoint }
+        | TransactionProtection::SavepointAndCount { savepoint, .. } => {
             format!("RELEASE SAVEPOINT {savepoint}; COMMIT")
         }
-        Form::Xa { name, ended: true, .. } => format!("XA COMMIT '{name}' ONE PHASE"),
-        Form::Xa { name, ended: false, .. } => format!("XA END '{name}'; XA COMMIT '{name}' ONE PHASE"),
+        TransactionProtection::Xa { name, ended: true, .. } => format!("XA COMMIT '{name}' ONE PHASE"),
+        TransactionProtection::Xa { name, ended: false, .. } => {
+            format!("XA END '{name}'; XA COMMIT '{name}' ONE PHASE")
+        }
     };
     match tx.connection().execute(&*text).await {
         Ok(_) => Ok(tx.into_session()),
         Err(error) => {
-            let verdict = classify::number(&error).is_some_and(is_rollback);
+            let rolled_back = classify::number(&error).is_some_and(is_rollback);
             let failure = broken(error).context("commit");
-            Err(if verdict { CommitFailure::RolledBack(failure) } else { CommitFailure::InDoubt(failure) })
+            Err(if rolled_back {
+                CommitFailure::RolledBack(failure)
+            } else {
+                CommitFailure::InDoubt(failure)
+            })
         }
     }
 }
@@ -239,10 +251,12 @@ fn is_rollback(number: u16) -> bool {
 
 /// Rolls back, and sets the flag if the server could not undo everything. The session is returned only if it
 /// replies correctly to a test query, because an interrupted statement may leave an unread reply.
-pub(super) async fn rollback(mut tx: Tx, left_behind: &AtomicBool) -> Option<Session> {
-    let end = match tx.form.clone() {
-        Form::Known { .. } | Form::Watched { .. } => "ROLLBACK".to_owned(),
-        Form::Xa { name, ended, .. } => {
+pub(super) async fn rollback(mut tx: Tx, incomplete_rollback: &AtomicBool) -> Option<Session> {
+    let end = match tx.protection.clone() {
+        TransactionProtection::Savepoint { .. } | TransactionProtection::SavepointAndCount { .. } => {
+            "ROLLBACK".to_owned()
+        }
+        TransactionProtection::Xa { name, ended, .. } => {
             if !ended {
                 // XA END fails if the server has already rolled back. Only the result of XA ROLLBACK matters.
                 let _ = tx.connection().execute(&*format!("XA END '{name}'")).await;
@@ -250,30 +264,30 @@ pub(super) async fn rollback(mut tx: Tx, left_behind: &AtomicBool) -> Option<Ses
             format!("XA ROLLBACK '{name}'")
         }
     };
-    let told = tx.connection().fetch_all(&*format!("{end}; {UNDONE_IN_PART}")).await.ok()?;
-    if is_left_behind(&told) {
-        left_behind.store(true, Ordering::Relaxed);
+    let warnings = tx.connection().fetch_all(&*format!("{end}; {ROLLBACK_WARNINGS}")).await.ok()?;
+    if is_incomplete_rollback(&warnings) {
+        incomplete_rollback.store(true, Ordering::Relaxed);
     }
-    let question = Uuid::new_v4();
-    let row = tx.connection().fetch_one(&*format!("SELECT '{question}'")).await.ok()?;
+    let nonce = Uuid::new_v4();
+    let row = tx.connection().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
     let answer: String = row.try_get_unchecked(0).ok()?;
-    (answer == question.to_string()).then(|| tx.into_session())
+    (answer == nonce.to_string()).then(|| tx.into_session())
 }
 
 /// Reads the warnings of a rollback, and the number of temporary tables that the session has created. MariaDB
 /// gives the same warning for those as for non-transactional tables.
-const UNDONE_IN_PART: &str = "SHOW WARNINGS; SHOW SESSION STATUS LIKE 'Com_create_temporary_table'";
+const ROLLBACK_WARNINGS: &str = "SHOW WARNINGS; SHOW SESSION STATUS LIKE 'Com_create_temporary_table'";
 
 /// Returns whether a non-transactional table has kept changes after the rollback.
-fn is_left_behind(told: &[MySqlRow]) -> bool {
+fn is_incomplete_rollback(warnings: &[MySqlRow]) -> bool {
     // A warning has the columns level, code and message. A status row has a name and a value.
     let second = |row: &MySqlRow| row.try_get_unchecked::<String, _>(1).unwrap_or_default();
-    let warned = told.iter().any(|row| row.len() == 3 && second(row) == "1196");
-    warned && !told.iter().any(|row| row.len() == 2 && second(row) != "0")
+    let warned = warnings.iter().any(|row| row.len() == 3 && second(row) == "1196");
+    warned && !warnings.iter().any(|row| row.len() == 2 && second(row) != "0")
 }
 
 /// Returns the failure for an incomplete rollback. It is fatal, because each retry would repeat the write.
-pub(super) fn left_behind() -> Failure {
+pub(super) fn incomplete_rollback() -> Failure {
     Failure::fatal(
         "a trigger or a procedure wrote to a table without transactions (MyISAM, Aria, MEMORY): those \
          writes remain although the transaction was rolled back, and would be repeated on each attempt. Run \
@@ -283,7 +297,7 @@ pub(super) fn left_behind() -> Failure {
 
 impl Tx {
     fn into_session(self) -> Session {
-        Session::again(self.sql.into_connection(), self.id, self.server)
+        Session::from_parts(self.sql.into_connection(), self.id, self.server)
     }
 }
 

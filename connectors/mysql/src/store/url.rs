@@ -80,7 +80,7 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
         }
     }
     // Drop the driver's message. It may quote the URL, and adds nothing to our description of the format.
-    let servers = hosts::each(url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
+    let servers = hosts::split_url(url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
     servers.collect::<Result<_, _>>().map_err(|_| format!("this is not of the form {FORM}, with an ssl-mode of DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY; {}", address::ESCAPING_FIX))
 }
 

@@ -3,7 +3,7 @@
 use oncesink_sql::value::{self, Fault, Form, TextRule};
 
 use super::number;
-use crate::catalog::Bounds;
+use crate::catalog::DecimalBounds;
 
 const NUMBER: u8 = b'n';
 const TEXT: u8 = b't';
@@ -14,7 +14,7 @@ pub(super) fn encode(raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fa
         Some(b'f') => out.extend([NUMBER, b'0']),
         Some(b'-' | b'0'..=b'9') => {
             out.push(NUMBER);
-            number::decimal(raw, Bounds { precision: 65, scale: 30 }, false, out)?;
+            number::decimal(raw, DecimalBounds { precision: 65, scale: 30 }, false, out)?;
         }
         Some(b'{' | b'[') => {
             return Err(Fault {

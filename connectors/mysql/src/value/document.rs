@@ -56,8 +56,8 @@ fn survives(text: &str) -> Result<(), Fault> {
 
 /// Returns whether a number is a double that was printed with the 16 or 17 digits that identify it.
 fn is_written(decimal: &Decimal<'_>, double: f64) -> bool {
-    [15, 16].into_iter().any(|behind| {
-        let written = format!("{double:.behind$e}");
+    [15, 16].into_iter().any(|precision| {
+        let written = format!("{double:.precision$e}");
         Decimal::parse(&written).is_some_and(|written| written == *decimal)
     })
 }

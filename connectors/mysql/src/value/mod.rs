@@ -20,55 +20,57 @@ use oncesink_engine::Reason;
 use oncesink_sql::plan::Cell;
 use oncesink_sql::value::{self, Fault, Form};
 
-use crate::catalog::Kind;
+use crate::catalog::ColumnType;
 
-pub(crate) use wire::{Bound, PARAMETER_BYTES, Wire};
+pub(crate) use wire::{EncodedParameter, PARAMETER_BYTES, WireType};
 
 /// Appends an encoded value. After an error, the caller must remove any partial output.
-pub(crate) fn encode(kind: &Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(crate) fn encode(kind: &ColumnType, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
-        (Kind::Bytes(_) | Kind::Binary(_), Cell::Bytes(bytes)) => return text::bytes(kind, bytes, out),
+        (ColumnType::Bytes(_) | ColumnType::Binary(_), Cell::Bytes(bytes)) => {
+            return text::bytes(kind, bytes, out);
+        }
         _ => return Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
     };
     match kind {
-        Kind::Signed(bits) => number::signed(number::within(raw, *bits)?, out),
-        Kind::Unsigned(bits) => number::unsigned(number::natural(raw, *bits)?, out),
-        Kind::Boolean { unsigned } => number::boolean(raw, *unsigned, out)?,
-        Kind::Bits(bits) => number::unsigned(number::bits(raw, *bits)?, out),
-        Kind::Decimal { bounds, unsigned } => number::decimal(raw, *bounds, *unsigned, out)?,
-        Kind::Float { bounds, unsigned } => number::float(raw, *bounds, *unsigned, out)?,
-        Kind::Double { bounds, unsigned } => number::double(raw, *bounds, *unsigned, out)?,
-        Kind::Text(text) => text::text(text, raw, form.reading, out)?,
-        Kind::Json { native } => document::document(raw, *native, out)?,
-        Kind::Binary(_) | Kind::Bytes(_) => text::bytes(kind, &value::bytes(raw, form)?, out)?,
-        Kind::Date => time::date(value::date(raw, form)?, out)?,
-        Kind::Time(digits) => time::time(raw, *digits, form, out)?,
-        Kind::Datetime(digits) => time::datetime(value::wall(raw, *digits, form)?, *digits, out)?,
-        Kind::Timestamp { digits, late } => {
-            time::timestamp(value::instant(raw, *digits, form)?, *digits, *late, out)?;
+        ColumnType::Signed(bits) => number::signed(number::within(raw, *bits)?, out),
+        ColumnType::Unsigned(bits) => number::unsigned(number::natural(raw, *bits)?, out),
+        ColumnType::Boolean { unsigned } => number::boolean(raw, *unsigned, out)?,
+        ColumnType::Bits(bits) => number::unsigned(number::bits(raw, *bits)?, out),
+        ColumnType::Decimal { bounds, unsigned } => number::decimal(raw, *bounds, *unsigned, out)?,
+        ColumnType::Float { bounds, unsigned } => number::float(raw, *bounds, *unsigned, out)?,
+        ColumnType::Double { bounds, unsigned } => number::double(raw, *bounds, *unsigned, out)?,
+        ColumnType::Text(text) => text::text(text, raw, form.reading, out)?,
+        ColumnType::Json { native } => document::document(raw, *native, out)?,
+        ColumnType::Binary(_) | ColumnType::Bytes(_) => text::bytes(kind, &value::bytes(raw, form)?, out)?,
+        ColumnType::Date => time::date(value::date(raw, form)?, out)?,
+        ColumnType::Time(digits) => time::time(raw, *digits, form, out)?,
+        ColumnType::Datetime(digits) => time::datetime(value::wall(raw, *digits, form)?, *digits, out)?,
+        ColumnType::Timestamp { digits, until_2106 } => {
+            time::timestamp(value::instant(raw, *digits, form)?, *digits, *until_2106, out)?;
         }
-        Kind::Year => number::signed(number::year(raw)?, out),
-        Kind::Enum(labels) => label::one(raw, labels, out)?,
-        Kind::Set(labels) => label::several(raw, labels, out)?,
-        Kind::Uuid => network::uuid(raw, out)?,
-        Kind::Inet4 => network::inet4(raw, out)?,
-        Kind::Inet6 => network::inet6(raw, out)?,
-        Kind::Any => any::encode(raw, form, out)?,
+        ColumnType::Year => number::signed(number::year(raw)?, out),
+        ColumnType::Enum(labels) => label::one(raw, labels, out)?,
+        ColumnType::Set(labels) => label::several(raw, labels, out)?,
+        ColumnType::Uuid => network::uuid(raw, out)?,
+        ColumnType::Inet4 => network::inet4(raw, out)?,
+        ColumnType::Inet6 => network::inet6(raw, out)?,
+        ColumnType::Any => any::encode(raw, form, out)?,
     }
     Ok(())
 }
 
 /// Appends the normalized form of a key value. Two values have the same form only if the server considers
-/// them equal. The converse holds if [`Kind::is_certain`] is true for both.
-pub(crate) fn key_form(kind: &Kind, cell: &[u8], out: &mut Vec<u8>) {
+/// them equal. The converse holds if [`ColumnType::is_certain`] is true for both.
+pub(crate) fn key_form(kind: &ColumnType, cell: &[u8], out: &mut Vec<u8>) {
     match kind {
-        Kind::Text(text) => match &text.collation {
+        ColumnType::Text(text) => match &text.collation {
             Some(collation) => collation.form(text.fixed, cell, out),
             None => out.extend_from_slice(cell),
         },
         // Negative zero equals positive zero.
-        Kind::Float { .. } | Kind::Double { .. } if number::is_zero(cell) => {
+        ColumnType::Float { .. } | ColumnType::Double { .. } if number::is_zero(cell) => {
             out.extend(cell.iter().map(|_| 0))
         }
         _ => out.extend_from_slice(cell),

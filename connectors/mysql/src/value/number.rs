@@ -8,7 +8,7 @@ use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Decimal, Fault};
 
 use super::out_of_range;
-use crate::catalog::Bounds;
+use crate::catalog::DecimalBounds;
 
 pub(super) fn signed(value: i64, out: &mut Vec<u8>) {
     // Flip the sign bit, so that the bytes sort in numeric order.
@@ -77,7 +77,12 @@ pub(super) fn year(raw: &str) -> Result<i64, Fault> {
 
 /// Appends a decimal in canonical form, without redundant zeros or a negative zero. It must be within the
 /// bounds.
-pub(super) fn decimal(raw: &str, bounds: Bounds, unsigned: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn decimal(
+    raw: &str,
+    bounds: DecimalBounds,
+    unsigned: bool,
+    out: &mut Vec<u8>,
+) -> Result<(), Fault> {
     let text = value::number(raw)?;
     let decimal = value::decimal(&text)?;
     check(&decimal, Some(bounds), unsigned)?;
@@ -101,7 +106,7 @@ pub(super) fn decimal(raw: &str, bounds: Bounds, unsigned: bool, out: &mut Vec<u
 
 pub(super) fn float(
     raw: &str,
-    bounds: Option<Bounds>,
+    bounds: Option<DecimalBounds>,
     unsigned: bool,
     out: &mut Vec<u8>,
 ) -> Result<(), Fault> {
@@ -114,7 +119,7 @@ pub(super) fn float(
 
 pub(super) fn double(
     raw: &str,
-    bounds: Option<Bounds>,
+    bounds: Option<DecimalBounds>,
     unsigned: bool,
     out: &mut Vec<u8>,
 ) -> Result<(), Fault> {
@@ -130,12 +135,12 @@ pub(super) fn is_zero(bits: &[u8]) -> bool {
     bits.split_first().is_some_and(|(first, rest)| first & 0x7f == 0 && rest.iter().all(|byte| *byte == 0))
 }
 
-fn check(decimal: &Decimal<'_>, bounds: Option<Bounds>, unsigned: bool) -> Result<(), Fault> {
+fn check(decimal: &Decimal<'_>, bounds: Option<DecimalBounds>, unsigned: bool) -> Result<(), Fault> {
     if unsigned && decimal.negative && !decimal.is_zero() {
         return Err(out_of_range());
     }
     match bounds {
-        Some(Bounds { precision, scale }) => {
+        Some(DecimalBounds { precision, scale }) => {
             decimal.within(i64::from(precision) - i64::from(scale), i64::from(scale))
         }
         None => Ok(()),

@@ -1,10 +1,10 @@
 //! Tests the encoded forms of values. The integration tests check how a real server reads them.
 
 use super::*;
-use crate::catalog::Bounds;
+use crate::catalog::DecimalBounds;
 
 /// Returns the text that is sent for a value, or the reason code of its error.
-fn text(kind: &Kind, raw: &str) -> String {
+fn text(kind: &ColumnType, raw: &str) -> String {
     let mut out = Vec::new();
     match encode(kind, Cell::Json(raw), &Form::default(), &mut out) {
         Ok(()) => String::from_utf8(out).unwrap(),
@@ -14,7 +14,7 @@ fn text(kind: &Kind, raw: &str) -> String {
 
 #[test]
 fn decimals_have_one_form() {
-    let bounds = Bounds { precision: 10, scale: 3 };
+    let bounds = DecimalBounds { precision: 10, scale: 3 };
     for (raw, unsigned, expected) in [
         ("1.50", false, "1.5"),
         ("\"+007\"", false, "7"),
@@ -28,7 +28,7 @@ fn decimals_have_one_form() {
         ("\"\"", false, "not_a_number"),
         ("true", false, "wrong_type"),
     ] {
-        assert_eq!(text(&Kind::Decimal { bounds, unsigned }, raw), expected, "{raw}");
+        assert_eq!(text(&ColumnType::Decimal { bounds, unsigned }, raw), expected, "{raw}");
     }
 }
 
@@ -54,38 +54,39 @@ fn documents_are_as_they_were_and_mysql_gets_none_whose_numbers_it_would_change(
         ("1e-320", Some("out_of_range")),
         (r#"{"12345678901234567890123":"\"12345678901234567890123"}"#, None),
     ] {
-        assert_eq!(text(&Kind::Json { native: false }, raw), raw);
-        assert_eq!(text(&Kind::Json { native: true }, raw), native.unwrap_or(raw), "{raw}");
+        assert_eq!(text(&ColumnType::Json { native: false }, raw), raw);
+        assert_eq!(text(&ColumnType::Json { native: true }, raw), native.unwrap_or(raw), "{raw}");
     }
 }
 
 #[test]
 fn whole_numbers_and_bits_sort_as_they_count() {
-    let cell = |kind: &Kind, raw: &str| {
+    let cell = |kind: &ColumnType, raw: &str| {
         let mut out = Vec::new();
         encode(kind, Cell::Json(raw), &Form::default(), &mut out).map(|()| out)
     };
     for (kind, sorted) in [
-        (Kind::Signed(64), ["-9223372036854775808", "-1", "0", "1", "9223372036854775807"]),
-        (Kind::Unsigned(64), ["0", "1", "255", "256", "18446744073709551615"]),
-        (Kind::Bits(64), ["0", "1", "255", "256", "18446744073709551615"]),
+        (ColumnType::Signed(64), ["-9223372036854775808", "-1", "0", "1", "9223372036854775807"]),
+        (ColumnType::Unsigned(64), ["0", "1", "255", "256", "18446744073709551615"]),
+        (ColumnType::Bits(64), ["0", "1", "255", "256", "18446744073709551615"]),
     ] {
         let cells: Vec<_> = sorted.iter().map(|raw| cell(&kind, raw).unwrap()).collect();
         assert!(cells.is_sorted(), "{kind:?}");
     }
-    assert_eq!(cell(&Kind::Bits(3), "\"101\""), cell(&Kind::Bits(3), "5"));
-    assert_eq!(cell(&Kind::Bits(1), "true"), cell(&Kind::Bits(1), "1"));
+    assert_eq!(cell(&ColumnType::Bits(3), "\"101\""), cell(&ColumnType::Bits(3), "5"));
+    assert_eq!(cell(&ColumnType::Bits(1), "true"), cell(&ColumnType::Bits(1), "1"));
     assert_eq!(
-        cell(&Kind::Bits(64), &format!("\"{}\"", "1".repeat(64))),
-        cell(&Kind::Bits(64), "18446744073709551615")
+        cell(&ColumnType::Bits(64), &format!("\"{}\"", "1".repeat(64))),
+        cell(&ColumnType::Bits(64), "18446744073709551615")
     );
 }
 
 #[test]
 fn zeros_of_either_sign_are_one_key() {
-    for kind in
-        [Kind::Double { bounds: None, unsigned: false }, Kind::Float { bounds: None, unsigned: false }]
-    {
+    for kind in [
+        ColumnType::Double { bounds: None, unsigned: false },
+        ColumnType::Float { bounds: None, unsigned: false },
+    ] {
         let form = |raw: &str| {
             let (mut cell, mut form) = (Vec::new(), Vec::new());
             encode(&kind, Cell::Json(raw), &Form::default(), &mut cell).unwrap();

@@ -6,10 +6,10 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::{Fault, Reading, TextRule};
 
-use crate::catalog::{Kind, Text};
+use crate::catalog::{ColumnType, TextColumn};
 
 pub(super) fn text(
-    column: &Text,
+    column: &TextColumn,
     raw: &str,
     reading: Option<Reading>,
     out: &mut Vec<u8>,
@@ -21,7 +21,7 @@ pub(super) fn text(
 
 /// Checks that the column's character set has all characters of a text, and that its bytes fit into the
 /// column.
-pub(super) fn check(column: &Text, text: &[u8]) -> Result<(), Fault> {
+pub(super) fn check(column: &TextColumn, text: &[u8]) -> Result<(), Fault> {
     column.charset.check(text)?;
     if let Some(limit) = column.bytes
         && column.charset.bytes(text).is_some_and(|bytes| bytes as u64 > limit)
@@ -31,15 +31,15 @@ pub(super) fn check(column: &Text, text: &[u8]) -> Result<(), Fault> {
     Ok(())
 }
 
-pub(super) fn bytes(kind: &Kind, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
     let length = bytes.len() as u64;
     let fault = match kind {
-        Kind::Binary(exactly) if length < u64::from(*exactly) => {
+        ColumnType::Binary(exactly) if length < u64::from(*exactly) => {
             // The server would pad the value with bytes that the record does not have.
             Some(Fault::new(Reason::WrongType, "a value shorter than the column"))
         }
-        Kind::Binary(limit) if length > u64::from(*limit) => Some(too_long()),
-        Kind::Bytes(limit) if length > *limit => Some(too_long()),
+        ColumnType::Binary(limit) if length > u64::from(*limit) => Some(too_long()),
+        ColumnType::Bytes(limit) if length > *limit => Some(too_long()),
         _ => None,
     };
     match fault {

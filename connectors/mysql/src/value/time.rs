@@ -12,7 +12,7 @@ const TIMESTAMP_MIN: i64 = MICROS;
 /// The first microsecond after the latest TIMESTAMP, `2038-01-19 03:14:07.999999`.
 const TIMESTAMP_BEYOND: i64 = (1 << 31) * MICROS;
 /// The first microsecond after `2106-02-07 06:28:15.999999`, the latest TIMESTAMP since MariaDB 11.5.
-const LATE_BEYOND: i64 = (1 << 32) * MICROS;
+const EXTENDED_TIMESTAMP_BEYOND: i64 = (1 << 32) * MICROS;
 
 /// The largest magnitude of a TIME, `838:59:59`.
 const TIME_MAX: i64 = (839 * 3600 - 1) * MICROS;
@@ -56,8 +56,8 @@ pub(super) fn datetime(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(),
 }
 
 /// Appends a point in time in UTC, which is the time zone of every session.
-pub(super) fn timestamp(micros: i64, digits: u8, late: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
-    let beyond = if late { LATE_BEYOND } else { TIMESTAMP_BEYOND };
+pub(super) fn timestamp(micros: i64, digits: u8, until_2106: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
+    let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
     if !(TIMESTAMP_MIN..beyond).contains(&micros) {
         return Err(out_of_range());
     }
@@ -98,12 +98,12 @@ mod reports {
 
     #[test]
     fn instants_end_where_the_server_ends_them() {
-        for (late, last) in [(false, "2038-01-19 03:14:07"), (true, "2106-02-07 06:28:15")] {
-            let beyond = if late { LATE_BEYOND } else { TIMESTAMP_BEYOND };
+        for (until_2106, last) in [(false, "2038-01-19 03:14:07"), (true, "2106-02-07 06:28:15")] {
+            let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
             let mut text = Vec::new();
-            timestamp(beyond - 1, 0, late, &mut text).unwrap();
+            timestamp(beyond - 1, 0, until_2106, &mut text).unwrap();
             assert_eq!(std::str::from_utf8(&text).unwrap(), last);
-            assert!(timestamp(beyond, 0, late, &mut text).is_err());
+            assert!(timestamp(beyond, 0, until_2106, &mut text).is_err());
         }
     }
 }

@@ -7,22 +7,22 @@
 use oncesink_engine::SinkError;
 use oncesink_sql::plan::SelectedRows;
 
-use super::{Writer, cell};
+use super::{TableWriter, cell};
 use crate::run;
-use crate::sink::Work;
+use crate::sink::TableChanges;
 use crate::statement::{self, ROWS};
 
 /// The most bytes that a cast adds to the text of a placeholder.
 const CAST_BYTES: usize = 32;
 
-impl Writer<'_> {
+impl TableWriter<'_> {
     /// Inserts or upserts rows.
     pub(super) async fn insert_with_expressions(
         &mut self,
         chosen: SelectedRows<'_>,
     ) -> Result<(), SinkError> {
-        const VERB: &str = "INSERT INTO";
-        let Work { table, mode, key, changes, .. } = self.work;
+        const OPERATION: &str = "INSERT INTO";
+        let TableChanges { table, mode, key, changes, .. } = self.work;
         let stored = changes.merge().stored_columns(&chosen.group.columns);
         let bound = changes.merge().bound_columns(&stored);
         let work = self.work;
@@ -39,17 +39,17 @@ impl Writer<'_> {
             let values = rows.clone().map(row_sql).collect::<Vec<_>>().join(",");
             let append = |sql: &mut String| sql.push_str(&values);
             let sql = statement::insert_values(table, *mode, key, changes.merge(), &stored, append);
-            let arguments = self.arguments(chosen, &bound, rows.clone(), VERB)?;
+            let arguments = self.arguments(chosen, &bound, rows.clone(), OPERATION)?;
             // The text for several rows is rarely repeated, and would push others out of the cache.
             let query = sqlx::query_with(&sql, arguments).persistent(rows.len() == 1);
-            query.execute(self.tx.sql()).await.map_err(|error| self.failed(VERB, error))?;
+            query.execute(self.tx.sql()).await.map_err(|error| self.failed(OPERATION, error))?;
         }
         Ok(())
     }
 }
 
 /// Returns the SQL for the value of a stored column in one row.
-pub(super) fn value(work: &Work, chosen: SelectedRows<'_>, row: usize, column: usize) -> String {
+pub(super) fn value(work: &TableChanges, chosen: SelectedRows<'_>, row: usize, column: usize) -> String {
     let Some(expression) = work.changes.merge().expression(column) else { return "?".to_owned() };
     expression.sql(|parameter| {
         let (type_name, _) = run::typed(&work.table, parameter, cell(chosen, row, parameter));

@@ -4,7 +4,7 @@ use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::kind::BUILT_IN;
-use super::{Currency, Kind, NumericBounds, Parsed, Syntax, Table, Type};
+use super::{ColumnType, MoneyFormat, NumericBounds, ScalarType, ServerParsedType, Table, TextSyntax};
 use crate::value;
 
 /// The Postgres type rules for commands that map records without a database.
@@ -29,35 +29,46 @@ fn table(declared: &DeclaredTable) -> Table {
         ..Table::default()
     };
     for column in &declared.columns {
-        let sort = sort(&column.of);
-        table.columns.push(declared.column(column, value::takes(&sort)));
-        table.types.push(Some(sort));
+        let column_type = column_type(&column.of);
+        table.columns.push(declared.column(column, value::takes(&column_type)));
+        table.types.push(Some(column_type));
     }
     table
 }
 
 /// Returns the type of a declared column. Nothing is sent to a server, so the OIDs and SQL names are dummies.
-fn sort(of: &DeclaredType) -> Type {
+fn column_type(of: &DeclaredType) -> ColumnType {
     let Some(kind) = kind(of) else {
-        let syntax = Syntax::named(of.name.rsplit('.').next().unwrap_or_default(), Currency::DEFAULT);
-        return Type::parsed(Parsed { syntax, delimiter: of.is_array.then_some(',') }, "", String::new());
+        let syntax = TextSyntax::named(of.name.rsplit('.').next().unwrap_or_default(), MoneyFormat::DEFAULT);
+        return ColumnType::parsed(
+            ServerParsedType { syntax, delimiter: of.is_array.then_some(',') },
+            "",
+            String::new(),
+        );
     };
-    Type { kind, element: of.is_array.then_some(1), oid: 1, array_oid: 1, sql: String::new(), cast: None }
+    ColumnType {
+        kind,
+        element: of.is_array.then_some(1),
+        oid: 1,
+        array_oid: 1,
+        sql: String::new(),
+        cast: None,
+    }
 }
 
-fn kind(of: &DeclaredType) -> Option<Kind> {
+fn kind(of: &DeclaredType) -> Option<ScalarType> {
     let size = of.number(0);
     let length = size.map(i32::unsigned_abs);
     let name = match of.name.trim_end_matches(" without time zone") {
-        "citext" => return Some(Kind::Citext),
-        "enum" => return Some(Kind::Label),
-        "varchar" | "character varying" => return Some(Kind::Varchar(length)),
-        "char" | "character" => return Some(Kind::Char(length.or(Some(1)))),
-        "bpchar" => return Some(Kind::Char(length)),
-        "bit" => return Some(Kind::Bit(length.or(Some(1)))),
+        "citext" => return Some(ScalarType::Citext),
+        "enum" => return Some(ScalarType::Label),
+        "varchar" | "character varying" => return Some(ScalarType::Varchar(length)),
+        "char" | "character" => return Some(ScalarType::Char(length.or(Some(1)))),
+        "bpchar" => return Some(ScalarType::Char(length)),
+        "bit" => return Some(ScalarType::Bit(length.or(Some(1)))),
         "numeric" | "decimal" => {
             let scale = of.number(1).unwrap_or(0).into();
-            return Some(Kind::Numeric(
+            return Some(ScalarType::Numeric(
                 size.map(|precision| NumericBounds { precision: precision.into(), scale }),
             ));
         }
@@ -73,5 +84,5 @@ fn kind(of: &DeclaredType) -> Option<Kind> {
         "time with time zone" => "timetz",
         name => name,
     };
-    Kind::of(BUILT_IN.iter().find(|(known, _)| *known == name)?.1, size.unwrap_or(-1))
+    ScalarType::from_oid(BUILT_IN.iter().find(|(known, _)| *known == name)?.1, size.unwrap_or(-1))
 }

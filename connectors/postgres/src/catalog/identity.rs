@@ -9,12 +9,12 @@ use sqlx::Row;
 use sqlx::postgres::types::Oid;
 
 use super::Table;
-use super::read::Needs;
+use super::read::RequiredOperations;
 use crate::store::Tx;
 
 /// Finds the table, or its leaf partitions, if they have no replica identity. Each comes with a unique index
 /// on exactly the key columns that could serve as one, if there is such an index.
-const WITHOUT: &str = "
+const TABLES_WITHOUT_IDENTITY: &str = "
     SELECT c.oid AS oid, format('%I.%I', n.nspname, c.relname) AS name,
            (SELECT quote_ident(min(x.relname::text))
               FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class x ON x.oid = i.indexrelid
@@ -32,7 +32,7 @@ const WITHOUT: &str = "
      ORDER BY 2";
 
 /// Finds out whether any publication publishes the updates or deletes of a table or its ancestors.
-const PUBLISHED: &str = "
+const PUBLISHED_OPERATIONS: &str = "
     SELECT COALESCE(bool_or(p.pubupdate), false) AS updates, COALESCE(bool_or(p.pubdelete), false) AS deletes
       FROM pg_catalog.pg_publication p JOIN pg_catalog.pg_publication_tables t ON t.pubname = p.pubname
      WHERE (t.schemaname, t.tablename) IN
@@ -44,18 +44,23 @@ const PUBLISHED: &str = "
 pub(crate) async fn check_identity(
     tx: &mut Tx,
     table: &Table,
-    needs: Needs,
+    needs: RequiredOperations,
     key: &[String],
 ) -> Result<(), SinkError> {
     if !needs.changes() {
         return Ok(());
     }
-    let without =
-        sqlx::query(WITHOUT).persistent(false).bind(table.oid).bind(key).fetch_all(tx.sql()).await?;
-    let mut mending = Vec::new();
+    let without = sqlx::query(TABLES_WITHOUT_IDENTITY)
+        .persistent(false)
+        .bind(table.oid)
+        .bind(key)
+        .fetch_all(tx.sql())
+        .await?;
+    let mut fixes = Vec::new();
     for row in without {
         let (oid, name): (Oid, String) = (row.try_get("oid")?, row.try_get("name")?);
-        let published = sqlx::query(PUBLISHED).persistent(false).bind(oid).fetch_one(tx.sql()).await?;
+        let published =
+            sqlx::query(PUBLISHED_OPERATIONS).persistent(false).bind(oid).fetch_one(tx.sql()).await?;
         let (updates, deletes) = (published.try_get("updates")?, published.try_get("deletes")?);
         if !needs.is_refused(updates, deletes) {
             continue;
@@ -64,16 +69,16 @@ pub(crate) async fn check_identity(
             Some(index) => format!("USING INDEX {index}"),
             None => "FULL".to_owned(),
         };
-        mending.push(format!("ALTER TABLE {name} REPLICA IDENTITY {identity}"));
+        fixes.push(format!("ALTER TABLE {name} REPLICA IDENTITY {identity}"));
     }
-    if mending.is_empty() {
+    if fixes.is_empty() {
         return Ok(());
     }
     Err(Failure::fatal(format!(
         "table {} is in a publication that publishes updates or deletes, but has no replica identity, so \
          the server refuses to change its rows. {}",
         oncesink_sql::plan::Table::display(table),
-        mending.join("; ")
+        fixes.join("; ")
     ))
     .into())
 }

@@ -3,11 +3,11 @@
 //! The OIDs of built-in types are the same on every server (see src/include/catalog/pg_type.dat). Type
 //! modifiers are decoded as in `format_type`.
 
-use super::Parsed;
+use super::ServerParsedType;
 
 /// The Postgres type of a scalar value or array element, with its modifier. It selects the encoder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ScalarType {
     /// A 16-bit integer.
     SmallInt,
     /// A 32-bit integer.
@@ -68,7 +68,7 @@ pub(crate) enum Kind {
     /// JSON that is stored in decomposed binary form.
     Jsonb,
     /// Any other type. The server parses the text of its values.
-    Parsed(Parsed),
+    Parsed(ServerParsedType),
 }
 
 /// The modifier of `numeric(precision, scale)`. The scale may be negative since Postgres 15.
@@ -100,9 +100,9 @@ pub(crate) enum IntervalField {
     Year,
 }
 
-impl Kind {
+impl ScalarType {
     /// Returns the scalar type for the OID of a built-in type, or `None` if it has no binary encoder.
-    pub(crate) fn of(type_oid: u32, modifier: i32) -> Option<Self> {
+    pub(crate) fn from_oid(type_oid: u32, modifier: i32) -> Option<Self> {
         let precision = u8::try_from(modifier).unwrap_or(6).min(6);
         // The modifier of a text type includes a four-byte header, but that of a bit string does not.
         let characters = u32::try_from(modifier - 4).ok();
@@ -175,8 +175,8 @@ fn numeric_bounds(modifier: i32) -> Option<NumericBounds> {
     Some(NumericBounds { precision: i64::from(packed >> 16), scale: i64::from(scale) })
 }
 
-/// The names and OIDs of all types that [`Kind::of`] knows, for the documentation. `citext` has no fixed OID,
-/// so it is listed with 0.
+/// The names and OIDs of all types that [`ScalarType::from_oid`] knows, for the documentation. `citext` has
+/// no fixed OID, so it is listed with 0.
 pub(crate) const BUILT_IN: [(&str, u32); 30] = [
     ("smallint", 21),
     ("integer", 23),
@@ -215,39 +215,48 @@ mod tests {
     use oncesink_sql::plan::capability::{self, Class, Target};
 
     use super::*;
-    use crate::catalog::{Currency, Syntax};
+    use crate::catalog::{MoneyFormat, TextSyntax};
     use crate::value::class_of_one;
 
     #[test]
     fn modifiers_are_read() {
-        let bounds = |precision, scale| Some(Kind::Numeric(Some(NumericBounds { precision, scale })));
-        assert_eq!(Kind::of(1700, -1), Some(Kind::Numeric(None)));
-        assert_eq!(Kind::of(1700, (12 << 16 | 2) + 4), bounds(12, 2));
-        assert_eq!(Kind::of(1700, (3 << 16 | 0x7fe) + 4), bounds(3, -2));
-        assert_eq!(Kind::of(1700, (1000 << 16 | 1000) + 4), bounds(1000, 1000));
-        assert_eq!(Kind::of(1043, -1), Some(Kind::Varchar(None)));
-        assert_eq!(Kind::of(1043, 14), Some(Kind::Varchar(Some(10))));
-        assert_eq!(Kind::of(1184, -1), Some(Kind::TimestampTz(6)));
-        assert_eq!(Kind::of(1114, 0), Some(Kind::Timestamp(0)));
-        assert_eq!(Kind::of(1042, 9), Some(Kind::Char(Some(5))));
-        assert_eq!(Kind::of(1560, 3), Some(Kind::Bit(Some(3))));
-        assert_eq!(Kind::of(1562, -1), Some(Kind::Varbit(None)));
-        assert_eq!(Kind::of(790, -1), None, "money depends on the locale");
-        let interval = |least, digits| Some(Kind::Interval(IntervalBounds { least, digits }));
-        assert_eq!(Kind::of(1186, -1), interval(IntervalField::Second, 6));
-        assert_eq!(Kind::of(1186, 0x7fff << 16 | 3), interval(IntervalField::Second, 3));
-        assert_eq!(Kind::of(1186, 0x7fff << 16 | 0xffff), interval(IntervalField::Second, 6));
-        assert_eq!(Kind::of(1186, (1 << 2) << 16 | 0xffff), interval(IntervalField::Year, 6));
-        assert_eq!(Kind::of(1186, (1 << 2 | 1 << 1) << 16 | 0xffff), interval(IntervalField::Month, 6));
-        assert_eq!(Kind::of(1186, (1 << 3 | 1 << 10) << 16 | 0xffff), interval(IntervalField::Hour, 6));
-        assert_eq!(Kind::of(1186, (1 << 11 | 1 << 12) << 16 | 2), interval(IntervalField::Second, 2));
+        let bounds = |precision, scale| Some(ScalarType::Numeric(Some(NumericBounds { precision, scale })));
+        assert_eq!(ScalarType::from_oid(1700, -1), Some(ScalarType::Numeric(None)));
+        assert_eq!(ScalarType::from_oid(1700, (12 << 16 | 2) + 4), bounds(12, 2));
+        assert_eq!(ScalarType::from_oid(1700, (3 << 16 | 0x7fe) + 4), bounds(3, -2));
+        assert_eq!(ScalarType::from_oid(1700, (1000 << 16 | 1000) + 4), bounds(1000, 1000));
+        assert_eq!(ScalarType::from_oid(1043, -1), Some(ScalarType::Varchar(None)));
+        assert_eq!(ScalarType::from_oid(1043, 14), Some(ScalarType::Varchar(Some(10))));
+        assert_eq!(ScalarType::from_oid(1184, -1), Some(ScalarType::TimestampTz(6)));
+        assert_eq!(ScalarType::from_oid(1114, 0), Some(ScalarType::Timestamp(0)));
+        assert_eq!(ScalarType::from_oid(1042, 9), Some(ScalarType::Char(Some(5))));
+        assert_eq!(ScalarType::from_oid(1560, 3), Some(ScalarType::Bit(Some(3))));
+        assert_eq!(ScalarType::from_oid(1562, -1), Some(ScalarType::Varbit(None)));
+        assert_eq!(ScalarType::from_oid(790, -1), None, "money depends on the locale");
+        let interval = |least, digits| Some(ScalarType::Interval(IntervalBounds { least, digits }));
+        assert_eq!(ScalarType::from_oid(1186, -1), interval(IntervalField::Second, 6));
+        assert_eq!(ScalarType::from_oid(1186, 0x7fff << 16 | 3), interval(IntervalField::Second, 3));
+        assert_eq!(ScalarType::from_oid(1186, 0x7fff << 16 | 0xffff), interval(IntervalField::Second, 6));
+        assert_eq!(ScalarType::from_oid(1186, (1 << 2) << 16 | 0xffff), interval(IntervalField::Year, 6));
+        assert_eq!(
+            ScalarType::from_oid(1186, (1 << 2 | 1 << 1) << 16 | 0xffff),
+            interval(IntervalField::Month, 6)
+        );
+        assert_eq!(
+            ScalarType::from_oid(1186, (1 << 3 | 1 << 10) << 16 | 0xffff),
+            interval(IntervalField::Hour, 6)
+        );
+        assert_eq!(
+            ScalarType::from_oid(1186, (1 << 11 | 1 << 12) << 16 | 2),
+            interval(IntervalField::Second, 2)
+        );
     }
 
     #[test]
     fn the_types_of_each_class_are_those_of_the_table_of_capabilities() {
         let class = |name: &str, oid| match name {
-            "citext" => class_of_one(Kind::Citext),
-            _ => class_of_one(Kind::of(oid, -1)?),
+            "citext" => class_of_one(ScalarType::Citext),
+            _ => class_of_one(ScalarType::from_oid(oid, -1)?),
         };
         // User-defined types have no fixed OID.
         let made = |name: &&&str| !matches!(**name, "an enum" | "an array" | "a domain");
@@ -255,7 +264,10 @@ mod tests {
             let listed: Vec<_> = wanted.types(Target::Postgres).iter().filter(made).copied().collect();
             let known = BUILT_IN.iter().filter(|(name, oid)| class(name, *oid) == Some(*wanted));
             let mut known: Vec<_> = known.map(|(name, _)| *name).collect();
-            let parsed = |name| Parsed { syntax: Syntax::named(name, Currency::DEFAULT), delimiter: None };
+            let parsed = |name| ServerParsedType {
+                syntax: TextSyntax::named(name, MoneyFormat::DEFAULT),
+                delimiter: None,
+            };
             known.extend(listed.iter().copied().filter(|name| parsed(name).class() == Some(*wanted)));
             let written = capability::written(*wanted).on(Target::Postgres).holds();
             assert_eq!(known, if written { listed } else { Vec::new() }, "{wanted:?}");
@@ -265,7 +277,8 @@ mod tests {
     #[test]
     fn every_kind_is_in_the_list() {
         let listed: Vec<u32> = BUILT_IN.iter().map(|(_, oid)| *oid).filter(|oid| *oid != 0).collect();
-        let mut known: Vec<u32> = (0..10_000).filter(|oid| Kind::of(*oid, -1).is_some()).collect();
+        let mut known: Vec<u32> =
+            (0..10_000).filter(|oid| ScalarType::from_oid(*oid, -1).is_some()).collect();
         known.sort_unstable_by_key(|oid| listed.iter().position(|listed| listed == oid));
         assert_eq!(listed, known);
     }

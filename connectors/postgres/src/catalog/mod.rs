@@ -23,10 +23,10 @@ use sqlx::postgres::types::Oid;
 pub(crate) use identity::check_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
-pub(crate) use kind::{IntervalBounds, IntervalField, Kind, NumericBounds};
-pub(crate) use read::{FINGERPRINTS, Needs, Present, fingerprints, read, vacancy};
-pub(crate) use syntax::{Currency, Parsed, Shape, Syntax};
-pub(crate) use types::{Cast, Type, Types};
+pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
+pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, fingerprints, read, vacancy};
+pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
+pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
 
 use crate::value;
 
@@ -38,7 +38,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
     let made =
         [("an enum", plan::Takes::Plain), ("a domain", plan::Takes::Plain), ("an array", plan::Takes::Plain)];
     let built_in = kind::BUILT_IN.iter().filter_map(|(name, oid)| {
-        let kind = if *name == "citext" { Some(Kind::Citext) } else { Kind::of(*oid, -1) };
+        let kind = if *name == "citext" { Some(ScalarType::Citext) } else { ScalarType::from_oid(*oid, -1) };
         Some((*name, value::takes_one(kind?)))
     });
     built_in.chain(made)
@@ -53,7 +53,7 @@ pub struct Table {
     /// All columns that have not been dropped, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
     /// For each column, the type in which its values are sent.
-    pub(crate) types: Vec<Option<Type>>,
+    pub(crate) types: Vec<Option<ColumnType>>,
     /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
     /// type, modifier, nullability and generation.
     pub(crate) fingerprint: String,
@@ -76,11 +76,11 @@ pub struct Table {
     /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: plan::Partitioning,
     /// The columns with a nondeterministic collation, under which different strings can be equal.
-    pub(crate) loose: Vec<String>,
+    pub(crate) nondeterministic: Vec<String>,
     /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
     /// Set if this describes a custom statement from the configuration instead of a table.
-    pub(crate) statement: Option<crate::run::Loop>,
+    pub(crate) statement: Option<crate::run::StatementLoop>,
 }
 
 impl Table {
@@ -90,18 +90,21 @@ impl Table {
     }
 
     /// Returns the type of a column.
-    pub(crate) fn sort(&self, column: usize) -> Option<&Type> {
+    pub(crate) fn column_type(&self, column: usize) -> Option<&ColumnType> {
         self.types.get(column).and_then(Option::as_ref)
     }
 
     /// Returns the type to which the text of a column's values must be cast, if the server parses them.
-    pub(crate) fn cast(&self, column: usize) -> Option<&Cast> {
-        self.sort(column)?.cast.as_ref()
+    pub(crate) fn cast(&self, column: usize) -> Option<&TextCast> {
+        self.column_type(column)?.cast.as_ref()
     }
 
     /// Returns the types of these columns.
-    pub(crate) fn sorts<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t Type> + 't {
-        columns.iter().filter_map(|index| self.sort(*index))
+    pub(crate) fn column_types<'t>(
+        &'t self,
+        columns: &'t [usize],
+    ) -> impl Iterator<Item = &'t ColumnType> + 't {
+        columns.iter().filter_map(|index| self.column_type(*index))
     }
 
     /// Returns the names of these columns.
@@ -132,28 +135,31 @@ impl plan::Table for Table {
     }
 
     fn class(&self, column: usize) -> Option<Class> {
-        self.sort(column).and_then(value::class)
+        self.column_type(column).and_then(value::class)
     }
 
     fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
-        match self.sort(column) {
-            Some(sort) => value::encode(sort, cell, form, out),
+        match self.column_type(column) {
+            Some(column_type) => value::encode(column_type, cell, form, out),
             None => Err(Fault::new(Reason::WrongType, "a value")),
         }
     }
 
     #[inline(always)]
     fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
-        let Some(sort) = self.sort(column) else { return false };
-        sort.element.is_none() && value::typed::encode(&sort.kind, value, out).is_some()
+        let Some(column_type) = self.column_type(column) else { return false };
+        column_type.element.is_none() && value::typed::encode(&column_type.kind, value, out).is_some()
     }
 
     fn detail(&self, column: usize) -> Detail {
-        self.sort(column).map(value::detail).unwrap_or_default()
+        self.column_type(column).map(value::detail).unwrap_or_default()
     }
 
     fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
-        value::non_finite(self.sort(column).filter(|sort| sort.element.is_none())?.kind, value)
+        value::non_finite(
+            self.column_type(column).filter(|column_type| column_type.element.is_none())?.kind,
+            value,
+        )
     }
 
     fn primary_key(&self) -> Vec<String> {
@@ -161,12 +167,12 @@ impl plan::Table for Table {
     }
 
     fn knows_equal_keys(&self, column: usize) -> bool {
-        !matches!(self.sort(column), Some(Type { kind: Kind::Parsed(parsed), .. }) if !parsed.has_one_spelling())
+        !matches!(self.column_type(column), Some(ColumnType { kind: ScalarType::Parsed(parsed), .. }) if !parsed.has_one_spelling())
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
-        match self.sort(column) {
-            Some(sort) => value::key_form(sort, encoded, out),
+        match self.column_type(column) {
+            Some(column_type) => value::key_form(column_type, encoded, out),
             None => out.extend_from_slice(encoded),
         }
     }
@@ -175,7 +181,7 @@ impl plan::Table for Table {
         let table = plan::Table::display(self);
         for index in columns {
             let Some(column) = self.columns.get(*index) else { continue };
-            if self.loose.contains(&column.name) {
+            if self.nondeterministic.contains(&column.name) {
                 return Err(format!(
                     "key column {table}.{} has a nondeterministic collation, which treats different strings \
                      as the same key",

@@ -11,7 +11,7 @@ use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
 use super::Table;
-use super::types::Types;
+use super::types::TypeCatalog;
 use crate::store::Tx;
 use crate::{quote, value};
 
@@ -106,16 +106,16 @@ pub(crate) const FINGERPRINTS: &str = "
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Needs {
+pub(crate) struct RequiredOperations {
     insert: bool,
     update: bool,
     delete: bool,
     select: bool,
 }
 
-impl Needs {
+impl RequiredOperations {
     /// Returns the operations that a section's options require.
-    pub(crate) fn of(config: &Section) -> Self {
+    pub(crate) fn from_section(config: &Section) -> Self {
         let delete = config.deletes();
         Self {
             insert: config.mode() != Mode::Update,
@@ -158,7 +158,7 @@ pub(crate) async fn read(
     tx: &mut Tx,
     name: &TableName,
     section: &str,
-    needs: Needs,
+    needs: RequiredOperations,
 ) -> Result<Table, SinkError> {
     let relation = sqlx::query(RELATION)
         .persistent(false)
@@ -184,7 +184,7 @@ pub(crate) async fn read(
     let filled_by_trigger: bool = relation.try_get("filled")?;
     let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
     let oids = columns.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
-    let types = Types::read(tx, &oids).await?;
+    let types = TypeCatalog::read(tx, &oids).await?;
     for row in columns {
         add_column(&mut table, &row, &types, filled_by_trigger)?;
     }
@@ -215,15 +215,15 @@ pub(crate) async fn read(
 
 /// The current name and fingerprint of a table.
 #[derive(Debug)]
-pub(crate) struct Present {
+pub(crate) struct TableFingerprint {
     schema: String,
     name: String,
     fingerprint: String,
 }
 
-impl Present {
+impl TableFingerprint {
     /// Reads a row of [`FINGERPRINTS`].
-    pub(crate) fn of(row: &PgRow) -> Result<Self, sqlx::Error> {
+    pub(crate) fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
         Ok(Self {
             schema: row.try_get("schema")?,
             name: row.try_get("name")?,
@@ -238,9 +238,9 @@ impl Present {
 }
 
 /// Returns the current fingerprints of these tables. Dropped tables are left out.
-pub(crate) async fn fingerprints(tx: &mut Tx, oids: &[Oid]) -> Result<Vec<Present>, sqlx::Error> {
+pub(crate) async fn fingerprints(tx: &mut Tx, oids: &[Oid]) -> Result<Vec<TableFingerprint>, sqlx::Error> {
     let rows = sqlx::query(FINGERPRINTS).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await?;
-    rows.iter().map(Present::of).collect()
+    rows.iter().map(TableFingerprint::from_row).collect()
 }
 
 /// See [`oncesink_sql::Database::vacancy`].
@@ -274,7 +274,7 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
 
 /// Rejects a relation whose rows would not commit and survive a crash together with the offsets, or that our
 /// role cannot write with plain statements.
-fn refuse_unfit(table: &Table, relation: &PgRow, needs: Needs) -> Result<(), SinkError> {
+fn refuse_unfit(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
     let kind: String = relation.try_get("kind")?;
     let persistence: String = relation.try_get("persistence")?;
     let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
@@ -316,7 +316,7 @@ fn unfit(table: &Table, what: &str) -> SinkError {
 
 /// Rejects a table that has a rule on one of our operations, because the rule would rewrite it. Otherwise it
 /// reports all missing privileges at once.
-fn refuse_forbidden(table: &Table, relation: &PgRow, needs: Needs) -> Result<(), SinkError> {
+fn refuse_forbidden(table: &Table, relation: &PgRow, needs: RequiredOperations) -> Result<(), SinkError> {
     let rules: Vec<String> = relation.try_get("rules")?;
     let role: String = relation.try_get("role")?;
     let mut lacking = Vec::new();
@@ -350,24 +350,24 @@ fn refuse_forbidden(table: &Table, relation: &PgRow, needs: Needs) -> Result<(),
 fn add_column(
     table: &mut Table,
     row: &PgRow,
-    types: &Types,
+    types: &TypeCatalog,
     filled_by_trigger: bool,
 ) -> Result<(), sqlx::Error> {
     let (generated, identity): (String, String) = (row.try_get("generated")?, row.try_get("identity")?);
     let type_oid: Oid = row.try_get("type_oid")?;
-    let sort = types.of(type_oid.0, row.try_get("modifier")?);
-    let takes = match &sort {
+    let column_type = types.resolve(type_oid.0, row.try_get("modifier")?);
+    let takes = match &column_type {
         _ if !generated.is_empty() => Takes::Generated,
-        Some(sort) => value::takes(sort),
+        Some(column_type) => value::takes(column_type),
         None => Takes::Unsupported,
     };
     let not_null = row.try_get::<bool, _>("not_null")? && !filled_by_trigger;
     let name: String = row.try_get("name")?;
     if row.try_get("loose")? {
-        table.loose.push(name.clone());
+        table.nondeterministic.push(name.clone());
     }
     table.overriding |= identity == "a";
-    table.types.push(sort);
+    table.types.push(column_type);
     table.columns.push(Column {
         name,
         type_name: row.try_get("type_name")?,

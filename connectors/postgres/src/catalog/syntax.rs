@@ -4,9 +4,9 @@ use oncesink_sql::plan::capability::Class;
 
 /// A type that is sent as text for the server to parse, or an array of such a type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Parsed {
+pub(crate) struct ServerParsedType {
     /// The syntax of a value, or of an element.
-    pub(crate) syntax: Syntax,
+    pub(crate) syntax: TextSyntax,
     /// For an array, the character between its elements. Most types use a comma.
     pub(crate) delimiter: Option<char>,
 }
@@ -14,11 +14,11 @@ pub(crate) struct Parsed {
 /// The text format of a type that the server parses. It decides which JSON values other than strings can be
 /// converted to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Syntax {
-    Money(Currency),
+pub(crate) enum TextSyntax {
+    Money(MoneyFormat),
     Xml,
     Range,
-    Shape(Shape),
+    Shape(GeometricShape),
     /// The full-text search types `tsvector` and `tsquery`.
     Search,
     Hstore,
@@ -33,7 +33,7 @@ pub(crate) enum Syntax {
 
 /// A built-in geometric type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shape {
+pub(crate) enum GeometricShape {
     Point,
     Line,
     Segment,
@@ -45,13 +45,13 @@ pub(crate) enum Shape {
 
 /// The format of a `money` value under the server's `lc_monetary`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Currency {
+pub(crate) struct MoneyFormat {
     /// The number of decimal places.
     pub(crate) scale: u8,
     pub(crate) decimal_point: char,
 }
 
-impl Currency {
+impl MoneyFormat {
     /// The format of the C locale.
     pub(crate) const DEFAULT: Self = Self { scale: 2, decimal_point: '.' };
 
@@ -63,20 +63,20 @@ impl Currency {
     }
 }
 
-impl Syntax {
+impl TextSyntax {
     /// Returns the syntax of a type that is built in or belongs to an extension.
-    pub(crate) fn named(name: &str, currency: Currency) -> Self {
+    pub(crate) fn named(name: &str, currency: MoneyFormat) -> Self {
         match name {
             "money" => Self::Money(currency),
             "xml" => Self::Xml,
             "int4range" | "int8range" | "numrange" | "tsrange" | "tstzrange" | "daterange" => Self::Range,
-            "point" => Self::Shape(Shape::Point),
-            "line" => Self::Shape(Shape::Line),
-            "lseg" => Self::Shape(Shape::Segment),
-            "box" => Self::Shape(Shape::Box),
-            "path" => Self::Shape(Shape::Path),
-            "polygon" => Self::Shape(Shape::Polygon),
-            "circle" => Self::Shape(Shape::Circle),
+            "point" => Self::Shape(GeometricShape::Point),
+            "line" => Self::Shape(GeometricShape::Line),
+            "lseg" => Self::Shape(GeometricShape::Segment),
+            "box" => Self::Shape(GeometricShape::Box),
+            "path" => Self::Shape(GeometricShape::Path),
+            "polygon" => Self::Shape(GeometricShape::Polygon),
+            "circle" => Self::Shape(GeometricShape::Circle),
             "tsvector" | "tsquery" => Self::Search,
             "hstore" => Self::Hstore,
             "ltree" => Self::Ltree,
@@ -88,23 +88,23 @@ impl Syntax {
     }
 }
 
-impl Parsed {
+impl ServerParsedType {
     /// Returns the class of the type. Most types of extensions have none.
     pub(crate) const fn class(self) -> Option<Class> {
         Some(match self.syntax {
             _ if self.delimiter.is_some() => Class::Array,
-            Syntax::Money(_) => Class::Money,
-            Syntax::Xml => Class::Xml,
-            Syntax::Range => Class::Range,
-            Syntax::Shape(_) | Syntax::Spatial => Class::Geometry,
-            Syntax::Search => Class::Search,
+            TextSyntax::Money(_) => Class::Money,
+            TextSyntax::Xml => Class::Xml,
+            TextSyntax::Range => Class::Range,
+            TextSyntax::Shape(_) | TextSyntax::Spatial => Class::Geometry,
+            TextSyntax::Search => Class::Search,
             _ => return None,
         })
     }
 
     /// Whether each value has exactly one spelling, so that keys can be compared by their text.
     pub(crate) const fn has_one_spelling(self) -> bool {
-        matches!(self, Self { syntax: Syntax::Ltree, delimiter: None })
+        matches!(self, Self { syntax: TextSyntax::Ltree, delimiter: None })
     }
 }
 
@@ -116,9 +116,9 @@ mod tests {
     fn the_currency_format_is_read_from_a_printed_amount() {
         for (printed, scale, decimal_point) in [("$1.00", 2, '.'), ("1,00 €", 2, ','), ("د.ك. 1.000", 3, '.')]
         {
-            assert_eq!(Currency::from_one(printed), Currency { scale, decimal_point });
+            assert_eq!(MoneyFormat::from_one(printed), MoneyFormat { scale, decimal_point });
         }
-        assert_eq!(Currency::from_one("￥1").scale, 0);
-        assert_eq!(Currency::from_one("1 kr").scale, 0);
+        assert_eq!(MoneyFormat::from_one("￥1").scale, 0);
+        assert_eq!(MoneyFormat::from_one("1 kr").scale, 0);
     }
 }

@@ -12,7 +12,7 @@ use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
-use super::{Currency, Kind, Parsed, Syntax};
+use super::{MoneyFormat, ScalarType, ServerParsedType, TextSyntax};
 use crate::quote;
 
 /// Lists the given types together with their base types and element types. Other types that have elements,
@@ -40,9 +40,9 @@ const TYPES: &str = "
 /// constraints then apply when the row is written, and our temporary tables do not block changes to the
 /// domain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Type {
+pub(crate) struct ColumnType {
     /// The type of the value, or of its elements if it is an array.
-    pub(crate) kind: Kind,
+    pub(crate) kind: ScalarType,
     /// For an array, the OID of the element type, which the binary format includes.
     pub(crate) element: Option<u32>,
     /// The OID of the type.
@@ -53,12 +53,12 @@ pub(crate) struct Type {
     /// The qualified SQL name without a modifier. A user-defined type also has its OID in a comment.
     pub(crate) sql: String,
     /// Set if the server parses the values. The other fields then describe `text`.
-    pub(crate) cast: Option<Cast>,
+    pub(crate) cast: Option<TextCast>,
 }
 
 /// The type to which a statement casts the text of a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Cast {
+pub(crate) struct TextCast {
     /// The type in SQL. It is never a domain and has no modifier, because an explicit cast may truncate a
     /// value where the assignment to the column rejects it.
     pub(crate) sql: String,
@@ -66,25 +66,25 @@ pub(crate) struct Cast {
     pub(crate) equals: String,
 }
 
-impl Type {
+impl ColumnType {
     /// Returns the type for values that are sent as text and cast to the type with this name in SQL.
-    pub(crate) fn parsed(parsed: Parsed, schema: &str, sql: String) -> Self {
+    pub(crate) fn parsed(parsed: ServerParsedType, schema: &str, sql: String) -> Self {
         const TEXT: u32 = 25;
         const TEXT_ARRAY: u32 = 1009;
         Self {
-            kind: Kind::Parsed(parsed),
+            kind: ScalarType::Parsed(parsed),
             element: None,
             oid: TEXT,
             array_oid: TEXT_ARRAY,
             sql: "pg_catalog.text".to_owned(),
-            cast: Some(Cast { sql, equals: format!("OPERATOR({}.=)", quote::identifier(schema)) }),
+            cast: Some(TextCast { sql, equals: format!("OPERATOR({}.=)", quote::identifier(schema)) }),
         }
     }
 }
 
 /// A row of [`TYPES`].
 #[derive(Debug)]
-struct Entry {
+struct TypeEntry {
     schema: String,
     name: String,
     class: String,
@@ -93,36 +93,36 @@ struct Entry {
     base_modifier: i32,
     element: Option<u32>,
     delimiter: Option<char>,
-    currency: Currency,
+    currency: MoneyFormat,
     /// Whether the type belongs to an extension whose types are recognized by their names.
     is_known_extension: bool,
 }
 
 /// The first OID that is assigned to user-defined objects (`FirstNormalObjectId`).
-const FIRST_OF_USERS: u32 = 16_384;
+const FIRST_USER_OID: u32 = 16_384;
 
-impl Entry {
+impl TypeEntry {
     /// Returns the SQL name of the type. A user-defined type can be replaced by another with the same name.
     /// Its OID is therefore added in a comment, so that a statement prepared for the old type is not reused.
     fn sql(&self, oid: u32) -> String {
         let name = format!("{}.{}", quote::identifier(&self.schema), quote::identifier(&self.name));
-        if oid < FIRST_OF_USERS { name } else { format!("{name} /*{oid}*/") }
+        if oid < FIRST_USER_OID { name } else { format!("{name} /*{oid}*/") }
     }
 
-    fn syntax(&self) -> Syntax {
+    fn syntax(&self) -> TextSyntax {
         if self.is_known_extension || self.schema == "pg_catalog" {
-            Syntax::named(&self.name, self.currency)
+            TextSyntax::named(&self.name, self.currency)
         } else {
-            Syntax::Other
+            TextSyntax::Other
         }
     }
 }
 
 /// The catalog entries of the types that a table's columns use, by OID.
 #[derive(Debug)]
-pub(crate) struct Types(HashMap<u32, Entry>);
+pub(crate) struct TypeCatalog(HashMap<u32, TypeEntry>);
 
-impl Types {
+impl TypeCatalog {
     /// Reads these types from the catalog, with their base types and element types.
     pub(crate) async fn read(tx: &mut Tx, oids: &[Oid]) -> Result<Self, sqlx::Error> {
         let rows = sqlx::query(TYPES).persistent(false).bind(oids).fetch_all(tx.sql()).await?;
@@ -130,40 +130,40 @@ impl Types {
     }
 
     /// Returns the type in which the values of a column of this type are sent.
-    pub(crate) fn of(&self, oid: u32, modifier: i32) -> Option<Type> {
-        let (oid, modifier) = self.made_of(oid, modifier);
+    pub(crate) fn resolve(&self, oid: u32, modifier: i32) -> Option<ColumnType> {
+        let (oid, modifier) = self.base_type(oid, modifier);
         let entry = self.0.get(&oid)?;
-        let (scalar, modifier) = self.made_of(entry.element.unwrap_or(oid), modifier);
+        let (scalar, modifier) = self.base_type(entry.element.unwrap_or(oid), modifier);
         let sql = entry.sql(oid);
         let Some(kind) = self.scalar(scalar, modifier) else {
             let delimiter = entry.element.and(entry.delimiter);
-            let parsed = Parsed { syntax: self.0.get(&scalar)?.syntax(), delimiter };
-            return Some(Type::parsed(parsed, &entry.schema, sql));
+            let parsed = ServerParsedType { syntax: self.0.get(&scalar)?.syntax(), delimiter };
+            return Some(ColumnType::parsed(parsed, &entry.schema, sql));
         };
-        Some(Type { kind, element: entry.element, oid, array_oid: entry.array, sql, cast: None })
+        Some(ColumnType { kind, element: entry.element, oid, array_oid: entry.array, sql, cast: None })
     }
 
     /// Follows a chain of domains to the base type and its modifier. Only the last domain can have a
     /// modifier.
-    fn made_of(&self, mut oid: u32, mut modifier: i32) -> (u32, i32) {
+    fn base_type(&self, mut oid: u32, mut modifier: i32) -> (u32, i32) {
         while let Some(domain) = self.0.get(&oid).filter(|entry| entry.class == "d") {
             (oid, modifier) = (domain.base, domain.base_modifier);
         }
         (oid, modifier)
     }
 
-    fn scalar(&self, oid: u32, modifier: i32) -> Option<Kind> {
+    fn scalar(&self, oid: u32, modifier: i32) -> Option<ScalarType> {
         match self.0.get(&oid)? {
-            entry if entry.class == "e" => Some(Kind::Label),
-            entry if entry.is_known_extension && entry.name == "citext" => Some(Kind::Citext),
-            _ => Kind::of(oid, modifier),
+            entry if entry.class == "e" => Some(ScalarType::Label),
+            entry if entry.is_known_extension && entry.name == "citext" => Some(ScalarType::Citext),
+            _ => ScalarType::from_oid(oid, modifier),
         }
     }
 }
 
-fn entry(row: &PgRow) -> Result<(u32, Entry), sqlx::Error> {
+fn entry(row: &PgRow) -> Result<(u32, TypeEntry), sqlx::Error> {
     let oid = |column: &str| row.try_get::<Oid, _>(column).map(|oid| oid.0);
-    let entry = Entry {
+    let entry = TypeEntry {
         schema: row.try_get("schema")?,
         name: row.try_get("name")?,
         class: row.try_get("class")?,
@@ -172,7 +172,7 @@ fn entry(row: &PgRow) -> Result<(u32, Entry), sqlx::Error> {
         base_modifier: row.try_get("base_modifier")?,
         element: row.try_get::<Option<Oid>, _>("element")?.map(|oid| oid.0),
         delimiter: row.try_get::<&str, _>("delimiter")?.chars().next(),
-        currency: row.try_get::<Option<&str>, _>("one")?.map_or(Currency::DEFAULT, Currency::from_one),
+        currency: row.try_get::<Option<&str>, _>("one")?.map_or(MoneyFormat::DEFAULT, MoneyFormat::from_one),
         is_known_extension: row.try_get("is_known_extension")?,
     };
     Ok((oid("oid")?, entry))

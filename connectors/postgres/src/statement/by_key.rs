@@ -6,7 +6,7 @@
 use oncesink_sql::plan::text_version::{self, Dialect};
 use oncesink_sql::plan::{Merge, Mode, SelectedRows, Takes, Target};
 
-use super::{Bound, Statement, array, expression, stage};
+use super::{BoundStatement, WriteStatement, array, expression, stage};
 use crate::catalog::Table;
 use crate::quote;
 use crate::statement::insert::into;
@@ -17,17 +17,21 @@ const UNNEST_ROWS_MAX: usize = 1000;
 const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Returns the statements that delete the rows with these keys. A key without a row is not an error.
-pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: SelectedRows<'_>) -> Vec<Statement> {
+pub(super) fn deletes(
+    target: &Target<Table>,
+    merge: &Merge,
+    chosen: SelectedRows<'_>,
+) -> Vec<WriteStatement> {
     let table = &*target.table;
     if chosen.is_empty() {
         return Vec::new();
     }
     let columns = &chosen.group.columns;
-    let delete = |source: array::Source| {
-        let sql = match (columns.as_slice(), columns.first().and_then(|column| table.sort(*column))) {
-            ([column], Some(sort)) if sort.cast.is_none() => {
+    let delete = |source: array::RowSource| {
+        let sql = match (columns.as_slice(), columns.first().and_then(|column| table.column_type(*column))) {
+            ([column], Some(column_type)) if column_type.cast.is_none() => {
                 let name = quote::list(table.names(&[*column]));
-                format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), sort.sql)
+                format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), column_type.sql)
             }
             _ => format!(
                 "DELETE FROM {} AS t USING {} AS k ({}) WHERE {}{}{}",
@@ -51,7 +55,7 @@ pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: SelectedRow
 /// TimescaleDB uses only such conditions to choose the rows that an UPDATE or DELETE must decompress. For a
 /// plain join it decompresses the whole table. The filter slows an index scan down, so other tables get it
 /// only for a single row. That way a batch that is split far enough always has it.
-fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::Source) -> String {
+fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::RowSource) -> String {
     let table = &*target.table;
     if !table.has_children && source.rows.len() > 1 {
         return String::new();
@@ -81,7 +85,7 @@ pub(super) fn upsert(
     merge: &Merge,
     chosen: SelectedRows<'_>,
     nth: usize,
-    statements: &mut Vec<Statement>,
+    statements: &mut Vec<WriteStatement>,
 ) {
     let table = &*target.table;
     let columns = &chosen.group.columns;
@@ -96,7 +100,7 @@ pub(super) fn upsert(
                 let select = expression::select(table, merge, columns, None);
                 format!("INSERT INTO {} {select}{conflict}", into(table, stored))
             };
-            statements.push(Statement::Bound(Bound::plain(sql)));
+            statements.push(WriteStatement::Bound(BoundStatement::plain(sql)));
         }
         return;
     }
@@ -109,7 +113,7 @@ pub(super) fn upsert(
         return;
     }
     let into = into(table, stored);
-    statements.extend(array::usual(table, chosen, columns).map(|source| {
+    statements.extend(array::default_chunks(table, chosen, columns).map(|source| {
         let select = expression::select(table, merge, columns, Some(&source.from));
         source.statement(format!("INSERT INTO {into} {select}{conflict}"))
     }));
@@ -143,7 +147,7 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
 }
 
 /// Selects the positions of the keys that have a row in the table `t`. Returns `None` if there are no keys.
-pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> Option<Statement> {
+pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> Option<WriteStatement> {
     let source = array::arrays(table, chosen, key, usize::MAX).next()?;
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
@@ -152,7 +156,7 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> O
         table.sql(),
         same_key(table, key, "k")
     );
-    Some(Statement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
+    Some(WriteStatement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
 }
 
 /// Adds the statements that update the given columns of existing rows.
@@ -161,7 +165,7 @@ pub(super) fn update(
     merge: &Merge,
     chosen: SelectedRows<'_>,
     nth: usize,
-    statements: &mut Vec<Statement>,
+    statements: &mut Vec<WriteStatement>,
 ) {
     let columns = &chosen.group.columns;
     let (table, key) = (&*target.table, &target.key);

@@ -7,9 +7,10 @@ use std::fmt::Write;
 use oncesink_sql::plan::{Changes, ColumnExpression, Group, Merge, SelectedRows};
 
 use super::{
-    Bound, Parameter, Prepared, Statement, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX, array, expression,
+    BinaryParameter, BoundStatement, StatementReuse, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX, WriteStatement,
+    array, expression,
 };
-use crate::catalog::{Table, Type};
+use crate::catalog::{ColumnType, Table};
 use crate::quote;
 
 /// The header of a binary COPY: the signature, no flags and no extension. See "Binary Format" in the Postgres
@@ -22,7 +23,7 @@ const UNNEST_ROWS_MAX: usize = 200;
 /// If a batch has more groups of rows than this, all rows of the table are sent as VALUES.
 const GROUPS_MAX: usize = 16;
 
-pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statement>) {
+pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<WriteStatement>) {
     let groups: Vec<SelectedRows<'_>> = changes.groups().collect();
     let merge = changes.merge();
     let may_copy = !table.row_security && !merge.has_expressions();
@@ -40,10 +41,10 @@ pub(super) fn plan(table: &Table, changes: &Changes, statements: &mut Vec<Statem
                 table.sql(),
                 quote::list(table.names(columns))
             );
-            statements.push(Statement::Copy { sql, bytes: copy_bytes(chosen) });
+            statements.push(WriteStatement::Copy { sql, bytes: copy_bytes(chosen) });
         } else {
             let into = into(table, &stored);
-            statements.extend(array::usual(table, chosen, columns).map(|source| {
+            statements.extend(array::default_chunks(table, chosen, columns).map(|source| {
                 let select = expression::select(table, merge, columns, Some(&source.from));
                 source.statement(format!("INSERT INTO {into} {select}"))
             }));
@@ -76,7 +77,7 @@ pub(super) fn copy_bytes(chosen: SelectedRows<'_>) -> Vec<u8> {
 }
 
 /// Adds INSERT statements with VALUES for rows with any columns, one group after another.
-fn values(table: &Table, merge: &Merge, groups: &[SelectedRows<'_>], statements: &mut Vec<Statement>) {
+fn values(table: &Table, merge: &Merge, groups: &[SelectedRows<'_>], statements: &mut Vec<WriteStatement>) {
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
     let rows = groups.iter().flat_map(|chosen| chosen.rows.iter().map(|row| (chosen.group, *row)));
     each_row(table, merge, shapes, rows, "", statements);
@@ -87,7 +88,7 @@ pub(super) fn in_order(
     table: &Table,
     changes: &Changes,
     clause: &'static str,
-    statements: &mut Vec<Statement>,
+    statements: &mut Vec<WriteStatement>,
 ) {
     let groups: Vec<SelectedRows<'_>> = changes.groups().collect();
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
@@ -102,7 +103,7 @@ fn each_row<'c>(
     shapes: impl Iterator<Item = &'c [usize]>,
     rows: impl Iterator<Item = (&'c Group, usize)>,
     clause: &'static str,
-    statements: &mut Vec<Statement>,
+    statements: &mut Vec<WriteStatement>,
 ) {
     let mut columns: Vec<usize> = shapes.flat_map(|shape| merge.stored_columns(shape).into_owned()).collect();
     columns.sort_unstable();
@@ -111,10 +112,10 @@ fn each_row<'c>(
         // All rows consist only of defaults, so name any insertable column.
         columns.extend(table.columns.iter().position(|column| column.insertable));
     }
-    let mut chunk = Values::new(table, &columns);
+    let mut chunk = ValuesBuilder::new(table, &columns);
     for (group, row) in rows {
         if chunk.is_full(group.columns.len()) {
-            let full = std::mem::replace(&mut chunk, Values::new(table, &columns));
+            let full = std::mem::replace(&mut chunk, ValuesBuilder::new(table, &columns));
             statements.push(full.finish(clause));
         }
         chunk.row(table, merge, &columns, group, row);
@@ -124,14 +125,14 @@ fn each_row<'c>(
     }
 }
 
-struct Values {
+struct ValuesBuilder {
     sql: String,
     rows: usize,
-    parameters: Vec<Parameter>,
+    parameters: Vec<BinaryParameter>,
     bytes: Vec<u8>,
 }
 
-impl Values {
+impl ValuesBuilder {
     fn new(table: &Table, columns: &[usize]) -> Self {
         let sql = format!("INSERT INTO {} VALUES ", into(table, columns));
         Self { sql, rows: 0, parameters: Vec::new(), bytes: Vec::new() }
@@ -152,8 +153,8 @@ impl Values {
                 self.expression(table, expression, group, row);
                 continue;
             }
-            match (carried.next_if(|(index, _)| *index == column), table.sort(*column)) {
-                (Some((_, cell)), Some(sort)) => self.parameter(sort, cell),
+            match (carried.next_if(|(index, _)| *index == column), table.column_type(*column)) {
+                (Some((_, cell)), Some(column_type)) => self.parameter(column_type, cell),
                 _ => self.sql.push_str("DEFAULT"),
             }
         }
@@ -165,8 +166,10 @@ impl Values {
     fn expression(&mut self, table: &Table, expression: &ColumnExpression, group: &Group, row: usize) {
         let (start, mut placeholders) = (self.sql.len(), HashMap::new());
         for (column, cell) in group.columns.iter().zip(group.cells(row)) {
-            if let Some(sort) = table.sort(*column).filter(|_| expression.parameters.contains(column)) {
-                self.parameter(sort, cell);
+            if let Some(column_type) =
+                table.column_type(*column).filter(|_| expression.parameters.contains(column))
+            {
+                self.parameter(column_type, cell);
                 placeholders.insert(*column, format!("({})", self.sql.split_off(start)));
             }
         }
@@ -175,23 +178,23 @@ impl Values {
         self.sql.push_str(&expression.sql(placeholder));
     }
 
-    fn parameter(&mut self, sort: &Type, value: Option<&[u8]>) {
+    fn parameter(&mut self, column_type: &ColumnType, value: Option<&[u8]>) {
         let start = self.bytes.len();
         let value = value.map(|value| {
             self.bytes.extend_from_slice(value);
             start..self.bytes.len()
         });
-        self.parameters.push(Parameter { oid: sort.oid, value });
+        self.parameters.push(BinaryParameter { oid: column_type.oid, value });
         // Writing to a String cannot fail.
         let _ = write!(self.sql, "${}", self.parameters.len());
-        if let Some(cast) = &sort.cast {
+        if let Some(cast) = &column_type.cast {
             let _ = write!(self.sql, "::{}", cast.sql);
         }
     }
 
-    fn finish(self, clause: &str) -> Statement {
+    fn finish(self, clause: &str) -> WriteStatement {
         let Self { mut sql, parameters, bytes, .. } = self;
         sql.push_str(clause);
-        Statement::Bound(Bound { sql, parameters, bytes, prepared: Prepared::Once })
+        WriteStatement::Bound(BoundStatement { sql, parameters, bytes, prepared: StatementReuse::Once })
     }
 }

@@ -30,60 +30,60 @@ const VALUES_PARAMETERS_MAX: usize = 32_000;
 
 /// One write operation on a table, ready to be sent.
 #[derive(Debug)]
-pub(crate) enum Statement {
+pub(crate) enum WriteStatement {
     /// A `COPY ... FROM STDIN` with its complete data.
     Copy { sql: String, bytes: Vec<u8> },
     /// A statement with parameters in binary form.
-    Bound(Bound),
+    Bound(BoundStatement),
     /// A COPY into the session's temporary staging table, followed by a statement that reads from it.
     Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
     /// A query for the keys that have a row. The records of the other keys are bad.
-    Probe { ask: Bound, sources: Vec<Vec<RecordAt>> },
+    Probe { ask: BoundStatement, sources: Vec<Vec<RecordAt>> },
     /// A statement that loads parameter rows, after which the custom statement runs once for each.
-    Run { load: Bound, sources: Vec<Vec<RecordAt>> },
+    Run { load: BoundStatement, sources: Vec<Vec<RecordAt>> },
 }
 
 /// A statement with parameters in binary form.
 #[derive(Debug)]
-pub(crate) struct Bound {
+pub(crate) struct BoundStatement {
     pub(crate) sql: String,
-    pub(crate) parameters: Vec<Parameter>,
+    pub(crate) parameters: Vec<BinaryParameter>,
     pub(crate) bytes: Vec<u8>,
-    pub(crate) prepared: Prepared,
+    pub(crate) prepared: StatementReuse,
 }
 
-impl Bound {
+impl BoundStatement {
     /// Creates a statement without parameters.
     fn plain(sql: String) -> Self {
-        Self { sql, parameters: Vec::new(), bytes: Vec::new(), prepared: Prepared::Named }
+        Self { sql, parameters: Vec::new(), bytes: Vec::new(), prepared: StatementReuse::Named }
     }
 }
 
 /// Whether a statement is prepared under a name for reuse, or its text is used only once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Prepared {
+pub(crate) enum StatementReuse {
     Named,
     Once,
 }
 
 /// The type of a bind parameter and the range of its bytes. `None` means NULL.
 #[derive(Clone, Debug)]
-pub(crate) struct Parameter {
+pub(crate) struct BinaryParameter {
     pub(crate) oid: u32,
     pub(crate) value: Option<Range<usize>>,
 }
 
 /// Returns the statements that write a target's changes. `nth` distinguishes several writes to one table in
 /// the same transaction, so that none reads the rows that another has staged.
-pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec<Statement> {
+pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec<WriteStatement> {
     let table = &*target.table;
     if table.statement.is_some() {
         return changes.groups().flat_map(|chosen| runs(table, chosen)).collect();
     }
     let merge = changes.merge();
     // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
-    let truncate = changes.truncate().map(|_| Bound::plain(format!("DELETE FROM {}", table.sql())));
-    let mut statements: Vec<Statement> = truncate.map(Statement::Bound).into_iter().collect();
+    let truncate = changes.truncate().map(|_| BoundStatement::plain(format!("DELETE FROM {}", table.sql())));
+    let mut statements: Vec<WriteStatement> = truncate.map(WriteStatement::Bound).into_iter().collect();
     statements.extend(by_key::probe(table, &target.key, changes.changed_before_deletes()));
     statements.extend(by_key::deletes(target, merge, changes.deletes()));
     match target.mode {
@@ -122,16 +122,16 @@ pub(crate) fn parsed_columns<'c>(
 }
 
 /// Returns the statements that run the custom statement for each chosen row.
-fn runs(table: &Table, chosen: SelectedRows<'_>) -> Vec<Statement> {
+fn runs(table: &Table, chosen: SelectedRows<'_>) -> Vec<WriteStatement> {
     let columns = &chosen.group.columns;
     if columns.is_empty() {
-        let load = Bound::plain(run::load(0, &format!("generate_series(1, {})", chosen.len())));
-        return vec![Statement::Run { load, sources: chosen.sources.to_vec() }];
+        let load = BoundStatement::plain(run::load(0, &format!("generate_series(1, {})", chosen.len())));
+        return vec![WriteStatement::Run { load, sources: chosen.sources.to_vec() }];
     }
-    let run = |source: array::Source| {
+    let run = |source: array::RowSource| {
         let (sql, sources) =
             (run::load(columns.len(), &source.from), chosen.sources[source.rows.clone()].to_vec());
-        Statement::Run { load: source.bound(sql), sources }
+        WriteStatement::Run { load: source.bound(sql), sources }
     };
-    array::usual(table, chosen, columns).map(run).collect()
+    array::default_chunks(table, chosen, columns).map(run).collect()
 }

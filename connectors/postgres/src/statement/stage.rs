@@ -5,9 +5,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use oncesink_sql::plan::SelectedRows;
 
-use super::Statement;
+use super::WriteStatement;
 use super::insert::copy_bytes;
-use crate::catalog::{Kind, Table};
+use crate::catalog::{ScalarType, Table};
 use crate::quote;
 
 /// Builds a staged write. `merge` returns the statement that reads from the given source, and `nth`
@@ -21,23 +21,24 @@ pub(super) fn statement(
     chosen: SelectedRows<'_>,
     nth: usize,
     merge: impl FnOnce(&str) -> String,
-) -> Statement {
+) -> WriteStatement {
     let columns = &chosen.group.columns;
     let staged = format!("pg_temp.{}", quote::identifier(&name(table, columns, nth)));
     let (mut described, mut selected, mut cast) = (Vec::new(), Vec::new(), false);
-    for (name, sort) in table.names(columns).map(quote::identifier).zip(table.sorts(columns)) {
-        let label = (sort.kind == Kind::Label && sort.element.is_none()).then_some(&sort.sql);
-        if let Some(target) = label.or(sort.cast.as_ref().map(|cast| &cast.sql)) {
+    for (name, column_type) in table.names(columns).map(quote::identifier).zip(table.column_types(columns)) {
+        let label = (column_type.kind == ScalarType::Label && column_type.element.is_none())
+            .then_some(&column_type.sql);
+        if let Some(target) = label.or(column_type.cast.as_ref().map(|cast| &cast.sql)) {
             described.push(format!("{name} pg_catalog.text"));
             selected.push(format!("{name}::{target} AS {name}"));
             cast = true;
         } else {
-            described.push(format!("{name} {}", sort.sql));
+            described.push(format!("{name} {}", column_type.sql));
             selected.push(name);
         }
     }
     let from = if cast { format!("(SELECT {} FROM {staged})", selected.join(", ")) } else { staged.clone() };
-    Statement::Staged {
+    WriteStatement::Staged {
         create: format!(
             "CREATE TEMPORARY TABLE IF NOT EXISTS {staged} ({}) ON COMMIT DELETE ROWS",
             described.join(", ")

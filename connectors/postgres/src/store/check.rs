@@ -3,14 +3,14 @@
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::Preflight;
 use oncesink_sql::bookkeeping::{self, needed};
-use oncesink_sql::offsets::{self, Names};
+use oncesink_sql::offsets::{self, OwnTableNames};
 use sqlx::{PgConnection, Row};
 
+use super::control_transaction::ControlTransaction;
 use super::names::quote;
-use super::own_transaction::OwnTransaction;
 use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
-use super::{Postgres, ask};
+use super::{Postgres, unnamed};
 
 /// A query for the current role and for the encryption of the connection.
 const SESSION: &str = "
@@ -19,7 +19,7 @@ const SESSION: &str = "
     FROM (SELECT bool_or(ssl) AS ssl, max(version) AS version FROM pg_stat_ssl WHERE pid = pg_backend_pid()) AS s";
 
 /// Returns the GRANT statements that give a role the privileges of a sink on oncesink's tables.
-pub(super) fn grants(names: &Names, role: &str) -> String {
+pub(super) fn grants(names: &OwnTableNames, role: &str) -> String {
     let role = quote(role);
     let grants = bookkeeping::granted(&names.table).map(|(table, needed)| {
         format!("GRANT {} ON {} TO {role};\n", needed.join(", "), DIALECT.qualified(&names.schema, table))
@@ -34,9 +34,10 @@ impl Postgres {
     /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
     /// instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
-        let mut control = self.control().await?;
+        let mut control = self.begin_control().await?;
         let names = control.names();
-        let (role, encryption): (String, String) = ask::query_as(SESSION).fetch_one(control.sql()).await?;
+        let (role, encryption): (String, String) =
+            unnamed::query_as(SESSION).fetch_one(control.sql()).await?;
         let mut found = Preflight {
             server_version: control.version().to_owned(),
             offsets: names.display(),
@@ -55,16 +56,16 @@ impl Postgres {
         let applied = if unreadable { Vec::new() } else { offsets::versions(&mut control).await? };
         match offsets::present(&mut control).await?.problem(&found.offsets, &applied) {
             Some(problem) => found.problems.push(problem),
-            None => look(&mut control, &names, &applied, &mut found).await?,
+            None => check_tables(&mut control, &names, &applied, &mut found).await?,
         }
         control.rollback().await?.close().await;
         Ok(found)
     }
 }
 
-async fn look(
-    control: &mut OwnTransaction,
-    names: &Names,
+async fn check_tables(
+    control: &mut ControlTransaction,
+    names: &OwnTableNames,
     applied: &[i32],
     found: &mut Preflight,
 ) -> Result<(), Failure> {
@@ -72,9 +73,9 @@ async fn look(
         let stored_as = storage(control.sql(), &names.schema, table).await?;
         if let Some(problem) = stored_as.problem(&names.schema, table) {
             let missing = matches!(stored_as, super::storage::Storage::Missing);
-            let remedy =
+            let fix =
                 missing.then(|| format!(". Run: {}", oncesink_engine::command_hints::command("migrate")));
-            found.problems.push(format!("{problem}{}", remedy.unwrap_or_default()));
+            found.problems.push(format!("{problem}{}", fix.unwrap_or_default()));
             continue;
         }
         let lacking = lacking(control.sql(), &names.schema, table, needed).await?;
@@ -101,7 +102,7 @@ pub(super) async fn lacking(
     table: &str,
     needed: &[&'static str],
 ) -> Result<Vec<&'static str>, Failure> {
-    let rows = ask::query(
+    let rows = unnamed::query(
         "SELECT has_table_privilege(c.oid, w.privilege) AND has_schema_privilege(n.oid, 'USAGE') AS granted
          FROM UNNEST($3::text[]) WITH ORDINALITY AS w (privilege, place)
          JOIN pg_catalog.pg_class AS c ON c.relname = $2

@@ -12,10 +12,10 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 
+use super::control_transaction::ControlTransaction;
 use super::frozen_sessions;
-use super::own_transaction::OwnTransaction;
-use super::places::{Places, in_order};
-use super::{Postgres, ask};
+use super::partition_lists::{PartitionArrays, by_partition};
+use super::{Postgres, unnamed};
 
 /// A session that blocks a claim is considered frozen once its transaction is this old. This applies only
 /// after the framework has decided that the claim has waited long enough.
@@ -27,8 +27,8 @@ pub(super) async fn claim(
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<Vec<Claim>, Failure> {
-    store.same_group(&identity.group)?;
-    let mut control = store.control().await?;
+    store.check_same_group(&identity.group)?;
+    let mut control = store.begin_control().await?;
     let absent = absent(&mut control, identity, wanted).await?;
     let locked = lock(&mut control, identity, wanted, "SKIP LOCKED").await?;
     finish(control, identity, wanted, absent, locked).await
@@ -41,14 +41,14 @@ pub(super) async fn claim_waiting(
     wanted: &Wanted,
     end_frozen: bool,
 ) -> Result<Claim, Failure> {
-    store.same_group(&identity.group)?;
+    store.check_same_group(&identity.group)?;
     let wanted = std::slice::from_ref(wanted);
-    let mut control = store.control().await?;
+    let mut control = store.begin_control().await?;
     let absent = absent(&mut control, identity, wanted).await?;
     let id = control.id();
     let waiting = lock(&mut control, identity, wanted, "");
     let locked = if end_frozen {
-        frozen_sessions::watched(store, id, FROZEN_AFTER, waiting).await
+        frozen_sessions::with_blocker_watch(store, id, FROZEN_AFTER, waiting).await
     } else {
         waiting.await
     };
@@ -62,18 +62,18 @@ pub(super) async fn claim_waiting(
 
 /// Checks the locked rows, raises the fences of those that can be claimed, and commits.
 async fn finish(
-    mut control: OwnTransaction,
+    mut control: ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
     absent: HashMap<TopicPartition, Claim>,
     locked: HashMap<TopicPartition, Locked>,
 ) -> Result<Vec<Claim>, Failure> {
-    let (claims, raises) = claim_rules::claims(identity, wanted, absent, locked);
-    if raises.is_empty() {
+    let (claims, new_fences) = claim_rules::claims(identity, wanted, absent, locked);
+    if new_fences.is_empty() {
         control.rollback().await?;
         return Ok(claims);
     }
-    raise(&mut control, identity, &raises).await?;
+    write_fences(&mut control, identity, &new_fences).await?;
     control.commit().await?;
     Ok(claims)
 }
@@ -81,7 +81,7 @@ async fn finish(
 /// Returns the claim results for the wanted partitions that have no row. The rows and the recorded partition
 /// count are read in one snapshot before locking. A row that is inserted later is found by the locking query.
 async fn absent(
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<HashMap<TopicPartition, Claim>, Failure> {
@@ -95,14 +95,14 @@ async fn absent(
              WHERE o.consumer_group = $1 AND o.topic = w.topic AND o.partition_id = w.partition_id)",
         names.topics, names.offsets
     );
-    let places = Places::of(wanted.iter().map(|want| &want.place));
-    let rows = ask::query(&statement)
+    let places = PartitionArrays::new(wanted.iter().map(|want| &want.place));
+    let rows = unnamed::query(&statement)
         .bind(&*identity.group)
         .bind(&places.topics)
         .bind(&places.partitions)
         .fetch_all(control.sql())
         .await?;
-    let recorded = in_order(&rows, |row| {
+    let recorded = by_partition(&rows, |row| {
         let recorded: (Option<i32>, Option<String>) = (row.try_get(2)?, row.try_get(3)?);
         Ok((row.try_get(0)?, row.try_get(1)?, recorded))
     })?;
@@ -129,7 +129,7 @@ fn read(row: &PgRow) -> Result<Locked, sqlx::Error> {
 
 /// Locks the wanted rows in topic and partition order, as all other statements do.
 async fn lock(
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
     waiting: &str,
@@ -145,22 +145,22 @@ async fn lock(
          FOR UPDATE OF o {waiting}",
         names.offsets
     );
-    let places = Places::of(wanted.iter().map(|want| &want.place));
-    let rows = ask::query(&statement)
+    let places = PartitionArrays::new(wanted.iter().map(|want| &want.place));
+    let rows = unnamed::query(&statement)
         .bind(&*identity.group)
         .bind(&places.topics)
         .bind(&places.partitions)
         .fetch_all(control.sql())
         .await?;
-    in_order(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, read(row)?)))
+    by_partition(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, read(row)?)))
 }
 
 /// Writes the new fences and fills in missing identity columns. The state `paused` is kept. So is `blocked`
 /// if this process set it, because a blocked partition is claimed again on every retry.
-async fn raise(
-    control: &mut OwnTransaction,
+async fn write_fences(
+    control: &mut ControlTransaction,
     identity: &Identity,
-    raises: &[(&Wanted, Fence)],
+    new_fences: &[(&Wanted, Fence)],
 ) -> Result<(), Failure> {
     let names = control.names();
     let blocked = "o.state = 'blocked' AND o.owner = $8";
@@ -181,18 +181,18 @@ async fn raise(
          WHERE o.consumer_group = $1 AND o.topic = w.topic AND o.partition_id = w.partition_id",
         names.offsets
     );
-    let places = Places::of(raises.iter().map(|(want, _)| &want.place));
-    let done = ask::query(&statement)
+    let places = PartitionArrays::new(new_fences.iter().map(|(want, _)| &want.place));
+    let done = unnamed::query(&statement)
         .bind(&*identity.group)
         .bind(&places.topics)
         .bind(&places.partitions)
-        .bind(raises.iter().map(|(_, fence)| fence.epoch).collect::<Vec<_>>())
-        .bind(raises.iter().map(|(_, fence)| fence.token).collect::<Vec<_>>())
-        .bind(raises.iter().map(|(want, _)| &*want.topic.id).collect::<Vec<&str>>())
-        .bind(raises.iter().map(|(want, _)| &*want.topic.target).collect::<Vec<&str>>())
+        .bind(new_fences.iter().map(|(_, fence)| fence.epoch).collect::<Vec<_>>())
+        .bind(new_fences.iter().map(|(_, fence)| fence.token).collect::<Vec<_>>())
+        .bind(new_fences.iter().map(|(want, _)| &*want.topic.id).collect::<Vec<&str>>())
+        .bind(new_fences.iter().map(|(want, _)| &*want.topic.target).collect::<Vec<&str>>())
         .bind(&*identity.owner)
         .bind(&*identity.cluster_id)
         .execute(control.sql())
         .await?;
-    claim_rules::all_raised(raises.len(), done.rows_affected())
+    claim_rules::all_raised(new_fences.len(), done.rows_affected())
 }

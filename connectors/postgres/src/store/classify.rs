@@ -11,14 +11,14 @@ use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 /// Classifies an error if it comes from the Postgres driver.
-pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
-    error.try_downcast_ref::<PgDatabaseError>().map(answered)
+pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
+    error.try_downcast_ref::<PgDatabaseError>().map(classify_server_error)
 }
 
 /// Classifies an error that the server sent.
-fn answered(error: &PgDatabaseError) -> Failure {
+fn classify_server_error(error: &PgDatabaseError) -> Failure {
     let state = error.code();
-    let place = Place::of(error);
+    let location = ErrorLocation::from_error(error);
     // The author of a RAISE chooses its text, and often includes the row.
     let raised = error.routine() == Some("exec_stmt_raise");
     // The server reports a missing partition with the state of a violated check constraint.
@@ -30,7 +30,7 @@ fn answered(error: &PgDatabaseError) -> Failure {
         .or(condition(state))
         .or(raised.then_some(RAISED));
     let message = match own_text {
-        Some(condition) => place.describe(condition, error.constraint()),
+        Some(condition) => location.describe(condition, error.constraint()),
         None if matches!(state, "26000" | "42P05") => format!("{}. {POOLED}", error.message()),
         None if state == "42501" && error.routine() == Some("aclcheck_error") => {
             format!("{}. GRANT the missing privilege to the role", error.message())
@@ -41,13 +41,13 @@ fn answered(error: &PgDatabaseError) -> Failure {
     failure.sql_state = Some(state.to_owned());
     failure.session_alive = matches!(error.severity(), PgSeverity::Error);
     if failure.class == Class::BadRecord {
-        let Place { table, column } = place;
+        let ErrorLocation { table, column } = location;
         failure.data = Some(Box::new(DataError { reason: reason(state), table, column }));
     }
     let suspicion = if lacks_partition {
         Some(Suspicion::MissingObject)
     } else {
-        suspicion(state, raised, Origin::of(error)).filter(|_| failure.session_alive)
+        suspicion(state, raised, ErrorContext::from_error(error)).filter(|_| failure.session_alive)
     };
     let Some(suspicion) = suspicion else { return failure };
     // Messages about exhausted resources and about the state of an object name settings and objects only.
@@ -77,7 +77,7 @@ const NO_PARTITION: &str = "the table has no partition for the row, so one must 
 
 /// What the server was doing when it raised an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Origin {
+enum ErrorContext {
     /// The server was analyzing SQL text that contains no values of records.
     Text,
     /// The server was executing the statement that we sent.
@@ -86,8 +86,8 @@ enum Origin {
     Nested,
 }
 
-impl Origin {
-    fn of(error: &PgDatabaseError) -> Self {
+impl ErrorContext {
+    fn from_error(error: &PgDatabaseError) -> Self {
         match error.r#where() {
             // The text of dynamic SQL may be built from values.
             Some(context) if context.contains("EXECUTE") => Self::Nested,
@@ -100,7 +100,7 @@ impl Origin {
 
 /// Returns what a record may have to do with an error. Returns `None` if the cause is known: data, a lock, a
 /// privilege, a missing object, storage, a timeout or the connection.
-fn suspicion(state: &str, raised: bool, origin: Origin) -> Option<Suspicion> {
+fn suspicion(state: &str, raised: bool, origin: ErrorContext) -> Option<Suspicion> {
     let is_known = match (class(state), state.get(..2).unwrap_or_default()) {
         (Class::Fatal | Class::Timeout | Class::WrongServer, _) => true,
         // A function that raises a custom SQLSTATE rejects the row on purpose.
@@ -108,9 +108,9 @@ fn suspicion(state: &str, raised: bool, origin: Origin) -> Option<Suspicion> {
             raised || matches!(group, "21" | "22" | "23" | "27" | "44" | "54" | "P0")
         }
         (_, "08" | "26" | "40" | "57" | "58") => true,
-        _ if origin == Origin::Text => true,
+        _ if origin == ErrorContext::Text => true,
         _ => match state {
-            "42P01" | "3F000" if origin == Origin::Nested => return Some(Suspicion::MissingObject),
+            "42P01" | "3F000" if origin == ErrorContext::Nested => return Some(Suspicion::MissingObject),
             "42P01" | "3F000" | "42703" | "42P05" | "42P10" | "42501" | "55P03" | "55006" => true,
             // A full disk or a damaged page fails some rows and not others, through no fault of theirs.
             "53100" | "53300" | "XX001" | "XX002" => true,
@@ -186,27 +186,27 @@ fn condition(state: &str) -> Option<&'static str> {
 
 /// The table and column that a server error refers to.
 #[derive(Debug, PartialEq, Eq)]
-struct Place {
+struct ErrorLocation {
     table: Option<String>,
     column: Option<String>,
 }
 
-impl Place {
+impl ErrorLocation {
     /// Takes the location from the error's fields, or else from the context of a COPY.
-    fn of(error: &PgDatabaseError) -> Self {
+    fn from_error(error: &PgDatabaseError) -> Self {
         let table = match (error.schema(), error.table()) {
             (Some(schema), Some(table)) => Some(format!("{schema}.{table}")),
             (_, table) => table.map(str::to_owned),
         };
         let column = error.column().map(str::to_owned);
-        match error.r#where().and_then(Self::of_copy) {
+        match error.r#where().and_then(Self::from_copy_context) {
             Some(copy) if table.is_none() => Self { table: copy.table, column: column.or(copy.column) },
             _ => Self { table, column },
         }
     }
 
     /// Parses a context such as `COPY orders, line 12, column amount: "abc"`, and drops the value.
-    fn of_copy(context: &str) -> Option<Self> {
+    fn from_copy_context(context: &str) -> Option<Self> {
         let line = context.lines().find_map(|line| line.strip_prefix("COPY "))?;
         let (table, rest) = line.split_once(", line ")?;
         let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn only_errors_without_a_known_cause_are_suspicious() {
-        use Origin::{Nested, Statement, Text};
+        use ErrorContext::{Nested, Statement, Text};
         let unexplained = Some(Suspicion::Unexplained);
         for (states, raised, origin, expected) in [
             ("XX000 53400 53200 42601 42704 0A000 55000 38000 ZZ001", false, Statement, unexplained),
@@ -295,13 +295,22 @@ mod tests {
 
     #[test]
     fn the_context_of_a_copy_gives_its_place_and_no_value() {
-        let place = |column: Option<&str>| {
-            Some(Place { table: Some("orders".into()), column: column.map(str::to_owned) })
+        let location = |column: Option<&str>| {
+            Some(ErrorLocation { table: Some("orders".into()), column: column.map(str::to_owned) })
         };
-        assert_eq!(Place::of_copy("COPY orders, line 12, column amount: \"secret\""), place(Some("amount")));
-        assert_eq!(Place::of_copy("COPY orders, line 12, column amount"), place(Some("amount")));
-        assert_eq!(Place::of_copy("COPY orders, line 12"), place(None));
-        assert_eq!(Place::of_copy("COPY orders, line 12: \"secret, column x\""), place(None));
-        assert_eq!(Place::of_copy("SQL function \"f\""), None);
+        assert_eq!(
+            ErrorLocation::from_copy_context("COPY orders, line 12, column amount: \"secret\""),
+            location(Some("amount"))
+        );
+        assert_eq!(
+            ErrorLocation::from_copy_context("COPY orders, line 12, column amount"),
+            location(Some("amount"))
+        );
+        assert_eq!(ErrorLocation::from_copy_context("COPY orders, line 12"), location(None));
+        assert_eq!(
+            ErrorLocation::from_copy_context("COPY orders, line 12: \"secret, column x\""),
+            location(None)
+        );
+        assert_eq!(ErrorLocation::from_copy_context("SQL function \"f\""), None);
     }
 }

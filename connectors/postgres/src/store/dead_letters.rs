@@ -7,7 +7,7 @@ use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::bookkeeping;
 
-use super::tx::{Tx, of_the_connector, storable};
+use super::tx::{Tx, blame_connector, storable};
 
 /// The target size of the keys and values in one statement. A larger dead letter gets a statement of its own.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -22,7 +22,7 @@ pub(super) const ROOM: DeadLetterLimit = DeadLetterLimit {
 };
 
 /// Stores dead letters, using statements of bounded size.
-pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let mut rest = letters;
     while !rest.is_empty() {
         let (chunk, more) = rest.split_at(chunk(rest));
@@ -88,15 +88,15 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
         .bind(letters.iter().map(DeadLetter::column).collect::<Vec<_>>())
         .execute(tx.sql())
         .await
-        .map_err(|error| of_the_connector(error.into()).context(&table))?
+        .map_err(|error| blame_connector(error.into()).context(&table))?
         .rows_affected();
     if kept != letters.len() as u64 {
-        let told = format!(
+        let message = format!(
             "{table}: stored only {kept} of {} dead letters; check whether a trigger or a rule on it drops \
              rows",
             letters.len()
         );
-        let mut failure = Failure::new(Class::SickObject, told);
+        let mut failure = Failure::new(Class::SickObject, message);
         failure.session_alive = true;
         return Err(failure);
     }

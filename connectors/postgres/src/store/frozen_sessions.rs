@@ -11,15 +11,15 @@ use oncesink_engine::Failure;
 use sqlx::Row;
 use tracing::{debug, warn};
 
-use super::own_transaction::OwnTransaction;
+use super::control_transaction::ControlTransaction;
 use super::session::{Session, SessionId};
-use super::{Postgres, ask};
+use super::{Postgres, unnamed};
 
 /// How often to check for blocking sessions.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long to wait for a running check after the blocked statement has returned.
-const LAST_LOOK: Duration = Duration::from_millis(500);
+const LAST_CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Terminates our own sessions that block the session `w` and whose transaction is older than `$1`
 /// milliseconds. A session that is itself waiting for a lock is not frozen, and its lock timeout will end the
@@ -46,36 +46,36 @@ const END_SESSION: &str = "
 
 /// Awaits `waiting`, which waits for a lock on the session `waiter`. Meanwhile, a second session terminates
 /// our own sessions that block it and whose transaction is older than `age`.
-pub(super) async fn watched<T>(
+pub(super) async fn with_blocker_watch<T>(
     store: &Postgres,
     waiter: SessionId,
     age: Duration,
     waiting: impl Future<Output = T>,
 ) -> T {
     tokio::pin!(waiting);
-    let mut watch = Watch { store, waiter, age, session: None, ended: HashSet::new() };
+    let mut watch = BlockerWatcher { store, waiter, age, session: None, ended: HashSet::new() };
     loop {
         // Sleep first, so that an unlocked row needs no second session.
         tokio::select! {
             biased;
             answer = &mut waiting => return answer,
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(CHECK_INTERVAL) => {}
         }
-        let look = watch.look();
-        tokio::pin!(look);
+        let check = watch.check();
+        tokio::pin!(check);
         tokio::select! {
             biased;
             answer = &mut waiting => {
                 // This check may have just freed the row, so let it finish and report that.
-                let _ = tokio::time::timeout(LAST_LOOK, look).await;
+                let _ = tokio::time::timeout(LAST_CHECK_TIMEOUT, check).await;
                 return answer;
             }
-            () = &mut look => {}
+            () = &mut check => {}
         }
     }
 }
 
-struct Watch<'a> {
+struct BlockerWatcher<'a> {
     store: &'a Postgres,
     waiter: SessionId,
     age: Duration,
@@ -84,8 +84,8 @@ struct Watch<'a> {
     ended: HashSet<i32>,
 }
 
-impl Watch<'_> {
-    async fn look(&mut self) {
+impl BlockerWatcher<'_> {
+    async fn check(&mut self) {
         if let Err(failure) = self.end_blockers().await {
             debug!(%failure, "cannot check for sessions that lock an offset row");
         }
@@ -97,16 +97,16 @@ impl Watch<'_> {
             None => self.store.session().await?,
         };
         // Use a new transaction for each check, because `pg_stat_activity` is cached within one.
-        let mut control = OwnTransaction::begin(session, &self.store.pins.of_ours()).await?;
+        let mut control = ControlTransaction::begin(session, &self.store.settings.begin_control()).await?;
         let age_ms = i64::try_from(self.age.as_millis()).unwrap_or(i64::MAX);
         let statement = format!("{END_BLOCKERS} AND {}", self.waiter.is("w"));
-        let blockers = ask::query(&statement).bind(age_ms).fetch_all(control.sql()).await?;
+        let blockers = unnamed::query(&statement).bind(age_ms).fetch_all(control.sql()).await?;
         self.session = Some(control.commit().await?);
         for blocker in blockers {
             let (pid, ended): (i32, bool) = (blocker.try_get("pid")?, blocker.try_get("ended")?);
             let state: Option<String> = blocker.try_get("state")?;
             if ended && self.ended.insert(pid) {
-                self.store.count_ended();
+                self.store.count_terminated();
                 warn!(pid, state, "terminated a frozen session of this group that locked an offset row");
             }
         }
@@ -116,16 +116,16 @@ impl Watch<'_> {
 
 /// Terminates this session if it still exists and is ours. Returns whether it was terminated.
 pub(super) async fn end_session(store: &Postgres, id: SessionId) -> Result<bool, Failure> {
-    let mut control = store.control().await?;
+    let mut control = store.begin_control().await?;
     let statement = format!("{END_SESSION} AND {}", id.is("a"));
-    let found = ask::query(&statement).fetch_optional(control.sql()).await?;
+    let found = unnamed::query(&statement).fetch_optional(control.sql()).await?;
     control.commit().await?.close().await;
     let ended = match found {
         Some(row) => row.try_get("ended")?,
         None => false,
     };
     if ended {
-        store.count_ended();
+        store.count_terminated();
     }
     Ok(ended)
 }

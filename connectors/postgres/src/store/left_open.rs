@@ -35,7 +35,7 @@ pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
         Some((host, port)) if !port.contains(']') => (host, port),
         _ => (host, ""),
     };
-    let stands = |part: &str| match part {
+    let is_in_url = |part: &str| match part {
         "host" => !host.is_empty(),
         "port" => !port.is_empty(),
         "database" => !database.is_empty(),
@@ -44,20 +44,20 @@ pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
     };
     let given =
         |names: &[&str]| query.split('&').any(|pair| names.contains(&pair.split('=').next().unwrap_or(pair)));
-    let mut told = Vec::new();
+    let mut defaults = Vec::new();
     for (part, parameters, variables) in PARTS {
-        if stands(part) || given(parameters) {
+        if is_in_url(part) || given(parameters) {
             continue;
         }
         match variables.iter().find_map(|name| Some((name, environment.get(name)?))) {
-            Some((name, value)) => told.push(format!("{part} {value:?} from {name}")),
+            Some((name, value)) => defaults.push(format!("{part} {value:?} from {name}")),
             None if part == "database" => {
-                told.push("names no database: the one with the user's name is used".to_owned())
+                defaults.push("names no database: the one with the user's name is used".to_owned())
             }
             None => {}
         }
     }
-    (!told.is_empty()).then(|| told.join("; "))
+    (!defaults.is_empty()).then(|| defaults.join("; "))
 }
 
 #[cfg(test)]

@@ -3,11 +3,11 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::tables::Alteration;
-use oncesink_sql::offsets::managed::Alters;
+use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::{SqlTransaction, table_id};
 
-use super::ask;
-use super::own_transaction::OwnTransaction;
+use super::control_transaction::ControlTransaction;
+use super::unnamed;
 
 const MAY_NOT_CREATE: &str = "
     SELECT CASE WHEN n.oid IS NULL THEN format('there is no schema %I', s.name)
@@ -36,9 +36,9 @@ const TABLE_ID: &str = "
      WHERE starts_with($1, n.nspname::text || '.') AND c.relname = substr($1, length(n.nspname::text) + 2)::name";
 
 #[async_trait]
-impl Alters for OwnTransaction {
+impl DdlTransaction for ControlTransaction {
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {
-        let lock = ask::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))");
+        let lock = unnamed::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))");
         lock.bind(format!("oncesink_table {table}")).execute(self.sql()).await?;
         Ok(())
     }
@@ -47,7 +47,8 @@ impl Alters for OwnTransaction {
         let questions =
             if alteration.creates { &[MAY_NOT_CREATE, TYPE_IN_THE_WAY][..] } else { &[MAY_NOT_ADD] };
         for question in questions {
-            let why = ask::query_scalar(question).bind(&alteration.quoted).fetch_optional(self.sql()).await?;
+            let why =
+                unnamed::query_scalar(question).bind(&alteration.quoted).fetch_optional(self.sql()).await?;
             if why.is_some() {
                 return Ok(why);
             }

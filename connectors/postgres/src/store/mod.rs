@@ -4,8 +4,8 @@
 //! Invariant: it uses plain connections and no pool. A session has one owner at a time, so cancelling a call
 //! in the middle of a statement closes its connection.
 
-mod ask;
 mod config;
+mod unnamed;
 pub use config::{PostgresConfig, Timeouts};
 
 mod left_open;
@@ -22,9 +22,9 @@ mod session;
 mod session_settings;
 pub use session::{Session, SessionId};
 
+mod control_transaction;
 mod outbox;
-mod own_transaction;
-mod places;
+mod partition_lists;
 
 mod claim;
 mod frozen_sessions;
@@ -58,23 +58,23 @@ use oncesink_engine::store::{
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
-use oncesink_sql::hosts::Writable;
-use oncesink_sql::offsets::Names;
+use oncesink_sql::hosts::CurrentPrimary;
+use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
-use self::names::Wanted as Table;
-use self::own_transaction::OwnTransaction;
+use self::control_transaction::ControlTransaction;
+use self::names::OffsetsTableName;
 use self::session_settings::SessionSettings;
 use self::tables::DIALECT;
 
 /// Stores the offsets of one consumer group in a Postgres database.
 pub struct Postgres {
     config: PostgresConfig,
-    pins: SessionSettings,
-    table: Table,
-    names: OnceLock<Arc<Names>>,
-    writable: Writable,
+    settings: SessionSettings,
+    table: OffsetsTableName,
+    names: OnceLock<Arc<OwnTableNames>>,
+    primary: CurrentPrimary,
     group: Arc<str>,
     who: Arc<str>,
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
@@ -85,8 +85,8 @@ pub struct Postgres {
 
 /// Registers the Postgres error classifier. Call it before running a query without a store.
 #[doc(hidden)]
-pub fn know_errors() {
-    translate_errors_of("postgres", classify::translated);
+pub fn register_error_classifier() {
+    translate_errors_of("postgres", classify::classify_driver_error);
 }
 
 impl Postgres {
@@ -95,17 +95,17 @@ impl Postgres {
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: PostgresConfig, group: &str) -> Result<Self, Failure> {
-        know_errors();
-        let table = Table::parse(config.offsets.as_deref())?;
+        register_error_classifier();
+        let table = OffsetsTableName::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
         // Validate the URL now. The connection options are built again for each connection.
         url::servers(&config, group)?;
         Ok(Self {
-            pins: SessionSettings::new(&config, group)?,
+            settings: SessionSettings::new(&config, group)?,
             config,
             table,
             names: OnceLock::new(),
-            writable: Writable::default(),
+            primary: CurrentPrimary::default(),
             group: group.into(),
             who: names::application_name(group).into(),
             spare: Mutex::new(None),
@@ -125,7 +125,7 @@ impl Postgres {
     #[doc(hidden)]
     #[must_use]
     pub fn read_only(mut self) -> Self {
-        self.pins.is_read_only = true;
+        self.settings.is_read_only = true;
         self
     }
 
@@ -144,12 +144,12 @@ impl Postgres {
     }
 
     /// Returns the names of oncesink's tables. This needs a connection only if no schema is configured.
-    async fn resolved(&self) -> Result<Arc<Names>, Failure> {
+    async fn resolved(&self) -> Result<Arc<OwnTableNames>, Failure> {
         if let Some(names) = self.names.get() {
             return Ok(Arc::clone(names));
         }
         if let Some(schema) = &self.table.schema {
-            return Ok(Arc::new(Names::new(&DIALECT, schema, &self.table.table)));
+            return Ok(Arc::new(OwnTableNames::new(&DIALECT, schema, &self.table.table)));
         }
         let session = self.session().await?;
         let names = Arc::clone(&session.names);
@@ -157,7 +157,7 @@ impl Postgres {
         Ok(names)
     }
 
-    fn count_ended(&self) {
+    fn count_terminated(&self) {
         self.sessions_ended.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -166,7 +166,7 @@ impl Postgres {
     }
 
     /// Checks that `group` is this store's consumer group, whose name its sessions carry.
-    fn same_group(&self, group: &str) -> Result<(), Failure> {
+    fn check_same_group(&self, group: &str) -> Result<(), Failure> {
         bookkeeping::same_group(&self.group, group)
     }
 
@@ -174,39 +174,39 @@ impl Postgres {
     async fn session(&self) -> Result<Session, Failure> {
         let servers = url::servers(&self.config, &self.group)?;
         let connect = |server, options| async move {
-            let (timeouts, pooler) = (&self.config.timeouts, self.config.pooler.then_some(&self.pins));
-            let must_write = !self.pins.is_read_only;
+            let (timeouts, pooler) = (&self.config.timeouts, self.config.pooler.then_some(&self.settings));
+            let must_write = !self.settings.is_read_only;
             session::connect(server, &options, timeouts, pooler, &self.table, self.names.get(), must_write)
                 .await
         };
-        let mut session = self.writable.find(servers, connect).await?;
+        let mut session = self.primary.find(servers, connect).await?;
         session.names = Arc::clone(self.names.get_or_init(|| Arc::clone(&session.names)));
         Ok(session)
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
     pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
-        tx::begin(self.session().await?, &self.pins.of_snapshot()).await
+        tx::begin(self.session().await?, &self.settings.begin_snapshot()).await
     }
 
     /// Begins a control transaction on a new session.
-    async fn control(&self) -> Result<OwnTransaction, Failure> {
-        OwnTransaction::begin(self.session().await?, &self.pins.of_ours()).await
+    async fn begin_control(&self) -> Result<ControlTransaction, Failure> {
+        ControlTransaction::begin(self.session().await?, &self.settings.begin_control()).await
     }
 
     /// Begins a control transaction on the spare session, or on a new one if that no longer works.
-    async fn light(&self) -> Result<OwnTransaction, Failure> {
+    async fn begin_on_spare(&self) -> Result<ControlTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(session) = spare.filter(|session| self.writable.is(session.server))
-            && let Ok(control) = OwnTransaction::begin(session, &self.pins.of_ours()).await
+        if let Some(session) = spare.filter(|session| self.primary.is(session.server))
+            && let Ok(control) = ControlTransaction::begin(session, &self.settings.begin_control()).await
         {
             return Ok(control);
         }
-        self.control().await
+        self.begin_control().await
     }
 
     /// Keeps a session as the spare for the next short query.
-    fn keep(&self, session: Session) {
+    fn keep_spare(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 }
@@ -246,7 +246,7 @@ impl Store for Postgres {
     }
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
-        self.same_group(&identity.group)?;
+        self.check_same_group(&identity.group)?;
         offsets::register(self, &identity.cluster_id, starts).await
     }
 
@@ -264,11 +264,11 @@ impl Store for Postgres {
     }
 
     async fn rested(&self, session: Session) -> Option<Session> {
-        Some(session).filter(|session| self.writable.is(session.server))
+        Some(session).filter(|session| self.primary.is(session.server))
     }
 
     async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
-        tx::begin(session, &self.pins.of_rows()).await
+        tx::begin(session, &self.settings.begin_rows()).await
     }
 
     async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
@@ -276,7 +276,7 @@ impl Store for Postgres {
     }
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        dead_letters::keep(tx, &self.group, letters).await
+        dead_letters::store(tx, &self.group, letters).await
     }
 
     fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
@@ -284,7 +284,7 @@ impl Store for Postgres {
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::seen::SqlSeen(self)))
+        Some(Box::new(offsets::seen::SqlInbox(self)))
     }
 
     fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {

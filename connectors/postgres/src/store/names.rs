@@ -22,12 +22,12 @@ pub(super) fn fits(name: &str) -> bool {
 
 /// The configured name of the offsets table, with an optional schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
+pub(super) struct OffsetsTableName {
     pub(super) schema: Option<String>,
     pub(super) table: String,
 }
 
-impl Wanted {
+impl OffsetsTableName {
     /// Parses `schema.table` or `table`.
     pub(super) fn parse(offsets: Option<&str>) -> Result<Self, Failure> {
         let text = offsets.unwrap_or(DEFAULT_OFFSETS);
@@ -69,21 +69,21 @@ fn fnv1a(bytes: &[u8]) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::offsets::Names;
+    use oncesink_sql::offsets::OwnTableNames;
 
     use super::super::tables::DIALECT;
     use super::*;
 
     #[test]
     fn names_are_quoted_and_never_cut() {
-        let names = Names::new(&DIALECT, "Od\"d", "kafka_offsets");
+        let names = OwnTableNames::new(&DIALECT, "Od\"d", "kafka_offsets");
         assert_eq!(names.offsets, "\"Od\"\"d\".\"kafka_offsets\"");
-        assert!(Wanted::parse(Some("a.b.c")).is_err());
-        assert!(Wanted::parse(Some(&"x".repeat(64))).is_err());
-        assert!(Wanted::parse(Some(".b")).is_err());
-        let ops = Wanted::parse(Some("ops.o")).unwrap();
+        assert!(OffsetsTableName::parse(Some("a.b.c")).is_err());
+        assert!(OffsetsTableName::parse(Some(&"x".repeat(64))).is_err());
+        assert!(OffsetsTableName::parse(Some(".b")).is_err());
+        let ops = OffsetsTableName::parse(Some("ops.o")).unwrap();
         assert_eq!((ops.schema.as_deref(), ops.table.as_str()), (Some("ops"), "o"));
-        assert_eq!(Wanted::parse(None).unwrap().table, "kafka_offsets");
+        assert_eq!(OffsetsTableName::parse(None).unwrap().table, "kafka_offsets");
     }
 
     #[test]

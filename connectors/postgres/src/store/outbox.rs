@@ -6,14 +6,16 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
 use oncesink_engine::relay::{Entry, Event, Page};
-use oncesink_sql::offsets::{Names, Row};
-use oncesink_sql::outbox::{Column, Described, OutboxStore, Table, TriggerCopy, Words};
+use oncesink_sql::offsets::{OwnTableNames, ResultRow};
+use oncesink_sql::outbox::{
+    OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerCopy,
+};
 use sqlx::postgres::PgRow;
 use sqlx::{Executor, Row as _};
 
 use super::names::quote;
 use super::tables::{DIALECT, row};
-use super::{Postgres, Tx, ask, storage_of};
+use super::{Postgres, Tx, storage_of, unnamed};
 
 /// Settings that make the planner use the index. The statistics of an outbox often say that it is empty, even
 /// during a backlog. The planner would then scan the whole table for each poll, and join every row with every
@@ -50,7 +52,7 @@ const DELETED_ROWS: &str = "
 
 #[async_trait]
 impl OutboxStore for Postgres {
-    const WORDS: Words = Words {
+    const TEMPLATES: OutboxTemplates = OutboxTemplates {
         kind: "postgres",
         templates: [
             include_str!("../../migrations/relays.sql"),
@@ -64,39 +66,39 @@ impl OutboxStore for Postgres {
         renumber: "UPDATE @table@ AS o SET @position@ = n.new FROM @numbers@ AS n WHERE o.@position@ = n.old",
     };
 
-    fn names(tx: &Tx) -> Arc<Names> {
+    fn names(tx: &Tx) -> Arc<OwnTableNames> {
         tx.names()
     }
 
-    async fn ask(tx: &mut Tx, sql: &str) -> Result<Vec<Row>, Failure> {
+    async fn query(tx: &mut Tx, sql: &str) -> Result<Vec<ResultRow>, Failure> {
         Ok(tx.sql().fetch_all(sql).await?.iter().map(row).collect::<Result<_, _>>()?)
     }
 
     async fn account(tx: &mut Tx) -> Result<String, Failure> {
-        Ok(ask::query_scalar("SELECT quote_ident(current_user)").fetch_one(tx.sql()).await?)
+        Ok(unnamed::query_scalar("SELECT quote_ident(current_user)").fetch_one(tx.sql()).await?)
     }
 
-    async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<Described, Failure> {
+    async fn describe(tx: &mut Tx, schema: &str, table: &str) -> Result<OutboxDescription, Failure> {
         let name = DIALECT.qualified(schema, table);
-        let columns = ask::query(COLUMNS).bind(&name).fetch_all(tx.sql()).await?;
+        let columns = unnamed::query(COLUMNS).bind(&name).fetch_all(tx.sql()).await?;
         let hides: bool =
-            ask::query_scalar("SELECT row_security_active($1)").bind(&name).fetch_one(tx.sql()).await?;
+            unnamed::query_scalar("SELECT row_security_active($1)").bind(&name).fetch_one(tx.sql()).await?;
         let hides = hides.then(|| {
             format!(
                 "{schema}.{table} has row security, which may hide events: give the relay's role BYPASSRLS"
             )
         });
-        let flaw = storage_of(tx, schema, table).await?.problem(schema, table).or(hides);
+        let problem = storage_of(tx, schema, table).await?.problem(schema, table).or(hides);
         let referrer = "SELECT min(conrelid::regclass::text) FROM pg_catalog.pg_constraint WHERE confrelid = $1::regclass";
-        let referrer = ask::query_scalar(referrer).bind(&name).fetch_one(tx.sql()).await?;
+        let referrer = unnamed::query_scalar(referrer).bind(&name).fetch_one(tx.sql()).await?;
         let is_partitioned = "SELECT relkind = 'p' FROM pg_catalog.pg_class WHERE oid = $1::regclass";
-        let is_partitioned = ask::query_scalar(is_partitioned).bind(&name).fetch_one(tx.sql()).await?;
-        Ok(Described {
+        let is_partitioned = unnamed::query_scalar(is_partitioned).bind(&name).fetch_one(tx.sql()).await?;
+        Ok(OutboxDescription {
             is_partitioned,
             referrer,
             columns: columns.iter().map(column).collect::<Result<_, _>>()?,
-            flaw,
-            blind: None,
+            problem,
+            hidden_writers: None,
         })
     }
 
@@ -108,8 +110,8 @@ impl OutboxStore for Postgres {
         )
     }
 
-    async fn deleted_rows(tx: &mut Tx, table: &Table) -> Result<Option<i64>, Failure> {
-        Ok(ask::query_scalar(DELETED_ROWS).bind(&table.name).fetch_one(tx.sql()).await?)
+    async fn deleted_rows(tx: &mut Tx, table: &OutboxTable) -> Result<Option<i64>, Failure> {
+        Ok(unnamed::query_scalar(DELETED_ROWS).bind(&table.name).fetch_one(tx.sql()).await?)
     }
 
     /// The trigger is deferred, so an event gets its position when its transaction holds all of its locks.
@@ -126,10 +128,10 @@ impl OutboxStore for Postgres {
         )
     }
 
-    async fn read(tx: &mut Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure> {
+    async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut Page) -> Result<(), Failure> {
         tx.sql().execute(BY_INDEX).await?;
-        let look = table.look("", floor, page.limit());
-        let mut rows = ask::query(&look).fetch(tx.sql());
+        let poll = table.poll_query("", floor, page.limit());
+        let mut rows = unnamed::query(&poll).fetch(tx.sql());
         while !page.overflows()
             && let Some(row) = rows.try_next().await?
         {
@@ -138,8 +140,8 @@ impl OutboxStore for Postgres {
         Ok(())
     }
 
-    async fn delete(tx: &mut Tx, table: &Table, entries: &[Entry<'_>]) -> Result<u64, Failure> {
-        let Table { name, position, id, .. } = table;
+    async fn delete(tx: &mut Tx, table: &OutboxTable, entries: &[Entry<'_>]) -> Result<u64, Failure> {
+        let OutboxTable { name, position, id, .. } = table;
         let (positions, ids): (Vec<i64>, Vec<&str>) =
             entries.iter().map(|entry| (entry.position, &*entry.id)).unzip();
         let delete = format!(
@@ -147,7 +149,7 @@ impl OutboxStore for Postgres {
              WHERE {position} BETWEEN $3 AND $4 AND {position} = oncesink_position AND {id} = oncesink_id"
         );
         tx.sql().execute(BY_INDEX).await?;
-        let query = ask::query(&delete)
+        let query = unnamed::query(&delete)
             .bind(&positions)
             .bind(ids)
             .bind(positions.iter().min())
@@ -155,14 +157,14 @@ impl OutboxStore for Postgres {
         Ok(query.execute(tx.sql()).await?.rows_affected())
     }
 
-    async fn writers(tx: &mut Tx, table: &Table) -> Result<Option<Vec<String>>, Failure> {
+    async fn writers(tx: &mut Tx, table: &OutboxTable) -> Result<Option<Vec<String>>, Failure> {
         let writers: Vec<Option<String>> =
-            ask::query_scalar(WRITERS).bind(&table.name).fetch_all(tx.sql()).await?;
+            unnamed::query_scalar(WRITERS).bind(&table.name).fetch_all(tx.sql()).await?;
         Ok(writers.into_iter().collect())
     }
 }
 
-fn column(row: &PgRow) -> Result<Column, sqlx::Error> {
+fn column(row: &PgRow) -> Result<OutboxColumn, sqlx::Error> {
     let (name, kind): (String, &str) = (row.try_get("name")?, row.try_get("type")?);
     let (sequence, skips): (Option<&str>, Option<bool>) = (row.try_get("sequence")?, row.try_get("skips")?);
     let quoted = quote(&name);
@@ -176,7 +178,7 @@ fn column(row: &PgRow) -> Result<Column, sqlx::Error> {
         "bytea" => ("decode(@value@, 'hex')".to_owned(), "@value@".to_owned()),
         _ => (format!("@value@::{cast}"), format!("convert_from(@value@, 'UTF8')::{cast}")),
     };
-    let flaw = match (kind, sequence.zip(skips)) {
+    let problem = match (kind, sequence.zip(skips)) {
         ("oid", _) => {
             Some("only points to a large object: store the value itself, as text or bytea".to_owned())
         }
@@ -189,7 +191,7 @@ fn column(row: &PgRow) -> Result<Column, sqlx::Error> {
     let age = format!(
         "CASE WHEN isfinite({quoted}) THEN (EXTRACT(EPOCH FROM clock_timestamp() - {quoted}) * 1000)::bigint END"
     );
-    Ok(Column {
+    Ok(OutboxColumn {
         age: (kind == "timestamp with time zone").then_some(age),
         is_nullable: row.try_get("is_nullable")?,
         is_counter: sequence.is_some() && matches!(kind, "integer" | "bigint"),
@@ -199,7 +201,7 @@ fn column(row: &PgRow) -> Result<Column, sqlx::Error> {
         bytes,
         from_text,
         from_bytes,
-        flaw,
+        problem,
     })
 }
 

@@ -3,20 +3,21 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_sql::offsets::Names;
-use oncesink_sql::offsets::extra::Extra;
-use oncesink_sql::offsets::seen::{COLUMNS, PRIVILEGES, SeenTable, TABLE};
+use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::offsets::optional_table::OptionalTable;
+use oncesink_sql::offsets::seen::{COLUMNS, InboxTable, PRIVILEGES, TABLE};
 
+use super::control_transaction::ControlTransaction;
 use super::names::quote;
-use super::own_transaction::OwnTransaction;
 use super::storage::{Storage, storage};
 use super::tables::DIALECT;
 use super::tx::Tx;
-use super::{Postgres, ask, check, url};
+use super::{Postgres, check, unnamed, url};
 
 #[async_trait]
-impl SeenTable for Postgres {
-    const SEEN: Extra = Extra { table: TABLE, template: include_str!("../../migrations/seen.sql") };
+impl InboxTable for Postgres {
+    const SEEN: OptionalTable =
+        OptionalTable { table: TABLE, template: include_str!("../../migrations/seen.sql") };
     const HEX: &'static str = "seen";
     const LITERAL: &'static str = "";
     const KEY: &'static str = "
@@ -47,13 +48,14 @@ impl SeenTable for Postgres {
         Ok(insert.execute(tx.sql()).await?.rows_affected())
     }
 
-    async fn unfit(control: &mut OwnTransaction) -> Result<Option<String>, Failure> {
+    async fn unfit(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
         let names = control.names();
         if let unfit @ Storage::Unfit { .. } = storage(control.sql(), &names.schema, TABLE).await? {
             return Ok(unfit.problem(&names.schema, TABLE));
         }
         let lacking = check::lacking(control.sql(), &names.schema, TABLE, PRIVILEGES).await?;
-        let role: String = ask::query_scalar("SELECT current_user::text").fetch_one(control.sql()).await?;
+        let role: String =
+            unnamed::query_scalar("SELECT current_user::text").fetch_one(control.sql()).await?;
         let grant = grant(&names, &lacking, &role);
         Ok((!lacking.is_empty()).then(|| format!("role {role} lacks a privilege. Run: {grant}")))
     }
@@ -66,7 +68,7 @@ impl SeenTable for Postgres {
     }
 }
 
-fn grant(names: &Names, privileges: &[&str], role: &str) -> String {
+fn grant(names: &OwnTableNames, privileges: &[&str], role: &str) -> String {
     let table = Postgres::SEEN.qualified(&DIALECT, names);
     format!("GRANT {} ON {table} TO {}", privileges.join(", "), quote(role))
 }

@@ -6,30 +6,30 @@
 use std::sync::Arc;
 
 use oncesink_engine::{Class, Failure};
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, Executor, PgConnection, Row};
 use uuid::Uuid;
 
 use super::config::Timeouts;
 use super::encryption;
-use super::names::{DEFAULT_OFFSETS, Wanted};
+use super::names::{DEFAULT_OFFSETS, OffsetsTableName};
 use super::session_settings::SessionSettings;
 use super::tables::DIALECT;
 
 /// Identifies a session on the server, even if a later session gets the same process id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct SessionId(Known);
+pub struct SessionId(SessionKey);
 
 /// The key by which a session is found in `pg_stat_activity`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Known {
+enum SessionKey {
     /// The backend's process id, and its start time by the server's clock in microseconds since the Unix
     /// epoch.
     Backend { pid: i32, started: i64 },
     /// A random key on which each transaction of the session holds an advisory lock. It is used with a
     /// pooler, where each transaction may run in a different backend.
-    Mark(i64),
+    AdvisoryLock(i64),
 }
 
 impl SessionId {
@@ -37,19 +37,19 @@ impl SessionId {
     fn marked() -> Self {
         let (number, _) = Uuid::new_v4().as_u64_pair();
         // Keep the key positive, so that it can be rebuilt from the two unsigned halves in `pg_locks`.
-        Self(Known::Mark((number >> 2).cast_signed()))
+        Self(SessionKey::AdvisoryLock((number >> 2).cast_signed()))
     }
 
     /// Returns whether the session goes through a transaction pooler.
     pub(super) fn is_pooled(self) -> bool {
-        matches!(self.0, Known::Mark(_))
+        matches!(self.0, SessionKey::AdvisoryLock(_))
     }
 
     /// Returns the SQL that makes a transaction identifiable. It is appended to the session settings.
     pub(super) fn mark(self) -> String {
         match self.0 {
-            Known::Backend { .. } => String::new(),
-            Known::Mark(number) => format!("; SELECT pg_advisory_xact_lock({number})"),
+            SessionKey::Backend { .. } => String::new(),
+            SessionKey::AdvisoryLock(number) => format!("; SELECT pg_advisory_xact_lock({number})"),
         }
     }
 
@@ -57,10 +57,10 @@ impl SessionId {
     /// With a pooler, it matches only during a transaction.
     pub(super) fn is(self, row: &str) -> String {
         match self.0 {
-            Known::Backend { pid, started } => format!(
+            SessionKey::Backend { pid, started } => format!(
                 "{row}.pid = {pid} AND (EXTRACT(EPOCH FROM {row}.backend_start) * 1000000)::bigint = {started}"
             ),
-            Known::Mark(number) => format!(
+            SessionKey::AdvisoryLock(number) => format!(
                 "{row}.pid IN (SELECT l.pid FROM pg_locks AS l
                                WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND (l.classid::bigint << 32 | l.objid::bigint) = {number})"
             ),
@@ -72,7 +72,7 @@ impl SessionId {
 pub struct Session {
     pub(super) connection: PgConnection,
     pub(super) id: SessionId,
-    pub(super) names: Arc<Names>,
+    pub(super) names: Arc<OwnTableNames>,
     pub(super) version: Arc<str>,
     /// The index of the session's server among the hosts of the URL.
     pub(super) server: usize,
@@ -80,7 +80,7 @@ pub struct Session {
 
 /// The first query on a new connection. It reads the backend's identity, whether the server accepts writes,
 /// its version, and the schema of the offsets table.
-const INTRODUCTION: &str = "
+const FIRST_QUERY: &str = "
     SELECT pg_backend_pid() AS pid,
            (SELECT (EXTRACT(EPOCH FROM backend_start) * 1000000)::bigint
             FROM pg_stat_activity
@@ -105,16 +105,16 @@ pub(super) async fn connect(
     options: &PgConnectOptions,
     timeouts: &Timeouts,
     pooler: Option<&SessionSettings>,
-    wanted: &Wanted,
-    resolved: Option<&Arc<Names>>,
+    wanted: &OffsetsTableName,
+    resolved: Option<&Arc<OwnTableNames>>,
     must_write: bool,
 ) -> Result<Session, Failure> {
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let introduced = async {
         let mut connection = options.connect().await?;
-        let mut question = INTRODUCTION.replace("@table@", &wanted.table.replace('\'', "''"));
-        if let Some(pins) = pooler {
-            question = format!("{}; {question}; COMMIT", pins.of_ours());
+        let mut question = FIRST_QUERY.replace("@table@", &wanted.table.replace('\'', "''"));
+        if let Some(settings) = pooler {
+            question = format!("{}; {question}; COMMIT", settings.begin_control());
         }
         // The session settings may return rows too, so take the last row.
         let row = connection.fetch_all(&*question).await?.pop().ok_or(sqlx::Error::RowNotFound)?;
@@ -123,7 +123,7 @@ pub(super) async fn connect(
     let (connection, row) = match tokio::time::timeout(timeouts.connect, introduced).await {
         Ok(Ok(introduced)) => introduced,
         Ok(Err(error)) => {
-            let failure = refused(error, options).await;
+            let failure = connect_failure(error, options).await;
             return Err(failure.context(&format!("connecting to Postgres at {place}")));
         }
         Err(_) => {
@@ -144,7 +144,7 @@ pub(super) async fn connect(
     }
     let names = match (resolved, &wanted.schema) {
         (Some(names), _) => Arc::clone(names),
-        (None, Some(schema)) => Arc::new(Names::new(&DIALECT, schema, &wanted.table)),
+        (None, Some(schema)) => Arc::new(OwnTableNames::new(&DIALECT, schema, &wanted.table)),
         (None, None) => {
             let schema: Option<String> = row.try_get("schema")?;
             let Some(schema) = schema else {
@@ -153,12 +153,12 @@ pub(super) async fn connect(
                      it, or name one with offsets = \"schema.{DEFAULT_OFFSETS}\""
                 )));
             };
-            Arc::new(Names::new(&DIALECT, &schema, &wanted.table))
+            Arc::new(OwnTableNames::new(&DIALECT, &schema, &wanted.table))
         }
     };
     let id = match pooler {
         Some(_) => SessionId::marked(),
-        None => SessionId(Known::Backend { pid: row.try_get("pid")?, started: row.try_get("started")? }),
+        None => SessionId(SessionKey::Backend { pid: row.try_get("pid")?, started: row.try_get("started")? }),
     };
     let version: String = row.try_get("version")?;
     Ok(Session { connection, id, names, version: version.into(), server })
@@ -168,7 +168,7 @@ const CHECK_ADDRESS: &str = "Check host and port in the target's url";
 
 /// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
 /// fatal, because retrying cannot fix it.
-async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
+async fn connect_failure(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
     let unreachable = matches!(&error, sqlx::Error::Io(_));
     if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
         && let Some(cause) = encryption::cause(&error, options).await
@@ -179,7 +179,7 @@ async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
     let server_message =
         error.as_database_error().map(|error| error.message().to_owned()).unwrap_or_default();
     let mut failure = Failure::from(error);
-    let remedy = match failure.sql_state.as_deref() {
+    let fix = match failure.sql_state.as_deref() {
         Some("28P01") if encryption::has_certificate(options) => {
             "Check the user and the password in the target's url, or the option password; the server may \
              also compare the role with the name in the certificate in sslcert"
@@ -204,7 +204,7 @@ async fn refused(error: sqlx::Error, options: &PgConnectOptions) -> Failure {
         None if unreachable => CHECK_ADDRESS,
         _ => return failure,
     };
-    failure.message = format!("{}. {remedy}", failure.message);
+    failure.message = format!("{}. {fix}", failure.message);
     failure
 }
 

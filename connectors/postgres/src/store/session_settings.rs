@@ -19,7 +19,7 @@ use super::{names, url};
 
 /// Fails if the server is configured as read-only. It runs after the setting was reset to its default, so a
 /// value that another client left in the session does not count.
-const TAKES_WRITES: &str = "DO $$ BEGIN
+const REQUIRE_WRITABLE: &str = "DO $$ BEGIN
     IF current_setting('default_transaction_read_only') = 'on' THEN
         RAISE read_only_sql_transaction USING MESSAGE = 'default_transaction_read_only is on';
     END IF; END $$";
@@ -43,30 +43,32 @@ impl SessionSettings {
     /// Returns the start of a transaction that writes a sink's rows. Without a pooler it does not say READ
     /// WRITE. The sink then respects a server that is made read-only with `default_transaction_read_only`,
     /// and leaves it.
-    pub(super) fn of_rows(&self) -> String {
-        let pins = self.text(self.timeouts.lock, self.durability);
+    pub(super) fn begin_rows(&self) -> String {
+        let settings = self.text(self.timeouts.lock, self.durability);
         match self.session {
-            _ if self.is_read_only => format!("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {pins}"),
-            None => format!("BEGIN ISOLATION LEVEL READ COMMITTED; {pins}"),
-            Some(_) => format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {pins}; {TAKES_WRITES}"),
+            _ if self.is_read_only => format!("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {settings}"),
+            None => format!("BEGIN ISOLATION LEVEL READ COMMITTED; {settings}"),
+            Some(_) => {
+                format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}; {REQUIRE_WRITABLE}")
+            }
         }
     }
 
     /// Returns the start of a transaction that reads from one snapshot and may create temporary tables.
-    pub(super) fn of_snapshot(&self) -> String {
-        let pins = self.text(self.timeouts.lock, self.durability);
-        format!("BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE; {pins}")
+    pub(super) fn begin_snapshot(&self) -> String {
+        let settings = self.text(self.timeouts.lock, self.durability);
+        format!("BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE; {settings}")
     }
 
     /// Returns the start of a control transaction.
-    pub(super) fn of_ours(&self) -> String {
-        if self.is_read_only { self.of_rows() } else { self.patient(self.timeouts.lock) }
+    pub(super) fn begin_control(&self) -> String {
+        if self.is_read_only { self.begin_rows() } else { self.begin_with_lock_timeout(self.timeouts.lock) }
     }
 
     /// Returns the start of a control transaction with this lock timeout.
-    pub(super) fn patient(&self, lock: Duration) -> String {
-        let pins = self.text(lock, Durability::Synchronous);
-        format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {pins}")
+    pub(super) fn begin_with_lock_timeout(&self, lock: Duration) -> String {
+        let settings = self.text(lock, Durability::Synchronous);
+        format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}")
     }
 
     fn text(&self, lock: Duration, durability: Durability) -> String {

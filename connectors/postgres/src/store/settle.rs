@@ -10,35 +10,35 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::Row;
 use uuid::Uuid;
 
+use super::control_transaction::ControlTransaction;
 use super::frozen_sessions;
-use super::own_transaction::OwnTransaction;
-use super::places::{Places, in_order};
-use super::{Postgres, ask};
+use super::partition_lists::{PartitionArrays, by_partition};
+use super::{Postgres, unnamed};
 
 /// How old the transaction of our previous backend may get before that backend is terminated.
-const PATIENCE: Duration = Duration::from_secs(5);
+const FROZEN_AFTER: Duration = Duration::from_secs(5);
 
 /// See [`oncesink_engine::store::Store::settle`]. It waits for the old backend up to the lock timeout, after
 /// which the framework calls it again.
 pub(super) async fn settle(store: &Postgres, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
-    let mut control = store.control().await?;
+    let mut control = store.begin_control().await?;
     let id = control.id();
-    let shut = shut(&mut control, store.group(), steps, token);
-    let verdicts = frozen_sessions::watched(store, id, PATIENCE, shut).await?;
+    let fencing = fence_and_read(&mut control, store.group(), steps, token);
+    let results = frozen_sessions::with_blocker_watch(store, id, FROZEN_AFTER, fencing).await?;
     control.commit().await?.close().await;
-    Ok(verdicts)
+    Ok(results)
 }
 
 /// Locks the rows in order, raises the fences that are still ours, and decides the result from the stored
 /// offsets.
-async fn shut(
-    control: &mut OwnTransaction,
+async fn fence_and_read(
+    control: &mut ControlTransaction,
     group: &str,
     steps: &[Step],
     token: Uuid,
 ) -> Result<Vec<Settled>, Failure> {
     let names = control.names();
-    let places = Places::of(steps.iter().map(|step| &step.place));
+    let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
     let lock = format!(
         "SELECT o.topic, o.partition_id, o.owner_epoch, o.owner_token, o.last_offset
          FROM {} AS o
@@ -49,14 +49,14 @@ async fn shut(
          FOR UPDATE OF o",
         names.offsets
     );
-    let rows = ask::query(&lock)
+    let rows = unnamed::query(&lock)
         .bind(group)
         .bind(&places.topics)
         .bind(&places.partitions)
         .fetch_all(control.sql())
         .await
         .map_err(|error| Failure::from(error).context("settle"))?;
-    let found = in_order(&rows, |row| {
+    let found = by_partition(&rows, |row| {
         let fence = Fence { epoch: row.try_get(2)?, token: row.try_get(3)? };
         let offset: i64 = row.try_get(4)?;
         Ok((row.try_get(0)?, row.try_get(1)?, (fence, offset)))
@@ -72,7 +72,7 @@ async fn shut(
            AND o.owner_token = w.token",
         names.offsets
     );
-    ask::query(&raise)
+    unnamed::query(&raise)
         .bind(group)
         .bind(&places.topics)
         .bind(&places.partitions)
@@ -88,7 +88,7 @@ async fn shut(
 /// Returns the partitions whose rows another transaction has locked. The check takes share locks, which do
 /// not block other checks and are released before it returns.
 pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
-    let mut control = store.light().await?;
+    let mut control = store.begin_on_spare().await?;
     let names = control.names();
     let statement = format!(
         "WITH wanted AS (
@@ -106,14 +106,14 @@ pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<Topic
            AND NOT EXISTS (SELECT FROM free AS f WHERE f.topic = o.topic AND f.partition_id = o.partition_id)",
         names.offsets
     );
-    let places = Places::of(steps.iter().map(|step| &step.place));
-    let rows = ask::query(&statement)
+    let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
+    let rows = unnamed::query(&statement)
         .bind(store.group())
         .bind(&places.topics)
         .bind(&places.partitions)
         .fetch_all(control.sql())
         .await?;
-    store.keep(control.rollback().await?);
-    let held = in_order(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
+    store.keep_spare(control.rollback().await?);
+    let held = by_partition(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
     Ok(steps.iter().map(|step| &step.place).filter(|place| held.contains_key(place)).cloned().collect())
 }

@@ -5,8 +5,8 @@
 use oncesink_engine::Failure;
 use sqlx::{PgConnection, Row};
 
-use super::ask;
 use super::tx::Tx;
+use super::unnamed;
 
 /// Whether a relation stores its rows as durably as the offsets table does.
 #[doc(hidden)]
@@ -51,7 +51,7 @@ pub(super) async fn storage(
     schema: &str,
     table: &str,
 ) -> Result<Storage, Failure> {
-    let rows = ask::query(
+    let rows = unnamed::query(
         "WITH root AS (
              SELECT c.oid, c.relkind
              FROM pg_catalog.pg_class AS c

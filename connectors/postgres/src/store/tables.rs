@@ -7,16 +7,19 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::{self, BesideRows, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
+use oncesink_sql::offsets::{
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
+    SqlTransaction,
+};
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 use uuid::Uuid;
 
+use super::control_transaction::ControlTransaction;
 use super::names::{self, quote};
-use super::own_transaction::OwnTransaction;
 use super::tx::Tx;
-use super::{Postgres, ask, check, url};
+use super::{Postgres, check, unnamed, url};
 
 pub(super) const DIALECT: Dialect = Dialect {
     quote,
@@ -26,10 +29,10 @@ pub(super) const DIALECT: Dialect = Dialect {
     form: "schema.table",
     now: "CURRENT_TIMESTAMP",
     lock: "FOR UPDATE",
-    or_keep: |_| "ON CONFLICT DO NOTHING".to_owned(),
+    on_conflict_keep: |_| "ON CONFLICT DO NOTHING".to_owned(),
     milliseconds: |column| format!("(EXTRACT(EPOCH FROM {column}) * 1000)::bigint"),
     same_table: "offsets_table = $1",
-    recipe: "topic::text AS topic, partition_id::integer AS partition_id, last_offset::bigint AS last_offset",
+    plain_columns: "topic::text AS topic, partition_id::integer AS partition_id, last_offset::bigint AS last_offset",
     lost_race: |failure| failure.sql_state.as_deref() == Some("23505"),
     may_not_create: |failure| failure.sql_state.as_deref() == Some("42501"),
 };
@@ -52,7 +55,8 @@ impl Postgres {
     /// Fails if it must connect and cannot.
     pub async fn print(&self) -> Result<String, Failure> {
         let names = self.resolved().await?;
-        let mut text = format!("BEGIN;\n\n{}", offsets::migration_text::<OwnTransaction>(&names, MIGRATIONS));
+        let mut text =
+            format!("BEGIN;\n\n{}", offsets::migration_text::<ControlTransaction>(&names, MIGRATIONS));
         let servers = url::servers(&self.config, self.group())?;
         if let Some(server) = servers.first() {
             let _ = write!(text, "\n{}", check::grants(&names, server.get_username()));
@@ -64,7 +68,7 @@ impl Postgres {
 
 #[async_trait]
 impl SqlStore for Postgres {
-    type Transaction = OwnTransaction;
+    type Transaction = ControlTransaction;
 
     fn group(&self) -> &str {
         &self.group
@@ -74,38 +78,42 @@ impl SqlStore for Postgres {
         &self.who
     }
 
-    async fn reading(&self) -> Result<OwnTransaction, Failure> {
-        self.light().await
+    async fn begin_read(&self) -> Result<ControlTransaction, Failure> {
+        self.begin_on_spare().await
     }
 
-    async fn writing(&self) -> Result<OwnTransaction, Failure> {
-        self.light().await
+    async fn begin_write(&self) -> Result<ControlTransaction, Failure> {
+        self.begin_on_spare().await
     }
 
-    async fn patient(&self, lock: Duration) -> Result<OwnTransaction, Failure> {
-        OwnTransaction::begin(self.session().await?, &self.pins.patient(lock)).await
+    async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
+        ControlTransaction::begin(self.session().await?, &self.settings.begin_with_lock_timeout(lock)).await
     }
 
-    async fn finish(&self, control: OwnTransaction) -> Result<(), Failure> {
-        self.keep(control.commit().await?);
+    async fn finish(&self, control: ControlTransaction) -> Result<(), Failure> {
+        self.keep_spare(control.commit().await?);
         Ok(())
     }
 }
 
 #[async_trait]
-impl SqlTransaction for OwnTransaction {
+impl SqlTransaction for ControlTransaction {
     const DIALECT: Dialect = DIALECT;
 
-    fn names(&self) -> Arc<Names> {
+    fn names(&self) -> Arc<OwnTableNames> {
         Self::names(self)
     }
 
-    async fn execute(&mut self, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&Self::names(self), statement);
         Ok(query(&sql, values).execute(self.sql()).await?.rows_affected())
     }
 
-    async fn fetch(&mut self, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn fetch(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&Self::names(self), statement);
         let rows = query(&sql, values).fetch_all(self.sql()).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
@@ -118,7 +126,7 @@ impl SqlTransaction for OwnTransaction {
 
     async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
         let names = Self::names(self);
-        let columns = ask::query_scalar(
+        let columns = unnamed::query_scalar(
             "SELECT a.attname::text
              FROM pg_catalog.pg_attribute AS a
              JOIN pg_catalog.pg_class AS c ON c.oid = a.attrelid
@@ -130,7 +138,7 @@ impl SqlTransaction for OwnTransaction {
 
     async fn lock_migrations(&mut self) -> Result<(), Failure> {
         let names = Self::names(self);
-        ask::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))")
+        unnamed::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))")
             .bind(format!("oncesink_migrations {}", names.schema))
             .execute(self.sql())
             .await?;
@@ -139,42 +147,46 @@ impl SqlTransaction for OwnTransaction {
 }
 
 #[async_trait]
-impl BesideRows for Postgres {
-    async fn execute(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+impl SinkTransactionSql for Postgres {
+    async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&tx.names(), statement);
         Ok(query(&sql, values).execute(tx.sql()).await?.rows_affected())
     }
 
-    async fn fetch(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn fetch(
+        tx: &mut Tx,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&tx.names(), statement);
         let rows = query(&sql, values).fetch_all(tx.sql()).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
 }
 
-fn filled(names: &Names, statement: &str) -> String {
+fn filled(names: &OwnTableNames, statement: &str) -> String {
     offsets::fill(statement, names, &DIALECT, |number| format!("${number}"))
 }
 
-fn query<'q>(sql: &'q str, values: &[Value<'q>]) -> Query<'q, sqlx::Postgres, PgArguments> {
-    values.iter().fold(ask::query(sql), |query, value| match *value {
-        Value::Text(text) => query.bind(text),
-        Value::Int(number) => query.bind(number),
-        Value::Token(token) => query.bind(token),
+fn query<'q>(sql: &'q str, values: &[QueryParameter<'q>]) -> Query<'q, sqlx::Postgres, PgArguments> {
+    values.iter().fold(unnamed::query(sql), |query, value| match *value {
+        QueryParameter::Text(text) => query.bind(text),
+        QueryParameter::Int(number) => query.bind(number),
+        QueryParameter::Token(token) => query.bind(token),
     })
 }
 
-pub(super) fn row(row: &PgRow) -> Result<Row, sqlx::Error> {
+pub(super) fn row(row: &PgRow) -> Result<ResultRow, sqlx::Error> {
     let cell = |column: &sqlx::postgres::PgColumn| {
         let nth = column.ordinal();
         Ok(match column.type_info().name() {
-            "INT4" => row.try_get::<Option<i32>, _>(nth)?.map(|number| Cell::Int(number.into())),
-            "INT8" => row.try_get::<Option<i64>, _>(nth)?.map(Cell::Int),
-            "BYTEA" => row.try_get::<Option<Vec<u8>>, _>(nth)?.map(Cell::Bytes),
-            "UUID" => row.try_get::<Option<Uuid>, _>(nth)?.map(|token| Cell::Text(token.to_string())),
-            _ => row.try_get::<Option<String>, _>(nth)?.map(Cell::Text),
+            "INT4" => row.try_get::<Option<i32>, _>(nth)?.map(|number| ResultValue::Int(number.into())),
+            "INT8" => row.try_get::<Option<i64>, _>(nth)?.map(ResultValue::Int),
+            "BYTEA" => row.try_get::<Option<Vec<u8>>, _>(nth)?.map(ResultValue::Bytes),
+            "UUID" => row.try_get::<Option<Uuid>, _>(nth)?.map(|token| ResultValue::Text(token.to_string())),
+            _ => row.try_get::<Option<String>, _>(nth)?.map(ResultValue::Text),
         }
-        .unwrap_or(Cell::Null))
+        .unwrap_or(ResultValue::Null))
     };
-    Ok(Row(row.columns().iter().map(cell).collect::<Result<_, sqlx::Error>>()?))
+    Ok(ResultRow(row.columns().iter().map(cell).collect::<Result<_, sqlx::Error>>()?))
 }

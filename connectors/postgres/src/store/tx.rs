@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, Failure};
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use sqlx::{Connection, Database, Executor, PgConnection, Row, TransactionManager};
 use uuid::Uuid;
 
-use super::own_transaction::begin_failed;
-use super::places::{Places, in_order};
+use super::control_transaction::begin_failed;
+use super::partition_lists::{PartitionArrays, by_partition};
 use super::session::{Session, SessionId};
 
 type Manager = <sqlx::Postgres as Database>::TransactionManager;
@@ -50,7 +50,7 @@ impl Tx {
         self.session.id
     }
 
-    pub(crate) fn names(&self) -> Arc<Names> {
+    pub(crate) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.session.names)
     }
 
@@ -61,9 +61,9 @@ impl Tx {
 
 /// Begins the transaction in one round trip. It applies the session settings, and sets a savepoint with a
 /// random name by which the guard recognizes this transaction.
-pub(super) async fn begin(mut session: Session, pins: &str) -> Result<Tx, Failure> {
+pub(super) async fn begin(mut session: Session, settings: &str) -> Result<Tx, Failure> {
     let savepoint = format!("oncesink_{}", Uuid::new_v4().simple());
-    let begin = format!("{pins}{}; SAVEPOINT {savepoint}", session.id.mark());
+    let begin = format!("{settings}{}; SAVEPOINT {savepoint}", session.id.mark());
     Manager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
     Ok(Tx { session, savepoint })
 }
@@ -90,7 +90,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
          RETURNING o.topic, o.partition_id",
         names.offsets
     );
-    let places = Places::of(steps.iter().map(|step| &step.place));
+    let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
     let moved = sqlx::query(&statement)
         .persistent(!tx.is_pooled())
         .bind(group)
@@ -105,7 +105,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         .fetch_all(tx.sql())
         .await
         .map_err(|error| Failure::from(error).context("advance"))?;
-    let mut matched = in_order(&moved, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
+    let mut matched = by_partition(&moved, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }
 
@@ -129,11 +129,11 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
         Ok(_) => tx.clear().await,
         Err(error) => Err(error),
     };
-    guarded.map_err(|error| of_the_connector(error.into()).context("guard"))
+    guarded.map_err(|error| blame_connector(error.into()).context("guard"))
 }
 
 /// Makes a failure fatal if it shows that the connector ended the transaction or ignored an error.
-pub(super) fn of_the_connector(mut failure: Failure) -> Failure {
+pub(super) fn blame_connector(mut failure: Failure) -> Failure {
     let broken = match failure.sql_state.as_deref() {
         Some("25P02") => Some("the connector swallowed an error of a statement and continued"),
         Some("25P01" | "3B001") => Some("the connector ended the transaction by itself (COMMIT or ROLLBACK)"),
@@ -158,8 +158,8 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
         Ok(()) => Ok(tx.session),
         Err(error) => {
             let failure = Failure::from(error).context("commit");
-            let verdict = failure.sql_state.as_deref().is_some_and(is_rollback);
-            Err(if verdict && failure.session_alive {
+            let rolled_back = failure.sql_state.as_deref().is_some_and(is_rollback);
+            Err(if rolled_back && failure.session_alive {
                 CommitFailure::RolledBack(failure)
             } else {
                 CommitFailure::InDoubt(failure)
@@ -181,10 +181,10 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     }
     tx.clear().await.ok()?;
     Manager::rollback(tx.sql()).await.ok()?;
-    let question = Uuid::new_v4();
-    let row = tx.sql().fetch_one(&*format!("SELECT '{question}'")).await.ok()?;
+    let nonce = Uuid::new_v4();
+    let row = tx.sql().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
     let answer: String = row.try_get(0).ok()?;
-    (answer == question.to_string()).then_some(tx.session)
+    (answer == nonce.to_string()).then_some(tx.session)
 }
 
 #[cfg(test)]

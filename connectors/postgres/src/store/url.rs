@@ -44,7 +44,7 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
     let url = read(&config.url)?;
     let url = checked(&url, config.pooler).map_err(Failure::fatal)?;
     let password = config.password.as_ref().map(read).transpose()?;
-    let options = hosts::each(&url).into_iter().map(|url| {
+    let options = hosts::split_url(&url).into_iter().map(|url| {
         // The driver's message names the problem without quoting the URL.
         let options = PgConnectOptions::from_str(&url).map_err(|error| {
             Failure::from(error).context(&format!(
@@ -72,7 +72,7 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
 /// # Errors
 /// Returns a description of the problem that does not quote the URL.
 pub fn check_url(url: &str) -> Result<(), String> {
-    for url in hosts::each(&checked(url, false)?) {
+    for url in hosts::split_url(&checked(url, false)?) {
         PgConnectOptions::from_str(&url).map_err(|_| {
             format!(
                 "this is not of the form postgres://user@host:port/database?sslmode=... or, for several \
@@ -88,7 +88,7 @@ pub fn check_url(url: &str) -> Result<(), String> {
 pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>, Failure> {
     let url = config.url.current().map_err(Failure::fatal)?;
     let url = checked(&url, false).map_err(Failure::fatal)?;
-    let given = hosts::each(&url).first().and_then(|url| PgConnectOptions::from_str(url).ok());
+    let given = hosts::split_url(&url).first().and_then(|url| PgConnectOptions::from_str(url).ok());
     let options = given.as_ref().and_then(PgConnectOptions::get_options).unwrap_or_default();
     listed(options).ok_or_else(|| {
         Failure::fatal(
@@ -183,8 +183,8 @@ mod tests {
     fn several_servers_are_taken_in_front_of_the_database_and_only_to_write() {
         let url = "postgres://u:p@h1,h2:5433/d?target_session_attrs=read-write&sslmode=require";
         let servers = servers(&PostgresConfig::new(url), "g").unwrap();
-        let told: Vec<_> = servers.iter().map(|server| (server.get_host(), server.get_port())).collect();
-        assert_eq!((told[0].0, told[1]), ("h1", ("h2", 5433)));
+        let addresses: Vec<_> = servers.iter().map(|server| (server.get_host(), server.get_port())).collect();
+        assert_eq!((addresses[0].0, addresses[1]), ("h1", ("h2", 5433)));
         assert!(servers.iter().all(|server| server.get_database() == Some("d")));
         for url in
             ["postgres://h/d?target_session_attrs=any", "postgres:///d?host=h1,h2", "postgres://h1,:x/d"]

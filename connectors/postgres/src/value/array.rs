@@ -11,7 +11,7 @@ use oncesink_sql::value::{Fault, Form, Reading, is_null, wrong_type};
 use serde_json::value::RawValue;
 
 use super::{non_finite, scalar};
-use crate::catalog::Kind;
+use crate::catalog::ScalarType;
 
 /// The maximum number of dimensions of a Postgres array (`MAXDIM`).
 const DIMENSIONS_MAX: usize = 6;
@@ -20,7 +20,7 @@ const NULLS: std::ops::Range<usize> = 4..8;
 
 /// Appends an array.
 pub(super) fn encode(
-    kind: Kind,
+    kind: ScalarType,
     element: u32,
     raw: &str,
     form: &Form,
@@ -30,7 +30,8 @@ pub(super) fn encode(
         return Err(wrong_type(raw));
     }
     // For JSON elements, a nested array is a single element and not another dimension.
-    let whole = matches!(kind, Kind::Json | Kind::Jsonb) || form.reading == Some(Reading::JsonText);
+    let whole =
+        matches!(kind, ScalarType::Json | ScalarType::Jsonb) || form.reading == Some(Reading::JsonText);
     let elements = split(raw)?;
     let lengths = lengths(&elements, whole)?;
     let start = out.len();
@@ -41,7 +42,7 @@ pub(super) fn encode(
         out.extend_from_slice(&length.to_be_bytes());
         out.extend_from_slice(&1_i32.to_be_bytes());
     }
-    let mut writer = Writer { kind, form, lengths: &lengths, nulls: false, out };
+    let mut writer = ArrayEncoder { kind, form, lengths: &lengths, nulls: false, out };
     writer.level(&elements, 1)?;
     if writer.nulls
         && let Some(flag) = out.get_mut(start + NULLS.start..start + NULLS.end)
@@ -76,15 +77,15 @@ fn lengths(elements: &[&RawValue], whole: bool) -> Result<Vec<i32>, Fault> {
     }
 }
 
-struct Writer<'w> {
-    kind: Kind,
+struct ArrayEncoder<'w> {
+    kind: ScalarType,
     form: &'w Form,
     lengths: &'w [i32],
     nulls: bool,
     out: &'w mut Vec<u8>,
 }
 
-impl Writer<'_> {
+impl ArrayEncoder<'_> {
     /// Appends the elements of one dimension. `depth` starts at 1.
     fn level(&mut self, elements: &[&RawValue], depth: usize) -> Result<(), Fault> {
         for element in elements {

@@ -27,12 +27,12 @@ pub(super) fn encode(text: &str, bounds: IntervalBounds, out: &mut Vec<u8>) -> R
         Some(rest) => iso(rest),
         None => plain(text),
     };
-    let interval = read.map_err(|wrong| match wrong {
-        Wrong::Form => Fault::new(
+    let interval = read.map_err(|error| match error {
+        IntervalParseError::Syntax => Fault::new(
             Reason::NotATime,
             "a string that is not an interval of the form P1DT2H3M4.5S or \"1 day 02:03:04.5\"",
         ),
-        Wrong::Fraction => {
+        IntervalParseError::Fraction => {
             Fault::new(Reason::Inexact, "an interval with more than six fractional digits in its seconds")
         }
     })?;
@@ -73,52 +73,52 @@ impl Interval {
     }
 }
 
-enum Wrong {
-    Form,
+enum IntervalParseError {
+    Syntax,
     Fraction,
 }
 
 /// Parses an ISO 8601 duration after its `P`. Each unit may appear once, in order. There must be at least one
 /// unit, and a `T` must be followed by one.
-fn iso(text: &str) -> Result<Interval, Wrong> {
+fn iso(text: &str) -> Result<Interval, IntervalParseError> {
     let (date, time) = match text.split_once('T') {
-        Some((_, "")) => return Err(Wrong::Form),
+        Some((_, "")) => return Err(IntervalParseError::Syntax),
         Some((date, time)) => (date, time),
         None => (text, ""),
     };
     if date.is_empty() && time.is_empty() {
-        return Err(Wrong::Form);
+        return Err(IntervalParseError::Syntax);
     }
     let mut interval = Interval::default();
     let mut rest = date;
     for (unit, months, days) in [('Y', 12, 0), ('M', 1, 0), ('W', 0, 7), ('D', 0, 1)] {
-        if let Some((number, behind)) = rest.split_once(unit) {
+        if let Some((number, after)) = rest.split_once(unit) {
             let number = whole(number)?;
             interval.months += number * months;
             interval.days += number * days;
-            rest = behind;
+            rest = after;
         }
     }
     if !rest.is_empty() {
-        return Err(Wrong::Form);
+        return Err(IntervalParseError::Syntax);
     }
     rest = time;
     for (unit, micros) in [('H', HOUR), ('M', MINUTE)] {
-        if let Some((number, behind)) = rest.split_once(unit) {
+        if let Some((number, after)) = rest.split_once(unit) {
             interval.micros += whole(number)? * micros;
-            rest = behind;
+            rest = after;
         }
     }
-    if let Some((number, behind)) = rest.split_once('S') {
+    if let Some((number, after)) = rest.split_once('S') {
         interval.micros += seconds(number)?;
-        rest = behind;
+        rest = after;
     }
-    if rest.is_empty() { Ok(interval) } else { Err(Wrong::Form) }
+    if rest.is_empty() { Ok(interval) } else { Err(IntervalParseError::Syntax) }
 }
 
 /// Parses the Postgres format, whose words are separated by single spaces. Each unit may appear once, in
 /// order, and `hh:mm:ss` may follow at the end.
-fn plain(text: &str) -> Result<Interval, Wrong> {
+fn plain(text: &str) -> Result<Interval, IntervalParseError> {
     let mut interval = Interval::default();
     let mut words = text.split(' ');
     const UNITS: [(&[&str], i128, i128); 4] = [
@@ -141,25 +141,25 @@ fn plain(text: &str) -> Result<Interval, Wrong> {
     if let Some(time) = words.next() {
         interval.micros = clock(time)?;
     }
-    if words.next().is_none() { Ok(interval) } else { Err(Wrong::Form) }
+    if words.next().is_none() { Ok(interval) } else { Err(IntervalParseError::Syntax) }
 }
 
 /// Parses `[+-]hh:mm:ss[.digits]`. The hours may exceed 24.
-fn clock(text: &str) -> Result<i128, Wrong> {
+fn clock(text: &str) -> Result<i128, IntervalParseError> {
     let (negative, text) = sign(text);
     let mut parts = text.split(':');
     let (Some(hours), Some(minutes), Some(second), None) =
         (parts.next(), parts.next(), parts.next(), parts.next())
     else {
-        return Err(Wrong::Form);
+        return Err(IntervalParseError::Syntax);
     };
     if hours.len() < 2 || minutes.len() != 2 || second.split('.').next().is_none_or(|whole| whole.len() != 2)
     {
-        return Err(Wrong::Form);
+        return Err(IntervalParseError::Syntax);
     }
     let (hours, minutes, micros) = (digits(hours)?, digits(minutes)?, unsigned_seconds(second)?);
     if minutes > 59 || micros >= MINUTE {
-        return Err(Wrong::Form);
+        return Err(IntervalParseError::Syntax);
     }
     let span = hours * HOUR + minutes * MINUTE + micros;
     Ok(if negative { -span } else { span })
@@ -173,28 +173,28 @@ fn sign(text: &str) -> (bool, &str) {
     }
 }
 
-fn whole(text: &str) -> Result<i128, Wrong> {
+fn whole(text: &str) -> Result<i128, IntervalParseError> {
     let (negative, text) = sign(text);
     let size = digits(text)?;
     Ok(if negative { -size } else { size })
 }
 
-fn seconds(text: &str) -> Result<i128, Wrong> {
+fn seconds(text: &str) -> Result<i128, IntervalParseError> {
     let (negative, text) = sign(text);
     let micros = unsigned_seconds(text)?;
     Ok(if negative { -micros } else { micros })
 }
 
-fn unsigned_seconds(text: &str) -> Result<i128, Wrong> {
+fn unsigned_seconds(text: &str) -> Result<i128, IntervalParseError> {
     let (whole, fraction) = match text.split_once('.') {
-        Some((_, "")) => return Err(Wrong::Form),
+        Some((_, "")) => return Err(IntervalParseError::Syntax),
         Some((whole, fraction)) => (whole, fraction),
         None => (text, ""),
     };
     let whole = digits(whole)?;
     let significant = fraction.trim_end_matches('0');
     if significant.len() > 6 {
-        return Err(Wrong::Fraction);
+        return Err(IntervalParseError::Fraction);
     }
     let micros = if significant.is_empty() {
         0
@@ -205,7 +205,7 @@ fn unsigned_seconds(text: &str) -> Result<i128, Wrong> {
 }
 
 /// Parses 1 to 19 digits. The limit keeps all products in this module within 128 bits.
-fn digits(text: &str) -> Result<i128, Wrong> {
+fn digits(text: &str) -> Result<i128, IntervalParseError> {
     let fits = (1..=19).contains(&text.len()) && text.bytes().all(|digit| digit.is_ascii_digit());
-    if fits { text.parse().map_err(|_| Wrong::Form) } else { Err(Wrong::Form) }
+    if fits { text.parse().map_err(|_| IntervalParseError::Syntax) } else { Err(IntervalParseError::Syntax) }
 }

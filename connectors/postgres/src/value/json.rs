@@ -10,7 +10,7 @@ use super::numeric;
 /// Checks that the server will accept this value in a `jsonb` column.
 pub(super) fn check(raw: &str) -> Result<(), Fault> {
     let bytes = raw.as_bytes();
-    let (escape, exponent) = look(bytes);
+    let (escape, exponent) = scan(bytes);
     if escape {
         escapes(bytes)?;
     }
@@ -23,9 +23,9 @@ pub(super) fn check(raw: &str) -> Result<(), Fault> {
 /// Returns whether the text has a backslash, and whether an `e` follows a digit. Only an exponent or
 /// thousands of digits can exceed the range of `numeric`, and that pair is rare outside numbers. The loop has
 /// no branches or early exit, so that it can be vectorized.
-fn look(bytes: &[u8]) -> (bool, bool) {
-    let behind = bytes.get(1..).unwrap_or_default();
-    bytes.iter().zip(behind).fold((false, false), |(escape, exponent), (byte, next)| {
+fn scan(bytes: &[u8]) -> (bool, bool) {
+    let after = bytes.get(1..).unwrap_or_default();
+    bytes.iter().zip(after).fold((false, false), |(escape, exponent), (byte, next)| {
         let pair = byte.is_ascii_digit() & (*next | 0x20 == b'e');
         (escape | (*byte == b'\\'), exponent | pair)
     })

@@ -16,7 +16,7 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::plan::{Cell, Detail, NonFinite, Takes};
 use oncesink_sql::value::{self, Fault, Form, TextRule};
 
-use crate::catalog::{Kind, Syntax, Type};
+use crate::catalog::{ColumnType, ScalarType, TextSyntax};
 
 /// The time from the Unix epoch to the Postgres epoch, 2000-01-01, in days and in microseconds.
 const DAYS: i64 = 10_957;
@@ -27,11 +27,16 @@ const NAME_BYTES_MAX: usize = 63;
 
 /// Appends the bytes of a value without a length prefix. After an error, the caller must remove any partial
 /// output.
-pub(crate) fn encode(sort: &Type, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
-    match (cell, sort.element) {
-        (Cell::Json(raw), None) => scalar(sort.kind, raw, form, out),
-        (Cell::Json(raw), Some(element)) => array::encode(sort.kind, element, raw, form, out),
-        (Cell::Bytes(bytes), None) if sort.kind == Kind::Bytea => {
+pub(crate) fn encode(
+    column_type: &ColumnType,
+    cell: Cell<'_>,
+    form: &Form,
+    out: &mut Vec<u8>,
+) -> Result<(), Fault> {
+    match (cell, column_type.element) {
+        (Cell::Json(raw), None) => scalar(column_type.kind, raw, form, out),
+        (Cell::Json(raw), Some(element)) => array::encode(column_type.kind, element, raw, form, out),
+        (Cell::Bytes(bytes), None) if column_type.kind == ScalarType::Bytea => {
             out.extend_from_slice(bytes);
             Ok(())
         }
@@ -40,53 +45,61 @@ pub(crate) fn encode(sort: &Type, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>
 }
 
 /// Appends a scalar value or one element of an array.
-fn scalar(kind: Kind, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn scalar(kind: ScalarType, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     match kind {
-        Kind::SmallInt => out.extend_from_slice(&value::integer::<i16>(&value::number(raw)?)?.to_be_bytes()),
-        Kind::Integer => out.extend_from_slice(&value::integer::<i32>(&value::number(raw)?)?.to_be_bytes()),
-        Kind::BigInt => out.extend_from_slice(&value::integer::<i64>(&value::number(raw)?)?.to_be_bytes()),
-        Kind::Oid => out.extend_from_slice(&value::integer::<u32>(&value::number(raw)?)?.to_be_bytes()),
-        Kind::Real => out.extend_from_slice(&value::real(&value::number(raw)?)?.to_be_bytes()),
-        Kind::Double => out.extend_from_slice(&value::double(&value::number(raw)?)?.to_be_bytes()),
-        Kind::Numeric(bounds) => numeric::encode(value::decimal(&value::number(raw)?)?, bounds, out)?,
-        Kind::Text | Kind::Citext => TextRule::default().append(raw, form.reading, out)?,
-        Kind::Varchar(limit) | Kind::Char(limit) => {
+        ScalarType::SmallInt => {
+            out.extend_from_slice(&value::integer::<i16>(&value::number(raw)?)?.to_be_bytes())
+        }
+        ScalarType::Integer => {
+            out.extend_from_slice(&value::integer::<i32>(&value::number(raw)?)?.to_be_bytes())
+        }
+        ScalarType::BigInt => {
+            out.extend_from_slice(&value::integer::<i64>(&value::number(raw)?)?.to_be_bytes())
+        }
+        ScalarType::Oid => out.extend_from_slice(&value::integer::<u32>(&value::number(raw)?)?.to_be_bytes()),
+        ScalarType::Real => out.extend_from_slice(&value::real(&value::number(raw)?)?.to_be_bytes()),
+        ScalarType::Double => out.extend_from_slice(&value::double(&value::number(raw)?)?.to_be_bytes()),
+        ScalarType::Numeric(bounds) => numeric::encode(value::decimal(&value::number(raw)?)?, bounds, out)?,
+        ScalarType::Text | ScalarType::Citext => TextRule::default().append(raw, form.reading, out)?,
+        ScalarType::Varchar(limit) | ScalarType::Char(limit) => {
             TextRule { limit, ..TextRule::default() }.append(raw, form.reading, out)?
         }
-        Kind::OneByte => one_byte(&value::text(raw)?, out)?,
-        Kind::Name => name(&value::text(raw)?, out)?,
-        Kind::Label => out.extend_from_slice(storable(&value::text(raw)?)?.as_bytes()),
-        Kind::Bytea => out.extend_from_slice(&value::bytes(raw, form)?),
-        Kind::Boolean => out.push(u8::from(value::boolean(raw)?)),
-        Kind::Uuid => out.extend_from_slice(&value::uuid(raw)?),
-        Kind::TimestampTz(digits) => {
+        ScalarType::OneByte => one_byte(&value::text(raw)?, out)?,
+        ScalarType::Name => name(&value::text(raw)?, out)?,
+        ScalarType::Label => out.extend_from_slice(storable(&value::text(raw)?)?.as_bytes()),
+        ScalarType::Bytea => out.extend_from_slice(&value::bytes(raw, form)?),
+        ScalarType::Boolean => out.push(u8::from(value::boolean(raw)?)),
+        ScalarType::Uuid => out.extend_from_slice(&value::uuid(raw)?),
+        ScalarType::TimestampTz(digits) => {
             out.extend_from_slice(&since_2000(value::instant(raw, digits, form)?)?.to_be_bytes())
         }
-        Kind::Timestamp(digits) => {
+        ScalarType::Timestamp(digits) => {
             out.extend_from_slice(&since_2000(value::wall(raw, digits, form)?)?.to_be_bytes())
         }
-        Kind::Date => out.extend_from_slice(&days_since_2000(value::date(raw, form)?)?.to_be_bytes()),
-        Kind::Time(digits) => out.extend_from_slice(&value::time_of_day(raw, digits, form)?.to_be_bytes()),
-        Kind::TimeTz(digits) => {
+        ScalarType::Date => out.extend_from_slice(&days_since_2000(value::date(raw, form)?)?.to_be_bytes()),
+        ScalarType::Time(digits) => {
+            out.extend_from_slice(&value::time_of_day(raw, digits, form)?.to_be_bytes())
+        }
+        ScalarType::TimeTz(digits) => {
             let (micros, east) = value::time_with_offset(raw, digits)?;
             out.extend_from_slice(&micros.to_be_bytes());
             // Postgres counts seconds west of Greenwich.
             out.extend_from_slice(&(-east).to_be_bytes());
         }
-        Kind::Interval(bounds) => interval::encode(&value::text(raw)?, bounds, out)?,
-        Kind::Inet => network::inet(&value::text(raw)?, out)?,
-        Kind::Cidr => network::cidr(&value::text(raw)?, out)?,
-        Kind::MacAddr => network::mac::<6>(&value::text(raw)?, out)?,
-        Kind::MacAddr8 => network::mac::<8>(&value::text(raw)?, out)?,
-        Kind::Bit(length) => bits::exactly(&value::text(raw)?, length, out)?,
-        Kind::Varbit(limit) => bits::at_most(&value::text(raw)?, limit, out)?,
-        Kind::Json => out.extend_from_slice(raw.as_bytes()),
-        Kind::Jsonb => {
+        ScalarType::Interval(bounds) => interval::encode(&value::text(raw)?, bounds, out)?,
+        ScalarType::Inet => network::inet(&value::text(raw)?, out)?,
+        ScalarType::Cidr => network::cidr(&value::text(raw)?, out)?,
+        ScalarType::MacAddr => network::mac::<6>(&value::text(raw)?, out)?,
+        ScalarType::MacAddr8 => network::mac::<8>(&value::text(raw)?, out)?,
+        ScalarType::Bit(length) => bits::exactly(&value::text(raw)?, length, out)?,
+        ScalarType::Varbit(limit) => bits::at_most(&value::text(raw)?, limit, out)?,
+        ScalarType::Json => out.extend_from_slice(raw.as_bytes()),
+        ScalarType::Jsonb => {
             json::check(raw)?;
             out.push(1);
             out.extend_from_slice(raw.as_bytes());
         }
-        Kind::Parsed(parsed) => parsed::encode(parsed, raw, form, out)?,
+        ScalarType::Parsed(parsed) => parsed::encode(parsed, raw, form, out)?,
     }
     Ok(())
 }
@@ -117,79 +130,88 @@ fn storable(text: &str) -> Result<&str, Fault> {
 
 /// Returns the category of values that a column accepts, which decides the options that apply to it. An array
 /// has the category of its elements, except that it never counts as a JSON document.
-pub(crate) fn takes(sort: &Type) -> Takes {
-    match takes_one(sort.kind) {
-        Takes::Json if sort.element.is_some() => Takes::Plain,
+pub(crate) fn takes(column_type: &ColumnType) -> Takes {
+    match takes_one(column_type.kind) {
+        Takes::Json if column_type.element.is_some() => Takes::Plain,
         takes => takes,
     }
 }
 
 /// Returns the category of values that a scalar type accepts.
-pub(crate) const fn takes_one(kind: Kind) -> Takes {
+pub(crate) const fn takes_one(kind: ScalarType) -> Takes {
     match kind {
-        Kind::TimestampTz(_) | Kind::Timestamp(_) | Kind::Date | Kind::Time(_) => Takes::Time,
-        Kind::Text | Kind::Citext | Kind::Varchar(_) | Kind::Char(_) => Takes::Text,
-        Kind::Bytea => Takes::Bytes,
-        Kind::Json | Kind::Jsonb => Takes::Json,
+        ScalarType::TimestampTz(_) | ScalarType::Timestamp(_) | ScalarType::Date | ScalarType::Time(_) => {
+            Takes::Time
+        }
+        ScalarType::Text | ScalarType::Citext | ScalarType::Varchar(_) | ScalarType::Char(_) => Takes::Text,
+        ScalarType::Bytea => Takes::Bytes,
+        ScalarType::Json | ScalarType::Jsonb => Takes::Json,
         _ => Takes::Plain,
     }
 }
 
 /// Returns the class of a type, if it has one. A domain has the class of its base type.
-pub(crate) fn class(sort: &Type) -> Option<Class> {
-    match class_of_one(sort.kind) {
-        Some(_) if sort.element.is_some() => Some(Class::Array),
+pub(crate) fn class(column_type: &ColumnType) -> Option<Class> {
+    match class_of_one(column_type.kind) {
+        Some(_) if column_type.element.is_some() => Some(Class::Array),
         class => class,
     }
 }
 
 /// Returns the class of a scalar type, if it has one.
-pub(crate) const fn class_of_one(kind: Kind) -> Option<Class> {
+pub(crate) const fn class_of_one(kind: ScalarType) -> Option<Class> {
     Some(match kind {
-        Kind::SmallInt | Kind::Integer | Kind::BigInt => Class::Integer,
-        Kind::Oid => Class::Unsigned,
-        Kind::Real | Kind::Double => Class::Float,
-        Kind::Numeric(_) => Class::Decimal,
-        Kind::Text | Kind::Varchar(_) | Kind::Char(_) | Kind::OneByte | Kind::Name => Class::Text,
-        Kind::Citext => Class::FoldedText,
-        Kind::Label => Class::Enum,
-        Kind::Bytea => Class::Bytes,
-        Kind::Boolean => Class::Boolean,
-        Kind::Uuid => Class::Uuid,
-        Kind::TimestampTz(_) => Class::Instant,
-        Kind::Timestamp(_) => Class::WallTime,
-        Kind::Date => Class::Date,
-        Kind::Time(_) => Class::TimeOfDay,
-        Kind::TimeTz(_) => Class::TimeWithOffset,
-        Kind::Interval(_) => Class::Interval,
-        Kind::Inet | Kind::Cidr | Kind::MacAddr | Kind::MacAddr8 => Class::Network,
-        Kind::Bit(_) | Kind::Varbit(_) => Class::Bits,
-        Kind::Json | Kind::Jsonb => Class::Json,
-        Kind::Parsed(parsed) => return parsed.class(),
+        ScalarType::SmallInt | ScalarType::Integer | ScalarType::BigInt => Class::Integer,
+        ScalarType::Oid => Class::Unsigned,
+        ScalarType::Real | ScalarType::Double => Class::Float,
+        ScalarType::Numeric(_) => Class::Decimal,
+        ScalarType::Text
+        | ScalarType::Varchar(_)
+        | ScalarType::Char(_)
+        | ScalarType::OneByte
+        | ScalarType::Name => Class::Text,
+        ScalarType::Citext => Class::FoldedText,
+        ScalarType::Label => Class::Enum,
+        ScalarType::Bytea => Class::Bytes,
+        ScalarType::Boolean => Class::Boolean,
+        ScalarType::Uuid => Class::Uuid,
+        ScalarType::TimestampTz(_) => Class::Instant,
+        ScalarType::Timestamp(_) => Class::WallTime,
+        ScalarType::Date => Class::Date,
+        ScalarType::Time(_) => Class::TimeOfDay,
+        ScalarType::TimeTz(_) => Class::TimeWithOffset,
+        ScalarType::Interval(_) => Class::Interval,
+        ScalarType::Inet | ScalarType::Cidr | ScalarType::MacAddr | ScalarType::MacAddr8 => Class::Network,
+        ScalarType::Bit(_) | ScalarType::Varbit(_) => Class::Bits,
+        ScalarType::Json | ScalarType::Jsonb => Class::Json,
+        ScalarType::Parsed(parsed) => return parsed.class(),
     })
 }
 
 /// Returns the properties of a type that its class does not cover.
-pub(crate) fn detail(sort: &Type) -> Detail {
+pub(crate) fn detail(column_type: &ColumnType) -> Detail {
     let mut detail = Detail::default();
-    detail.element = sort.element.and(class_of_one(sort.kind));
-    (detail.is_single, detail.is_varying) = (sort.kind == Kind::Real, matches!(sort.kind, Kind::Varbit(_)));
-    if let Kind::TimestampTz(digits) | Kind::Timestamp(digits) | Kind::Time(digits) = sort.kind {
+    detail.element = column_type.element.and(class_of_one(column_type.kind));
+    (detail.is_single, detail.is_varying) =
+        (column_type.kind == ScalarType::Real, matches!(column_type.kind, ScalarType::Varbit(_)));
+    if let ScalarType::TimestampTz(digits) | ScalarType::Timestamp(digits) | ScalarType::Time(digits) =
+        column_type.kind
+    {
         detail.digits = digits;
     }
-    if let Kind::Parsed(parsed) = sort.kind {
+    if let ScalarType::Parsed(parsed) = column_type.kind {
         detail.is_parsed = true;
         detail.is_sent_as_text = parsed.delimiter.is_none()
-            && matches!(parsed.syntax, Syntax::Xml | Syntax::Ltree | Syntax::Money(_));
+            && matches!(parsed.syntax, TextSyntax::Xml | TextSyntax::Ltree | TextSyntax::Money(_));
     }
-    if let Kind::Bit(Some(length)) = sort.kind {
+    if let ScalarType::Bit(Some(length)) = column_type.kind {
         detail.bits = length;
     }
     detail
 }
 
 /// Returns the encoding of infinity or NaN, if the type has that value.
-pub(crate) fn non_finite(kind: Kind, value: NonFinite) -> Option<Vec<u8>> {
+pub(crate) fn non_finite(kind: ScalarType, value: NonFinite) -> Option<Vec<u8>> {
     // A numeric encodes these in its sign word. Dates and timestamps use their minimum and maximum values.
     let (float, sign, ends) = match value {
         NonFinite::Infinity => (f32::INFINITY, 0xd0, Some((i64::MAX, i32::MAX))),
@@ -197,27 +219,27 @@ pub(crate) fn non_finite(kind: Kind, value: NonFinite) -> Option<Vec<u8>> {
         NonFinite::NaN => (f32::NAN, 0xc0, None),
     };
     Some(match kind {
-        Kind::Real => float.to_be_bytes().into(),
-        Kind::Double => f64::from(float).to_be_bytes().into(),
-        Kind::Numeric(_) => vec![0, 0, 0, 0, sign, 0, 0, 0],
-        Kind::TimestampTz(_) | Kind::Timestamp(_) => ends?.0.to_be_bytes().into(),
-        Kind::Date => ends?.1.to_be_bytes().into(),
+        ScalarType::Real => float.to_be_bytes().into(),
+        ScalarType::Double => f64::from(float).to_be_bytes().into(),
+        ScalarType::Numeric(_) => vec![0, 0, 0, 0, sign, 0, 0, 0],
+        ScalarType::TimestampTz(_) | ScalarType::Timestamp(_) => ends?.0.to_be_bytes().into(),
+        ScalarType::Date => ends?.1.to_be_bytes().into(),
         _ => return None,
     })
 }
 
 /// Appends a normalized form of a value, which is identical for values that Postgres considers equal.
-pub(crate) fn key_form(sort: &Type, encoded: &[u8], out: &mut Vec<u8>) {
-    match sort.kind {
-        Kind::Numeric(_) => numeric::key_form(encoded, out),
-        Kind::Interval(_) => interval::key_form(encoded, out),
+pub(crate) fn key_form(column_type: &ColumnType, encoded: &[u8], out: &mut Vec<u8>) {
+    match column_type.kind {
+        ScalarType::Numeric(_) => numeric::key_form(encoded, out),
+        ScalarType::Interval(_) => interval::key_form(encoded, out),
         // Trailing spaces are insignificant in `char(n)`.
-        Kind::Char(_) => {
+        ScalarType::Char(_) => {
             let end = encoded.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
             out.extend_from_slice(encoded.get(..end).unwrap_or_default());
         }
         // Negative zero equals positive zero.
-        Kind::Real | Kind::Double
+        ScalarType::Real | ScalarType::Double
             if encoded.first() == Some(&0x80) && encoded.iter().skip(1).all(|byte| *byte == 0) =>
         {
             out.resize(out.len() + encoded.len(), 0);

@@ -6,17 +6,17 @@ use oncesink_sql::value::Zone;
 use super::*;
 use crate::catalog::NumericBounds;
 
-fn bytes(kind: Kind, raw: &str) -> Result<Vec<u8>, Reason> {
+fn bytes(kind: ScalarType, raw: &str) -> Result<Vec<u8>, Reason> {
     with_zone(kind, None, raw)
 }
 
-fn with_zone(kind: Kind, zone: Option<&str>, raw: &str) -> Result<Vec<u8>, Reason> {
+fn with_zone(kind: ScalarType, zone: Option<&str>, raw: &str) -> Result<Vec<u8>, Reason> {
     let form = Form { reading: None, zone: zone.map(|name| Zone::find(name).unwrap()) };
     let mut out = Vec::new();
     scalar(kind, raw, &form, &mut out).map(|()| out).map_err(|fault| fault.reason)
 }
 
-fn check<T: Into<i128> + Copy + std::fmt::Debug>(kind: Kind, table: &[(&str, Result<T, Reason>)]) {
+fn check<T: Into<i128> + Copy + std::fmt::Debug>(kind: ScalarType, table: &[(&str, Result<T, Reason>)]) {
     for (raw, expected) in table {
         let read = bytes(kind, raw).map(|bytes| {
             let fill = if bytes.first().is_some_and(|byte| byte & 0x80 != 0) { 0xff } else { 0 };
@@ -33,7 +33,7 @@ use Reason::{Inexact, InvalidJson, NotANumber, NotATime, NullCharacter, OutOfRan
 #[test]
 fn smallint() {
     check(
-        Kind::SmallInt,
+        ScalarType::SmallInt,
         &[
             ("0", Ok(0_i16)),
             ("-0", Ok(0)),
@@ -64,7 +64,7 @@ fn smallint() {
 #[test]
 fn integer_and_bigint() {
     check(
-        Kind::Integer,
+        ScalarType::Integer,
         &[
             ("2147483647", Ok(i32::MAX)),
             ("-2147483648", Ok(i32::MIN)),
@@ -73,7 +73,7 @@ fn integer_and_bigint() {
         ],
     );
     check(
-        Kind::BigInt,
+        ScalarType::BigInt,
         &[
             ("9223372036854775807", Ok(i64::MAX)),
             ("-9223372036854775808", Ok(i64::MIN)),
@@ -116,7 +116,11 @@ fn real_gives_back_what_was_written() {
         (r#""inf""#, Err(NotANumber)),
         ("false", Err(WrongType)),
     ] {
-        assert_eq!(bytes(Kind::Real, raw), expected.map(|value: f32| value.to_be_bytes().to_vec()), "{raw}");
+        assert_eq!(
+            bytes(ScalarType::Real, raw),
+            expected.map(|value: f32| value.to_be_bytes().to_vec()),
+            "{raw}"
+        );
     }
 }
 
@@ -133,7 +137,7 @@ fn double_is_the_nearest() {
         (r#""Infinity""#, Err(NotANumber)),
     ] {
         assert_eq!(
-            bytes(Kind::Double, raw),
+            bytes(ScalarType::Double, raw),
             expected.map(|value: f64| value.to_be_bytes().to_vec()),
             "{raw}"
         );
@@ -156,13 +160,13 @@ fn numeric_is_in_groups_of_four_digits() {
         (r#""123""#, &[1, 0, 0, 0, 123]),
     ] {
         let words: Vec<u8> = expected.iter().flat_map(|word| (*word as u16).to_be_bytes()).collect();
-        assert_eq!(bytes(Kind::Numeric(None), raw), Ok(words), "{raw}");
+        assert_eq!(bytes(ScalarType::Numeric(None), raw), Ok(words), "{raw}");
     }
 }
 
 #[test]
 fn numeric_keeps_its_bounds() {
-    let kind = |precision, scale| Kind::Numeric(Some(NumericBounds { precision, scale }));
+    let kind = |precision, scale| ScalarType::Numeric(Some(NumericBounds { precision, scale }));
     let long =
         |integers: usize, fraction: usize| format!("{}.{}", "9".repeat(integers), "9".repeat(fraction));
     for (kind, raw, expected) in [
@@ -179,14 +183,14 @@ fn numeric_keeps_its_bounds() {
         (kind(2, 0), r#""12x""#, Some(NotANumber)),
         (kind(2, 0), "true", Some(WrongType)),
         (kind(2, 0), "[]", Some(WrongType)),
-        (Kind::Numeric(None), r#""NaN""#, Some(NotANumber)),
-        (Kind::Numeric(None), &long(131_072, 16_383), None),
-        (Kind::Numeric(None), &"9".repeat(131_073), Some(OutOfRange)),
-        (Kind::Numeric(None), &long(1, 16_384), Some(Inexact)),
-        (Kind::Numeric(None), "1e131071", None),
-        (Kind::Numeric(None), "1e131072", Some(OutOfRange)),
-        (Kind::Numeric(None), "1e-16383", None),
-        (Kind::Numeric(None), "1e-16384", Some(Inexact)),
+        (ScalarType::Numeric(None), r#""NaN""#, Some(NotANumber)),
+        (ScalarType::Numeric(None), &long(131_072, 16_383), None),
+        (ScalarType::Numeric(None), &"9".repeat(131_073), Some(OutOfRange)),
+        (ScalarType::Numeric(None), &long(1, 16_384), Some(Inexact)),
+        (ScalarType::Numeric(None), "1e131071", None),
+        (ScalarType::Numeric(None), "1e131072", Some(OutOfRange)),
+        (ScalarType::Numeric(None), "1e-16383", None),
+        (ScalarType::Numeric(None), "1e-16384", Some(Inexact)),
     ] {
         let found = bytes(kind, raw).err();
         assert_eq!(found, expected, "{kind:?} {}", &raw[..raw.len().min(40)]);
@@ -196,28 +200,28 @@ fn numeric_keeps_its_bounds() {
 #[test]
 fn text_is_kept() {
     for (kind, raw, expected) in [
-        (Kind::Text, r#""""#, Ok("")),
-        (Kind::Text, r#""a\n\t\r\b\f\"\\\/z""#, Ok("a\n\t\r\u{8}\u{c}\"\\/z")),
-        (Kind::Text, r#""\u00e9\u20ac\ud83d\ude00""#, Ok("é€😀")),
-        (Kind::Text, r#""a\u0000b""#, Err(NullCharacter)),
-        (Kind::Text, r#""\ud83d""#, Err(InvalidJson)),
-        (Kind::Text, r#""\ud83dx""#, Err(InvalidJson)),
-        (Kind::Text, r#""\ud83d\u0041""#, Err(InvalidJson)),
-        (Kind::Text, r#""\ude00""#, Err(InvalidJson)),
-        (Kind::Text, "1.0", Ok("1.0")),
-        (Kind::Text, "1e2", Ok("1e2")),
-        (Kind::Text, "true", Ok("true")),
-        (Kind::Text, "{}", Err(WrongType)),
-        (Kind::Text, "[]", Err(WrongType)),
-        (Kind::Varchar(Some(3)), r#""abc""#, Ok("abc")),
-        (Kind::Varchar(Some(3)), r#""abcd""#, Err(TooLong)),
-        (Kind::Varchar(Some(3)), r#""abc ""#, Err(TooLong)),
-        (Kind::Varchar(Some(3)), r#""äöü""#, Ok("äöü")),
-        (Kind::Varchar(Some(3)), r#""\u00e4\u00f6\u00fc""#, Ok("äöü")),
-        (Kind::Varchar(Some(3)), r#""😀😀😀""#, Ok("😀😀😀")),
-        (Kind::Varchar(Some(3)), r#""😀😀😀😀""#, Err(TooLong)),
-        (Kind::Varchar(Some(3)), "1234", Err(TooLong)),
-        (Kind::Varchar(None), r#""abcd ""#, Ok("abcd ")),
+        (ScalarType::Text, r#""""#, Ok("")),
+        (ScalarType::Text, r#""a\n\t\r\b\f\"\\\/z""#, Ok("a\n\t\r\u{8}\u{c}\"\\/z")),
+        (ScalarType::Text, r#""\u00e9\u20ac\ud83d\ude00""#, Ok("é€😀")),
+        (ScalarType::Text, r#""a\u0000b""#, Err(NullCharacter)),
+        (ScalarType::Text, r#""\ud83d""#, Err(InvalidJson)),
+        (ScalarType::Text, r#""\ud83dx""#, Err(InvalidJson)),
+        (ScalarType::Text, r#""\ud83d\u0041""#, Err(InvalidJson)),
+        (ScalarType::Text, r#""\ude00""#, Err(InvalidJson)),
+        (ScalarType::Text, "1.0", Ok("1.0")),
+        (ScalarType::Text, "1e2", Ok("1e2")),
+        (ScalarType::Text, "true", Ok("true")),
+        (ScalarType::Text, "{}", Err(WrongType)),
+        (ScalarType::Text, "[]", Err(WrongType)),
+        (ScalarType::Varchar(Some(3)), r#""abc""#, Ok("abc")),
+        (ScalarType::Varchar(Some(3)), r#""abcd""#, Err(TooLong)),
+        (ScalarType::Varchar(Some(3)), r#""abc ""#, Err(TooLong)),
+        (ScalarType::Varchar(Some(3)), r#""äöü""#, Ok("äöü")),
+        (ScalarType::Varchar(Some(3)), r#""\u00e4\u00f6\u00fc""#, Ok("äöü")),
+        (ScalarType::Varchar(Some(3)), r#""😀😀😀""#, Ok("😀😀😀")),
+        (ScalarType::Varchar(Some(3)), r#""😀😀😀😀""#, Err(TooLong)),
+        (ScalarType::Varchar(Some(3)), "1234", Err(TooLong)),
+        (ScalarType::Varchar(None), r#""abcd ""#, Ok("abcd ")),
     ] {
         assert_eq!(bytes(kind, raw), expected.map(|text| text.as_bytes().to_vec()), "{kind:?} {raw}");
     }
@@ -228,16 +232,16 @@ fn boolean_and_uuid() {
     let id =
         vec![0xa0, 0xee, 0xbc, 0x99, 0x9c, 0x0b, 0x4e, 0xf8, 0xbb, 0x6d, 0x6b, 0xb9, 0xbd, 0x38, 0x0a, 0x11];
     for (kind, raw, expected) in [
-        (Kind::Boolean, "true", Ok(vec![1])),
-        (Kind::Boolean, "false", Ok(vec![0])),
-        (Kind::Boolean, "1", Err(WrongType)),
-        (Kind::Boolean, r#""true""#, Err(WrongType)),
-        (Kind::Uuid, r#""a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11""#, Ok(id.clone())),
-        (Kind::Uuid, r#""A0EEBC999C0B4EF8BB6D6BB9BD380A11""#, Ok(id.clone())),
-        (Kind::Uuid, r#""{a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11}""#, Ok(id)),
-        (Kind::Uuid, r#""urn:uuid:a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11""#, Err(WrongType)),
-        (Kind::Uuid, r#""a0eebc99""#, Err(WrongType)),
-        (Kind::Uuid, "1", Err(WrongType)),
+        (ScalarType::Boolean, "true", Ok(vec![1])),
+        (ScalarType::Boolean, "false", Ok(vec![0])),
+        (ScalarType::Boolean, "1", Err(WrongType)),
+        (ScalarType::Boolean, r#""true""#, Err(WrongType)),
+        (ScalarType::Uuid, r#""a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11""#, Ok(id.clone())),
+        (ScalarType::Uuid, r#""A0EEBC999C0B4EF8BB6D6BB9BD380A11""#, Ok(id.clone())),
+        (ScalarType::Uuid, r#""{a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11}""#, Ok(id)),
+        (ScalarType::Uuid, r#""urn:uuid:a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11""#, Err(WrongType)),
+        (ScalarType::Uuid, r#""a0eebc99""#, Err(WrongType)),
+        (ScalarType::Uuid, "1", Err(WrongType)),
     ] {
         assert_eq!(bytes(kind, raw), expected, "{kind:?} {raw}");
     }
@@ -286,29 +290,29 @@ fn instants() {
         (6, Some("Europe/Berlin"), "2024-10-27T02:30:00", Ok(783_304_200_000_000)),
         (6, Some("Europe/Berlin"), "2024-10-27T02:30:00+01:00", Ok(783_307_800_000_000)),
     ] {
-        let found = with_zone(Kind::TimestampTz(digits), zone, &format!("\"{raw}\""));
+        let found = with_zone(ScalarType::TimestampTz(digits), zone, &format!("\"{raw}\""));
         assert_eq!(found, expected.map(|micros| micros.to_be_bytes().to_vec()), "{digits} {zone:?} {raw}");
     }
-    assert_eq!(bytes(Kind::TimestampTz(6), "1700000000"), Err(WrongType));
-    assert_eq!(bytes(Kind::TimestampTz(6), "{}"), Err(WrongType));
+    assert_eq!(bytes(ScalarType::TimestampTz(6), "1700000000"), Err(WrongType));
+    assert_eq!(bytes(ScalarType::TimestampTz(6), "{}"), Err(WrongType));
 }
 
 #[test]
 fn wall_times_and_days() {
     for (kind, zone, raw, expected) in [
-        (Kind::Timestamp(6), None, "2000-01-01T00:00:00.000001", Ok(1_i64)),
-        (Kind::Timestamp(6), None, "2000-01-01T01:00:00+01:00", Ok(0)),
-        (Kind::Timestamp(6), Some("+01:00"), "2000-01-01T00:00:00Z", Ok(3_600_000_000)),
-        (Kind::Timestamp(6), Some("Europe/Berlin"), "2000-01-01T00:00:00Z", Ok(3_600_000_000)),
-        (Kind::Timestamp(1), None, "2000-01-01T00:00:00.99", Ok(900_000)),
-        (Kind::Timestamp(6), None, "2000-01-01T00:00", Ok(0)),
-        (Kind::Timestamp(6), None, "2000-01-01T00", Err(NotATime)),
+        (ScalarType::Timestamp(6), None, "2000-01-01T00:00:00.000001", Ok(1_i64)),
+        (ScalarType::Timestamp(6), None, "2000-01-01T01:00:00+01:00", Ok(0)),
+        (ScalarType::Timestamp(6), Some("+01:00"), "2000-01-01T00:00:00Z", Ok(3_600_000_000)),
+        (ScalarType::Timestamp(6), Some("Europe/Berlin"), "2000-01-01T00:00:00Z", Ok(3_600_000_000)),
+        (ScalarType::Timestamp(1), None, "2000-01-01T00:00:00.99", Ok(900_000)),
+        (ScalarType::Timestamp(6), None, "2000-01-01T00:00", Ok(0)),
+        (ScalarType::Timestamp(6), None, "2000-01-01T00", Err(NotATime)),
     ] {
         let found = with_zone(kind, zone, &format!("\"{raw}\""));
         assert_eq!(found, expected.map(|micros| micros.to_be_bytes().to_vec()), "{raw}");
     }
     check(
-        Kind::Date,
+        ScalarType::Date,
         &[
             (r#""2000-01-01""#, Ok(0_i32)),
             (r#""1999-12-31""#, Ok(-1)),
@@ -347,7 +351,7 @@ fn json_is_kept_as_text_and_checked_for_jsonb() {
         (r#"{"\"1e999999":-1e-20000}"#, Err(Inexact)),
     ] {
         let jsonb = expected.map(|()| [b"\x01".as_slice(), raw.as_bytes()].concat());
-        assert_eq!(bytes(Kind::Jsonb, raw), jsonb, "{raw}");
-        assert_eq!(bytes(Kind::Json, raw), Ok(raw.as_bytes().to_vec()), "{raw}");
+        assert_eq!(bytes(ScalarType::Jsonb, raw), jsonb, "{raw}");
+        assert_eq!(bytes(ScalarType::Json, raw), Ok(raw.as_bytes().to_vec()), "{raw}");
     }
 }

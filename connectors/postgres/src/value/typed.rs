@@ -5,37 +5,43 @@ use oncesink_sql::plan::Typed;
 use oncesink_sql::value::{self, TextRule};
 
 use super::{days_since_2000, numeric, since_2000};
-use crate::catalog::Kind;
+use crate::catalog::ScalarType;
 
 #[inline(always)]
-pub(crate) fn encode(kind: &Kind, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
+pub(crate) fn encode(kind: &ScalarType, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
     match (value, kind) {
-        (Typed::Text(text), Kind::Text | Kind::Citext | Kind::Label) => {
+        (Typed::Text(text), ScalarType::Text | ScalarType::Citext | ScalarType::Label) => {
             TextRule::default().append_text(text, out)?
         }
-        (Typed::Text(text), &(Kind::Varchar(limit) | Kind::Char(limit))) => {
+        (Typed::Text(text), &(ScalarType::Varchar(limit) | ScalarType::Char(limit))) => {
             TextRule { limit, ..TextRule::default() }.append_text(text, out)?;
         }
-        (Typed::Text(text), Kind::Uuid) => out.extend_from_slice(&value::uuid_of(text)?),
-        (Typed::Int(number), Kind::BigInt) => out.extend_from_slice(&number.to_be_bytes()),
-        (Typed::Int(number), Kind::Integer) => {
+        (Typed::Text(text), ScalarType::Uuid) => out.extend_from_slice(&value::uuid_of(text)?),
+        (Typed::Int(number), ScalarType::BigInt) => out.extend_from_slice(&number.to_be_bytes()),
+        (Typed::Int(number), ScalarType::Integer) => {
             out.extend_from_slice(&i32::try_from(number).ok()?.to_be_bytes())
         }
-        (Typed::Int(number), Kind::SmallInt) => {
+        (Typed::Int(number), ScalarType::SmallInt) => {
             out.extend_from_slice(&i16::try_from(number).ok()?.to_be_bytes())
         }
-        (Typed::Int(number), Kind::Numeric(bounds)) => numeric::scaled(number.into(), bounds.as_ref(), out)?,
-        (Typed::Decimal(number), Kind::Numeric(bounds)) => numeric::scaled(number, bounds.as_ref(), out)?,
-        (Typed::Float(number), Kind::Real) => out.extend_from_slice(&number.to_be_bytes()),
-        (Typed::Double(number), Kind::Double) => out.extend_from_slice(&number.to_be_bytes()),
-        (Typed::Bool(truth), Kind::Boolean) => out.push(truth.into()),
-        (Typed::Bytes(bytes), Kind::Bytea) => out.extend_from_slice(bytes),
-        (Typed::Day(days), Kind::Date) => out.extend_from_slice(&days_since_2000(days).ok()?.to_be_bytes()),
-        (Typed::TimeOfDay(micros), Kind::Time(digits)) => {
+        (Typed::Int(number), ScalarType::Numeric(bounds)) => {
+            numeric::scaled(number.into(), bounds.as_ref(), out)?
+        }
+        (Typed::Decimal(number), ScalarType::Numeric(bounds)) => {
+            numeric::scaled(number, bounds.as_ref(), out)?
+        }
+        (Typed::Float(number), ScalarType::Real) => out.extend_from_slice(&number.to_be_bytes()),
+        (Typed::Double(number), ScalarType::Double) => out.extend_from_slice(&number.to_be_bytes()),
+        (Typed::Bool(truth), ScalarType::Boolean) => out.push(truth.into()),
+        (Typed::Bytes(bytes), ScalarType::Bytea) => out.extend_from_slice(bytes),
+        (Typed::Day(days), ScalarType::Date) => {
+            out.extend_from_slice(&days_since_2000(days).ok()?.to_be_bytes())
+        }
+        (Typed::TimeOfDay(micros), ScalarType::Time(digits)) => {
             out.extend_from_slice(&value::cut(micros, *digits).to_be_bytes())
         }
-        (Typed::Wall(micros), Kind::Timestamp(digits))
-        | (Typed::Instant(micros), Kind::TimestampTz(digits)) => {
+        (Typed::Wall(micros), ScalarType::Timestamp(digits))
+        | (Typed::Instant(micros), ScalarType::TimestampTz(digits)) => {
             out.extend_from_slice(&since_2000(value::cut(micros, *digits)).ok()?.to_be_bytes());
         }
         _ => return None,

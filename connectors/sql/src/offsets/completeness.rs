@@ -11,20 +11,20 @@ use std::collections::{BTreeMap, HashMap};
 use oncesink_engine::Failure;
 use oncesink_engine::store::Mark;
 
-use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 use crate::bookkeeping::COMPLETENESS_SINCE;
 
 /// See [`oncesink_engine::store::Store::note_complete`].
 pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), Failure> {
-    let mut transaction = store.writing().await?;
-    if is_kept(&mut transaction).await? {
+    let mut transaction = store.begin_write().await?;
+    if has_completeness_table(&mut transaction).await? {
         let mut marks: Vec<&Mark> = marks.iter().collect();
         marks.sort_by_key(|mark| &mark.topic);
         for marks in marks.chunks(CHUNK) {
-            let topics = Topics::of(store.group(), marks.iter().map(|mark| &*mark.topic));
+            let topics = TopicParameters::new(store.group(), marks.iter().map(|mark| &*mark.topic));
             topics.lock(&mut transaction).await?;
             for (time, reached) in reached(&mut transaction, &topics, marks).await? {
-                Topics::of(store.group(), reached).set(&mut transaction, Some(time)).await?;
+                TopicParameters::new(store.group(), reached).set(&mut transaction, Some(time)).await?;
             }
         }
     }
@@ -32,13 +32,13 @@ pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), 
 }
 
 /// Clears the completeness time of a topic that is being started, or whose offsets an operator has reset.
-pub(super) async fn take_back<S: SqlStore>(
+pub(super) async fn clear_completeness<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &str,
 ) -> Result<(), Failure> {
-    if is_kept(transaction).await? {
-        let topics = Topics::of(store.group(), [topic]);
+    if has_completeness_table(transaction).await? {
+        let topics = TopicParameters::new(store.group(), [topic]);
         topics.lock(transaction).await?;
         topics.set(transaction, None).await?;
     }
@@ -47,12 +47,10 @@ pub(super) async fn take_back<S: SqlStore>(
 
 /// Returns whether the schema version has the completeness table. The result is not cached, because `migrate`
 /// may run while a sink is running.
-async fn is_kept<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
+async fn has_completeness_table<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
     let names = transaction.names();
-    let question =
-        format!("SELECT version FROM @migrations@ WHERE {} AND version = $2", T::DIALECT.same_table);
-    let found =
-        transaction.fetch(&question, &[names.table.as_str().into(), COMPLETENESS_SINCE.into()]).await?;
+    let query = format!("SELECT version FROM @migrations@ WHERE {} AND version = $2", T::DIALECT.same_table);
+    let found = transaction.fetch(&query, &[names.table.as_str().into(), COMPLETENESS_SINCE.into()]).await?;
     Ok(!found.is_empty())
 }
 
@@ -60,17 +58,17 @@ async fn is_kept<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure
 /// count, because their offsets may belong to another log.
 async fn reached<'m>(
     transaction: &mut impl SqlTransaction,
-    topics: &Topics<'_>,
+    topics: &TopicParameters<'_>,
     marks: &[&'m Mark],
 ) -> Result<BTreeMap<i64, Vec<&'m str>>, Failure> {
-    let question = format!(
+    let query = format!(
         "SELECT topic, partition_id, last_offset, topic_id, cluster_id
          FROM @offsets@
          WHERE {} AND (state IS NULL OR state NOT IN ('stuck', 'refused'))",
         topics.condition()
     );
     let mut stored = HashMap::new();
-    for row in transaction.fetch(&question, &topics.0).await? {
+    for row in transaction.fetch(&query, &topics.0).await? {
         stored.insert(row.partition(0)?, (row.int(2)?, row.maybe_text(3)?, row.maybe_text(4)?));
     }
     let mut reached: BTreeMap<i64, Vec<&str>> = BTreeMap::new();
@@ -87,11 +85,11 @@ async fn reached<'m>(
 }
 
 /// A consumer group and some of its topics, as statement parameters.
-struct Topics<'v>(Vec<Value<'v>>);
+struct TopicParameters<'v>(Vec<QueryParameter<'v>>);
 
-impl<'v> Topics<'v> {
-    fn of(group: &'v str, topics: impl IntoIterator<Item = &'v str>) -> Self {
-        Self([group].into_iter().chain(topics).map(Value::from).collect())
+impl<'v> TopicParameters<'v> {
+    fn new(group: &'v str, topics: impl IntoIterator<Item = &'v str>) -> Self {
+        Self([group].into_iter().chain(topics).map(QueryParameter::from).collect())
     }
 
     fn each(&self, text: fn(usize) -> String) -> String {
@@ -107,7 +105,7 @@ impl<'v> Topics<'v> {
         let insert = format!(
             "INSERT INTO @completeness@ (consumer_group, topic) VALUES {} {}",
             self.each(|nth| format!("($1, ${nth})")),
-            (T::DIALECT.or_keep)("topic")
+            (T::DIALECT.on_conflict_keep)("topic")
         );
         transaction.execute(&insert, &self.0).await?;
         let lock =
@@ -116,7 +114,7 @@ impl<'v> Topics<'v> {
     }
 
     async fn set(&self, transaction: &mut impl SqlTransaction, time: Option<i64>) -> Result<(), Failure> {
-        let values = [&self.0[..], &[Value::Int(time)]].concat();
+        let values = [&self.0[..], &[QueryParameter::Int(time)]].concat();
         let update =
             format!("UPDATE @completeness@ SET until_ms = ${} WHERE {}", values.len(), self.condition());
         transaction.execute(&update, &values).await.map(drop)

@@ -25,7 +25,7 @@ impl<S: SqlStore> DeadLetterRanges for SqlControls<'_, S> {
                           WHERE consumer_group = $1 AND kind = '{DEAD_LETTER_RANGE}')
              ORDER BY id"
         );
-        let mut transaction = self.0.reading().await?;
+        let mut transaction = self.0.begin_read().await?;
         let events = transaction.fetch(&statement, &[self.0.group().into()]).await?;
         self.0.finish(transaction).await?;
         let mut ranges = HashMap::new();
@@ -48,7 +48,7 @@ impl<S: SqlStore> Controls for SqlControls<'_, S> {
     }
 
     async fn pauses(&self) -> Result<Pauses, Failure> {
-        let mut transaction = self.0.reading().await?;
+        let mut transaction = self.0.begin_read().await?;
         let pauses = pause::pauses(self.0, &mut transaction).await?;
         self.0.finish(transaction).await?;
         Ok(pauses)

@@ -7,7 +7,7 @@ use oncesink_engine::store::EventRow;
 use oncesink_engine::store::controls::{ALL_PARTITIONS, Event, EventFilter};
 use oncesink_engine::store::operator_rules::Moved;
 
-use super::{CHUNK, Row, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
 /// Returns the latest `limit` events that the filter selects, the newest first. It needs only SELECT on
 /// `oncesink_events`, and is not limited to the store's own consumer group.
@@ -25,13 +25,13 @@ pub(super) async fn recent_events<S: SqlStore>(
         where_clause(filter, &mut values),
         i64::try_from(limit).unwrap_or(i64::MAX)
     );
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let rows = transaction.fetch(&statement, &values).await?;
     store.finish(transaction).await?;
     rows.iter().map(event).collect()
 }
 
-fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<Value<'v>>) -> String {
+fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<QueryParameter<'v>>) -> String {
     let mut equals = |column: &str, text: &'v str| {
         values.push(text.into());
         format!("{column} = ${}", values.len())
@@ -53,7 +53,7 @@ fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<Value<'v>>) -> Str
     if conditions.is_empty() { String::new() } else { format!("WHERE {}", conditions.join(" AND ")) }
 }
 
-fn event(row: &Row) -> Result<Event, Failure> {
+fn event(row: &ResultRow) -> Result<Event, Failure> {
     let mut event = Event::default();
     (event.id, event.at_ms, event.who, event.group) = (row.int(0)?, row.int(1)?, row.text(2)?, row.text(3)?);
     event.topic = Some(row.text(4)?).filter(|topic| !topic.is_empty());
@@ -82,15 +82,15 @@ pub(super) async fn write_moves<S: SqlStore>(
     moves: &[Moved],
 ) -> Result<(), Failure> {
     for moves in moves.chunks(CHUNK) {
-        let mut values: Vec<Value<'_>> =
+        let mut values: Vec<QueryParameter<'_>> =
             vec![store.who().into(), store.group().into(), kind.into(), reason.into()];
         let mut rows = Vec::with_capacity(moves.len());
         for moved in moves {
             values.extend([
                 (&*moved.place.topic).into(),
                 moved.place.partition.into(),
-                Value::Int(moved.old),
-                Value::Int(moved.new),
+                QueryParameter::Int(moved.old),
+                QueryParameter::Int(moved.new),
             ]);
             let [topic, partition, old, new] = [3, 2, 1, 0].map(|back| values.len() - back);
             rows.push(format!("($1, $2, ${topic}, ${partition}, $3, ${old}, ${new}, $4)"));

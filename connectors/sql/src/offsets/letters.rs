@@ -13,9 +13,9 @@ use oncesink_engine::store::{EventRow, Store};
 use oncesink_engine::{Class, Failure, TopicPartition};
 
 use super::events::write_event;
-use super::operator::PATIENCE;
+use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
-use super::{Row, SqlStore, SqlTransaction, Value};
+use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
 /// The condition that selects one partition in any of oncesink's tables.
 const PARTITION: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
@@ -23,12 +23,20 @@ const PARTITION: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $
 /// A store that can run statements on oncesink's tables inside the transaction that writes a sink's rows.
 /// [`SqlTransaction`] does the same in a separate transaction.
 #[async_trait]
-pub trait BesideRows: Store + SqlStore {
+pub trait SinkTransactionSql: Store + SqlStore {
     /// See [`SqlTransaction::execute`].
-    async fn execute(tx: &mut Self::Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure>;
+    async fn execute(
+        tx: &mut Self::Tx,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<u64, Failure>;
 
     /// See [`SqlTransaction::fetch`].
-    async fn fetch(tx: &mut Self::Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure>;
+    async fn fetch(
+        tx: &mut Self::Tx,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure>;
 }
 
 /// Implements the dead letter operations for a store with SQL tables.
@@ -36,19 +44,19 @@ pub struct SqlLetters<'s, S>(pub &'s S);
 
 impl<S: SqlStore> SqlLetters<'_, S> {
     /// Returns the parameters of [`PARTITION`].
-    fn partition<'v>(&'v self, place: &'v TopicPartition) -> Vec<Value<'v>> {
+    fn partition<'v>(&'v self, place: &'v TopicPartition) -> Vec<QueryParameter<'v>> {
         vec![self.0.group().into(), (&*place.topic).into(), place.partition.into()]
     }
 
-    async fn ask(&self, question: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
-        let mut transaction = self.0.reading().await?;
-        let rows = transaction.fetch(question, values).await?;
+    async fn query(&self, query: &str, values: &[QueryParameter<'_>]) -> Result<Vec<ResultRow>, Failure> {
+        let mut transaction = self.0.begin_read().await?;
+        let rows = transaction.fetch(query, values).await?;
         self.0.finish(transaction).await?;
         Ok(rows)
     }
 
     /// Returns the queries for a partition's offset row and for its events, whose results [`history`] takes.
-    fn questions() -> [String; 2] {
+    fn history_queries() -> [String; 2] {
         let at = (S::Transaction::DIALECT.milliseconds)("e.at");
         [
             format!("SELECT last_offset, topic_id, sink FROM @offsets@ WHERE {PARTITION}"),
@@ -65,7 +73,7 @@ impl<S: SqlStore> SqlLetters<'_, S> {
 impl<S: SqlStore> Letters for SqlLetters<'_, S> {
     async fn count(&self, selection: &Selection) -> Result<Vec<Count>, Failure> {
         let mut values = vec![self.0.group().into()];
-        let question = format!(
+        let query = format!(
             "SELECT topic, partition_id, reason, target_column, count(*)
              FROM @dead_letters@
              WHERE consumer_group = $1 {}
@@ -73,7 +81,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
              ORDER BY topic, partition_id",
             conditions(selection, &mut values)
         );
-        let count = |row: &Row| {
+        let count = |row: &ResultRow| {
             Ok(Count {
                 place: row.partition(0)?,
                 reason: row.text(2)?,
@@ -81,7 +89,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
                 letters: row.int(4)?,
             })
         };
-        self.ask(&question, &values).await?.iter().map(count).collect()
+        self.query(&query, &values).await?.iter().map(count).collect()
     }
 
     async fn list(
@@ -92,7 +100,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
         limit: usize,
     ) -> Result<Vec<Letter>, Failure> {
         let mut values = self.partition(place);
-        let question = format!(
+        let query = format!(
             "SELECT record_offset, status, reason, sql_state, target_table, target_column, attempts, {},
                     COALESCE(length(record_key), 0) + COALESCE(length(record_value), 0) + COALESCE(length(record_headers), 0)
              FROM @dead_letters@
@@ -102,7 +110,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
             (S::Transaction::DIALECT.milliseconds)("last_seen"),
             conditions(selection, &mut values)
         );
-        let letter = |row: &Row| {
+        let letter = |row: &ResultRow| {
             Ok(Letter {
                 offset: row.int(0)?,
                 status: row.text(1)?,
@@ -115,11 +123,11 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
                 bytes: row.int(8)?,
             })
         };
-        self.ask(&question, &values).await?.iter().map(letter).collect()
+        self.query(&query, &values).await?.iter().map(letter).collect()
     }
 
     async fn contents(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Vec<Content>, Failure> {
-        let question = format!(
+        let query = format!(
             "SELECT record_offset, {}, record_key, record_value, record_headers
              FROM @dead_letters@
              WHERE {PARTITION} AND record_offset IN ({})
@@ -127,7 +135,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
             (S::Transaction::DIALECT.milliseconds)("record_timestamp"),
             list(offsets)
         );
-        let content = |row: Row| {
+        let content = |row: ResultRow| {
             Ok(Content {
                 offset: row.int(0)?,
                 timestamp: row.maybe_int(1)?,
@@ -136,14 +144,14 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
                 headers: row.maybe_bytes(4)?,
             })
         };
-        self.ask(&question, &self.partition(place)).await?.into_iter().map(content).collect()
+        self.query(&query, &self.partition(place)).await?.into_iter().map(content).collect()
     }
 
     async fn discard(&self, selection: &Selection, why: &str) -> Result<u64, Failure> {
         let mut places: Vec<TopicPartition> =
             self.count(selection).await?.into_iter().map(|count| count.place).collect();
         places.dedup();
-        let (mut transaction, mut all) = (self.0.patient(PATIENCE).await?, 0);
+        let (mut transaction, mut all) = (self.0.begin_with_lock_timeout(LOCK_TIMEOUT).await?, 0);
         for place in places {
             let mut values = self.partition(&place);
             let statement = format!(
@@ -163,22 +171,22 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
     }
 
     async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure> {
-        let ([row, events], values) = (Self::questions(), self.partition(place));
+        let ([row, events], values) = (Self::history_queries(), self.partition(place));
         // Read the events first. A reset between the two queries then shows up as a change when the history
         // is read again under the lock.
-        let events = self.ask(&events, &values).await?;
-        history(&self.ask(&row, &values).await?, &events)
+        let events = self.query(&events, &values).await?;
+        history(&self.query(&row, &values).await?, &events)
     }
 
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
-        is_paused(&self.ask(&state_query(), &self.partition(place)).await?)
+        is_paused(&self.query(&state_query(), &self.partition(place)).await?)
     }
 }
 
 #[async_trait]
-impl<S: BesideRows> Replayable<S::Tx> for SqlLetters<'_, S> {
+impl<S: SinkTransactionSql> Replayable<S::Tx> for SqlLetters<'_, S> {
     async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<History>, Failure> {
-        let ([row, events], values) = (Self::questions(), self.partition(place));
+        let ([row, events], values) = (Self::history_queries(), self.partition(place));
         let row = S::fetch(tx, &format!("{row} @lock@"), &values).await?;
         history(&row, &S::fetch(tx, &events, &values).await?)
     }
@@ -202,7 +210,7 @@ impl<S: BesideRows> Replayable<S::Tx> for SqlLetters<'_, S> {
             list(offsets)
         );
         let marked = S::execute(tx, &statement, &values).await?;
-        values.extend([self.0.who(), REPLAYED, note].map(Value::from));
+        values.extend([self.0.who(), REPLAYED, note].map(QueryParameter::from));
         let event = "INSERT INTO @events@ (consumer_group, topic, partition_id, who, kind, reason)
                      VALUES ($1, $2, $3, $4, $5, $6)";
         S::execute(tx, event, &values).await?;
@@ -215,12 +223,12 @@ fn state_query() -> String {
 }
 
 /// Only an operator's pause prevents a replay. After too many bad records, a replay is part of the repair.
-fn is_paused(row: &[Row]) -> Result<bool, Failure> {
+fn is_paused(row: &[ResultRow]) -> Result<bool, Failure> {
     let Some(row) = row.first() else { return Ok(false) };
     Ok(HaltKind::of(row.maybe_text(0)?.as_deref(), row.maybe_text(1)?.as_deref()) == Some(HaltKind::Paused))
 }
 
-fn history(row: &[Row], events: &[Row]) -> Result<Option<History>, Failure> {
+fn history(row: &[ResultRow], events: &[ResultRow]) -> Result<Option<History>, Failure> {
     let Some(row) = row.first() else { return Ok(None) };
     let (mut resets, mut replays) = (Vec::new(), 0);
     for event in events {
@@ -241,20 +249,20 @@ fn history(row: &[Row], events: &[Row]) -> Result<Option<History>, Failure> {
 }
 
 /// Returns the conditions of a selection, each starting with AND, and appends their parameters to `values`.
-fn conditions<'v>(selection: &'v Selection, values: &mut Vec<Value<'v>>) -> String {
-    let mut equal = |columns: [(&str, Option<Value<'v>>); 3]| -> Vec<String> {
+fn conditions<'v>(selection: &'v Selection, values: &mut Vec<QueryParameter<'v>>) -> String {
+    let mut equal = |columns: [(&str, Option<QueryParameter<'v>>); 3]| -> Vec<String> {
         let given = columns.into_iter().filter_map(|(column, value)| {
             values.push(value?);
             Some(format!("{column} = ${}", values.len()))
         });
         given.collect()
     };
-    let text = |text: &'v Option<String>| text.as_deref().map(Value::from);
+    let text = |text: &'v Option<String>| text.as_deref().map(QueryParameter::from);
     let Selection { places, reason, column, status, .. } = selection;
     let mut all =
         equal([("reason", text(reason)), ("target_column", text(column)), ("status", text(status))]);
     let places = places.iter().map(|(topic, partition, offset)| {
-        let (partition, offset) = (partition.map(Value::from), offset.map(Value::from));
+        let (partition, offset) = (partition.map(QueryParameter::from), offset.map(QueryParameter::from));
         equal([
             ("topic", Some(topic.as_str().into())),
             ("partition_id", partition),

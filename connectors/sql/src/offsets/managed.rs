@@ -22,7 +22,7 @@ const DROPPED: &str = "table_dropped";
 
 /// A transaction with the database-specific operations for creating, altering and identifying tables.
 #[async_trait]
-pub trait Alters: SqlTransaction {
+pub trait DdlTransaction: SqlTransaction {
     /// Takes an exclusive lock on a table name, which is held until the transaction or its session ends.
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure>;
 
@@ -69,9 +69,9 @@ impl<S: SqlStore> SqlTables<'_, S> {
 }
 
 #[async_trait]
-impl<S: SqlStore<Transaction: Alters>> Tables for SqlTables<'_, S> {
+impl<S: SqlStore<Transaction: DdlTransaction>> Tables for SqlTables<'_, S> {
     async fn alter(&self, alteration: &Alteration) -> Result<(), Failure> {
-        let mut transaction = self.0.patient(LOCK_MAX).await?;
+        let mut transaction = self.0.begin_with_lock_timeout(LOCK_MAX).await?;
         transaction.lock_name(&alteration.table).await?;
         if alteration.creates
             && self.used(&mut transaction).await?.iter().any(|(_, table)| *table == alteration.table)
@@ -89,11 +89,11 @@ impl<S: SqlStore<Transaction: Alters>> Tables for SqlTables<'_, S> {
     }
 
     async fn forbids(&self, alteration: &Alteration) -> Result<Option<String>, Failure> {
-        self.0.reading().await?.forbids(alteration).await
+        self.0.begin_read().await?.forbids(alteration).await
     }
 
     async fn in_use(&self) -> Result<Vec<(String, String)>, Failure> {
-        let mut transaction = self.0.reading().await?;
+        let mut transaction = self.0.begin_read().await?;
         let used = self.used(&mut transaction).await?;
         self.0.finish(transaction).await?;
         Ok(used)
@@ -108,7 +108,7 @@ impl<S: SqlStore<Transaction: Alters>> Tables for SqlTables<'_, S> {
     }
 
     async fn note(&self, tables: &[Managed]) -> Result<(), Failure> {
-        let mut transaction = self.0.writing().await?;
+        let mut transaction = self.0.begin_write().await?;
         for Managed { topic, table, exists, .. } in tables {
             let event = EventRow {
                 // The event concerns the whole topic, and every topic has partition 0.

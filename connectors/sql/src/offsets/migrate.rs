@@ -12,11 +12,11 @@ use std::time::Duration;
 use oncesink_engine::store::operator_rules::OffsetMeaning;
 use oncesink_engine::{Class, Failure};
 
-use super::{Names, SqlStore, SqlTransaction, Value};
-use crate::bookkeeping::{self, Migrations, Present};
+use super::{OwnTableNames, QueryParameter, SqlStore, SqlTransaction};
+use crate::bookkeeping::{self, ExistingOffsetsTable, Migrations};
 
 /// How long a migration waits for the locks of another migration or of a writer.
-pub(super) const PATIENCE: Duration = Duration::from_secs(15);
+pub(super) const LOCK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A pseudo-version that marks an adoption whose rows have not been copied yet.
 const ADOPTING: i32 = 0;
@@ -24,7 +24,7 @@ const ADOPTING: i32 = 0;
 /// Returns the versions that have not been applied yet. It does not report dropped tables, although [`apply`]
 /// recreates them.
 pub async fn pending(store: &impl SqlStore, migrations: &Migrations) -> Result<Vec<i32>, Failure> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let applied = versions(&mut transaction).await?;
     store.finish(transaction).await?;
     Ok(migrations.versions.iter().map(|(version, _)| *version).filter(|v| !applied.contains(v)).collect())
@@ -37,7 +37,7 @@ pub async fn apply<S: SqlStore>(
     migrations: &Migrations,
     adopt: Option<OffsetMeaning>,
 ) -> Result<Vec<String>, Failure> {
-    let mut transaction = store.migrating(PATIENCE).await?;
+    let mut transaction = store.begin_migration(LOCK_TIMEOUT).await?;
     transaction.lock_migrations().await?;
     let names = transaction.names();
     let done = apply_within(store, &mut transaction, migrations, adopt).await.map_err(|mut failure| {
@@ -64,12 +64,12 @@ async fn apply_within<S: SqlStore>(
     let names = transaction.names();
     let mut done = Vec::new();
     let applied = versions(transaction).await?;
-    let adopting = make_room(transaction, migrations, adopt, &applied, &mut done).await?;
+    let adopting = prepare_adoption(transaction, migrations, adopt, &applied, &mut done).await?;
     // An adoption starts from scratch, whatever versions were recorded before.
     let applied = if adopting.is_some() { Vec::new() } else { applied };
-    let stood = exists(transaction, &names.table).await?;
+    let existed = exists(transaction, &names.table).await?;
     let mut lost = Vec::new();
-    for table in bookkeeping::made(&names.table, &applied) {
+    for table in bookkeeping::expected_tables(&names.table, &applied) {
         if !exists(transaction, table).await? {
             lost.push(table);
         }
@@ -81,16 +81,16 @@ async fn apply_within<S: SqlStore>(
         let pending = !applied.contains(version);
         if pending || !lost.is_empty() {
             transaction.script(&names.fill(template)).await?;
-            note_version(transaction, *version).await?;
+            record_version(transaction, *version).await?;
         }
     }
     let newest = bookkeeping::newest(migrations);
     if !applied.contains(&newest) {
-        done.push(bookkeeping::applied_line(&names.display(), newest, &applied, stood));
+        done.push(bookkeeping::applied_line(&names.display(), newest, &applied, existed));
     }
-    done.extend(bookkeeping::again_lines(&names.table, &lost, |table| names.shown(table)));
+    done.extend(bookkeeping::recreated_lines(&names.table, &lost, |table| names.shown(table)));
     if let Some((meaning, old)) = adopting {
-        let rows = copy(store, transaction, &old, meaning).await?;
+        let rows = copy_adopted_rows(store, transaction, &old, meaning).await?;
         done.push(format!("copied {rows} rows for group {} ({meaning})", store.group()));
     }
     Ok(done)
@@ -98,7 +98,7 @@ async fn apply_within<S: SqlStore>(
 
 /// Makes sure that the name of the offsets table is free or belongs to oncesink. For an adoption, returns the
 /// meaning of the offsets and the new name of the table to copy them from.
-async fn make_room<T: SqlTransaction>(
+async fn prepare_adoption<T: SqlTransaction>(
     transaction: &mut T,
     migrations: &Migrations,
     adopt: Option<OffsetMeaning>,
@@ -107,10 +107,10 @@ async fn make_room<T: SqlTransaction>(
 ) -> Result<Option<(OffsetMeaning, String)>, Failure> {
     let names = transaction.names();
     let present = present(transaction).await?;
-    let meaning = match (cut_off(&names, applied), adopt) {
-        (Some(cut_off), None) => return Err(Failure::fatal(cut_off)),
+    let meaning = match (interrupted_adoption(&names, applied), adopt) {
+        (Some(interrupted), None) => return Err(Failure::fatal(interrupted)),
         (Some(_), Some(meaning)) => meaning,
-        (None, _) => match (present.make_room(&names.display(), T::DIALECT.form, adopt)?, adopt) {
+        (None, _) => match (present.needs_rename(&names.display(), T::DIALECT.form, adopt)?, adopt) {
             (true, Some(meaning)) => meaning,
             _ => return Ok(None),
         },
@@ -121,13 +121,13 @@ async fn make_room<T: SqlTransaction>(
             names.display()
         )));
     };
-    if present == Present::Recipe {
+    if present == ExistingOffsetsTable::Plain {
         if exists(transaction, &old).await? {
-            return Err(bookkeeping::in_the_way(&names.shown(&old)));
+            return Err(bookkeeping::renamed_table_exists(&names.shown(&old)));
         }
         // Record the marker first, so that after any interruption it is known that rows must be copied.
         transaction.script(&names.fill(migrations.bookkeeping)).await?;
-        note_version(transaction, ADOPTING).await?;
+        record_version(transaction, ADOPTING).await?;
         transaction.rename_offsets(&old).await?;
         done.push(format!("renamed {} to {}", names.display(), names.shown(&old)));
     }
@@ -136,7 +136,7 @@ async fn make_room<T: SqlTransaction>(
 
 /// Copies the rows of an adopted table with an event for each, and removes the adoption marker. Returns the
 /// number of rows.
-async fn copy<S: SqlStore>(
+async fn copy_adopted_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     old: &str,
@@ -144,7 +144,7 @@ async fn copy<S: SqlStore>(
 ) -> Result<u64, Failure> {
     let names = transaction.names();
     transaction.checkpoint().await?;
-    let source = format!("(SELECT {} FROM @adopted@) AS r", S::Transaction::DIALECT.recipe);
+    let source = format!("(SELECT {} FROM @adopted@) AS r", S::Transaction::DIALECT.plain_columns);
     let key = [store.group().into(), meaning.shortfall().into()];
     let rows = format!(
         "INSERT INTO @offsets@ (consumer_group, topic, partition_id, last_offset)
@@ -167,7 +167,7 @@ async fn copy<S: SqlStore>(
 }
 
 /// Returns an error message if the recorded versions show that an adoption was interrupted.
-pub fn cut_off(names: &Names, applied: &[i32]) -> Option<String> {
+pub fn interrupted_adoption(names: &OwnTableNames, applied: &[i32]) -> Option<String> {
     applied.contains(&ADOPTING).then(|| {
         format!(
             "{}: adopting the three-column offsets table was interrupted before its rows were copied. Run \
@@ -179,18 +179,18 @@ pub fn cut_off(names: &Names, applied: &[i32]) -> Option<String> {
 }
 
 /// Records a version as applied, unless it is already recorded.
-async fn note_version<T: SqlTransaction>(transaction: &mut T, version: i32) -> Result<(), Failure> {
+async fn record_version<T: SqlTransaction>(transaction: &mut T, version: i32) -> Result<(), Failure> {
     let names = transaction.names();
     let statement = format!(
         "INSERT INTO @migrations@ (offsets_table, version) VALUES ($1, $2) {}",
-        (T::DIALECT.or_keep)("version")
+        (T::DIALECT.on_conflict_keep)("version")
     );
     transaction.execute(&statement, &[names.table.as_str().into(), version.into()]).await?;
     transaction.checkpoint().await
 }
 
 /// Returns all migrations as one script that a DBA can apply.
-pub fn migration_text<T: SqlTransaction>(names: &Names, migrations: &Migrations) -> String {
+pub fn migration_text<T: SqlTransaction>(names: &OwnTableNames, migrations: &Migrations) -> String {
     let mut text = names.fill(migrations.bookkeeping);
     let table = (T::DIALECT.text)(&names.table);
     for (version, template) in migrations.versions {
@@ -199,7 +199,7 @@ pub fn migration_text<T: SqlTransaction>(names: &Names, migrations: &Migrations)
             "\n{}\nINSERT INTO {} (offsets_table, version) VALUES ({table}, {version}) {};\n",
             names.fill(template),
             names.migrations,
-            (T::DIALECT.or_keep)("version")
+            (T::DIALECT.on_conflict_keep)("version")
         );
     }
     text
@@ -211,9 +211,8 @@ pub async fn versions<T: SqlTransaction>(transaction: &mut T) -> Result<Vec<i32>
         return Ok(Vec::new());
     }
     let names = transaction.names();
-    let question =
-        format!("SELECT version FROM @migrations@ WHERE {} ORDER BY version", T::DIALECT.same_table);
-    let rows = transaction.fetch(&question, &[Value::from(names.table.as_str())]).await?;
+    let query = format!("SELECT version FROM @migrations@ WHERE {} ORDER BY version", T::DIALECT.same_table);
+    let rows = transaction.fetch(&query, &[QueryParameter::from(names.table.as_str())]).await?;
     rows.iter().map(|row| row.small(0)).collect()
 }
 
@@ -222,12 +221,15 @@ async fn exists<T: SqlTransaction>(transaction: &mut T, table: &str) -> Result<b
 }
 
 /// Classifies the table that has the name of the offsets table by its columns.
-pub async fn present<T: SqlTransaction>(transaction: &mut T) -> Result<Present, Failure> {
+pub async fn present<T: SqlTransaction>(transaction: &mut T) -> Result<ExistingOffsetsTable, Failure> {
     let names = transaction.names();
     let columns = transaction.columns(&names.table).await?;
     if columns.is_empty() {
-        return Ok(Present::Absent);
+        return Ok(ExistingOffsetsTable::Absent);
     }
     let has = |wanted: &str| columns.iter().any(|column| column == wanted);
-    Ok(Present::of(["topic", "partition_id", "last_offset"].into_iter().all(has), has("consumer_group")))
+    Ok(ExistingOffsetsTable::from_columns(
+        ["topic", "partition_id", "last_offset"].into_iter().all(has),
+        has("consumer_group"),
+    ))
 }

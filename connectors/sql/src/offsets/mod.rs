@@ -6,11 +6,11 @@
 //! database locks rows.
 
 mod statement;
-pub use statement::{Cell, Dialect, Names, Row, Value, fill};
+pub use statement::{Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, fill};
 
 mod completeness;
 mod events;
-mod notes;
+mod partition_state;
 mod rows;
 mod status;
 mod survey;
@@ -24,9 +24,9 @@ mod operator;
 mod pause;
 pub mod seen;
 
-pub mod extra;
 pub mod managed;
 mod migrate;
+pub mod optional_table;
 
 mod methods;
 
@@ -40,13 +40,13 @@ use oncesink_engine::store::operator_rules::StatusRow;
 pub use self::completeness::note_complete;
 pub use self::controls::SqlControls;
 use self::events::recent_events;
-pub use self::letters::{BesideRows, SqlLetters};
-pub use self::migrate::{apply, cut_off, migration_text, pending, present, versions};
-pub use self::notes::{forward, let_go, note_epoch, note_state, record};
+pub use self::letters::{SinkTransactionSql, SqlLetters};
+pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
+pub use self::partition_state::{forward, let_go, note_epoch, note_state, record};
 pub use self::rows::{rows, state_reason};
 pub use self::status::status;
-pub use self::survey::{DeadLetterCount, PlainRow, Survey, survey};
+pub use self::survey::{DeadLetterCount, OffsetsSnapshot, PlainOffsetRow, survey};
 pub use self::table_owners::table_id;
 pub(crate) use self::topics::STARTED;
 pub use self::topics::{recorded, register};
@@ -68,21 +68,21 @@ pub trait SqlStore: Send + Sync {
     fn who(&self) -> &str;
 
     /// Begins a transaction for reading.
-    async fn reading(&self) -> Result<Self::Transaction, Failure>;
+    async fn begin_read(&self) -> Result<Self::Transaction, Failure>;
 
     /// Begins a transaction for writing.
-    async fn writing(&self) -> Result<Self::Transaction, Failure>;
+    async fn begin_write(&self) -> Result<Self::Transaction, Failure>;
 
     /// Begins a transaction for writing, with `lock` as its lock timeout.
-    async fn patient(&self, lock: Duration) -> Result<Self::Transaction, Failure>;
+    async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<Self::Transaction, Failure>;
 
     /// Begins a transaction for migrations, with `lock` as its lock timeout. It may create the database.
-    async fn migrating(&self, lock: Duration) -> Result<Self::Transaction, Failure> {
-        self.patient(lock).await
+    async fn begin_migration(&self, lock: Duration) -> Result<Self::Transaction, Failure> {
+        self.begin_with_lock_timeout(lock).await
     }
 
     /// Completes a status row with information that is stored outside the database.
-    fn seen(&self, row: StatusRow) -> StatusRow {
+    fn complete_status(&self, row: StatusRow) -> StatusRow {
         row
     }
 
@@ -97,14 +97,18 @@ pub trait SqlTransaction: Sized + Send {
     const DIALECT: Dialect;
 
     /// Returns the names of oncesink's tables.
-    fn names(&self) -> Arc<Names>;
+    fn names(&self) -> Arc<OwnTableNames>;
 
     /// Runs a statement with the placeholders of [`fill`]. Returns the number of rows that it matched,
     /// whether or not their values changed.
-    async fn execute(&mut self, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure>;
+    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure>;
 
     /// Runs a query with the placeholders of [`fill`], and returns its rows.
-    async fn fetch(&mut self, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure>;
+    async fn fetch(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure>;
 
     /// Runs statements verbatim, without placeholders or parameters.
     async fn script(&mut self, text: &str) -> Result<(), Failure>;

@@ -22,14 +22,14 @@ use oncesink_engine::store::pauses::RESUMED;
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
-use super::completeness::take_back;
+use super::completeness::clear_completeness;
 use super::events::write_moves;
 use super::rows::list;
 use super::topics::insert_rows;
-use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 
 /// How long an operator command waits for the locks of a running transaction.
-pub(super) const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A reset does not end a pause. In every other state, the row waits for its next claim.
 const WAITING_UNLESS_PAUSED: &str = "
@@ -48,7 +48,7 @@ pub async fn skip(
     expect: i64,
     reason: &str,
 ) -> Result<Moved, CommandError> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
     let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
@@ -61,7 +61,7 @@ pub async fn skip(
         transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
     }
     write_moves(store, &mut transaction, "skipped", reason, std::slice::from_ref(&moved)).await?;
-    go_on(store, &mut transaction, place, after(row.offset)).await?;
+    set_waiting(store, &mut transaction, place, after(row.offset)).await?;
     store.finish(transaction).await?;
     Ok(moved)
 }
@@ -82,7 +82,7 @@ pub(super) async fn resume_with(
     dead_letter_until: Option<i64>,
     reason: Option<&str>,
 ) -> Result<Moved, CommandError> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
     let moved = resumed(place, &row)?;
@@ -92,7 +92,7 @@ pub(super) async fn resume_with(
         let range = Moved { new: Some(until), ..moved.clone() };
         write_moves(store, &mut transaction, DEAD_LETTER_RANGE, reason, &[range]).await?;
     }
-    go_on(store, &mut transaction, place, row.offset).await?;
+    set_waiting(store, &mut transaction, place, row.offset).await?;
     store.finish(transaction).await?;
     Ok(moved)
 }
@@ -100,7 +100,7 @@ pub(super) async fn resume_with(
 /// Sets the stored offsets, and records the current cluster, topic id and target with them. It locks the
 /// topic's row and then the partitions in order, and writes an event for each partition.
 pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
     store.finish(transaction).await?;
     Ok(moves)
@@ -115,7 +115,7 @@ pub(super) async fn reset_within<S: SqlStore>(
     let topic = &*reset.topic.name;
     let moves = match reset.to {
         ResetTo::One { partition, expect, to } => {
-            let count = retake_topic(store, transaction, reset.topic).await?;
+            let count = update_topic_id(store, transaction, reset.topic).await?;
             let place = TopicPartition::new(reset.topic.name.clone(), partition);
             let row = lock(store, transaction, &place).await?;
             vec![reset_one(store.group(), &place, expect, to, count, row.as_ref())?]
@@ -127,7 +127,7 @@ pub(super) async fn reset_within<S: SqlStore>(
             reset_all(reset.topic, to, &rows)
         }
     };
-    date_letters_back(store, transaction, topic).await?;
+    backdate_dead_letters(store, transaction, topic).await?;
     write_moves(store, transaction, "reset", reset.reason, &moves).await?;
     let (stay, gone): (Vec<&Moved>, Vec<&Moved>) = moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
@@ -141,7 +141,7 @@ pub(super) async fn reset_within<S: SqlStore>(
         );
         transaction.execute(&statement, &[store.group().into(), topic.into()]).await?;
     }
-    take_back(store, transaction, topic).await?;
+    clear_completeness(store, transaction, topic).await?;
     Ok(moves)
 }
 
@@ -153,14 +153,14 @@ pub async fn take_over(
     cluster_id: &str,
     reason: &str,
 ) -> Result<Vec<Moved>, CommandError> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let rows = lock_topic(store, &mut transaction, &topic.name).await?;
     if rows.is_empty() {
         let why = format!("{} has no stored offset in group {}", topic.name, store.group());
         return Err(CommandError::Refused(why));
     }
-    retake_topic(store, &mut transaction, topic).await?;
-    if retake_rows(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
+    update_topic_id(store, &mut transaction, topic).await?;
+    if update_row_identity(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
         return Err(CommandError::Refused(other_log(&topic.name)));
     }
     let stays = |(partition, offset)| Moved {
@@ -177,7 +177,7 @@ pub async fn take_over(
 /// Limits `last_seen` of the topic's dead letters to the time of the reset. A replay assumes that a dead
 /// letter newer than a reset was rejected again after it. If `@now@` is the start time of the transaction, a
 /// dead letter that was stored while the reset waited for its locks would wrongly look newer.
-async fn date_letters_back<S: SqlStore>(
+async fn backdate_dead_letters<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &str,
@@ -225,7 +225,7 @@ async fn lock_topic<S: SqlStore>(
 }
 
 /// Sets a partition to `waiting` at offset `to`, and raises its fence. The leader epoch is kept.
-async fn go_on<S: SqlStore>(
+async fn set_waiting<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     place: &TopicPartition,
@@ -255,16 +255,16 @@ async fn go_on<S: SqlStore>(
 }
 
 /// Stores the current topic id, or NULL, in the topic's row. Returns the recorded partition count.
-async fn retake_topic<S: SqlStore>(
+async fn update_topic_id<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &TopicIdentity,
 ) -> Result<Option<i32>, Failure> {
     let key = [store.group().into(), (&*topic.name).into()];
     let statement = "UPDATE @topics@ SET topic_id = $3 WHERE consumer_group = $1 AND topic = $2";
-    transaction.execute(statement, &[&key[..], &[Value::filled(&topic.id)]].concat()).await?;
-    let question = "SELECT partition_count FROM @topics@ WHERE consumer_group = $1 AND topic = $2";
-    transaction.fetch(question, &key).await?.first().map(|row| row.small(0)).transpose()
+    transaction.execute(statement, &[&key[..], &[QueryParameter::filled(&topic.id)]].concat()).await?;
+    let query = "SELECT partition_count FROM @topics@ WHERE consumer_group = $1 AND topic = $2";
+    transaction.fetch(query, &key).await?.first().map(|row| row.small(0)).transpose()
 }
 
 /// Inserts or updates the topic's row with this topic id, partition count and start policy.
@@ -275,12 +275,17 @@ async fn replace_topic<S: SqlStore>(
     count: i32,
     policy: &str,
 ) -> Result<(), Failure> {
-    let values =
-        [store.group().into(), (&*topic.name).into(), Value::filled(&topic.id), count.into(), policy.into()];
+    let values = [
+        store.group().into(),
+        (&*topic.name).into(),
+        QueryParameter::filled(&topic.id),
+        count.into(),
+        policy.into(),
+    ];
     let insert = format!(
         "INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
          VALUES ($1, $2, $3, $4, $5) {}",
-        (S::Transaction::DIALECT.or_keep)("topic")
+        (S::Transaction::DIALECT.on_conflict_keep)("topic")
     );
     transaction.execute(&insert, &values).await?;
     transaction
@@ -296,7 +301,7 @@ async fn replace_topic<S: SqlStore>(
 
 /// Stores the current cluster, topic id and target in a topic's rows, and keeps their offsets and leader
 /// epochs. Rows of another cluster or topic id are left out. Returns the number of updated rows.
-async fn retake_rows<S: SqlStore>(
+async fn update_row_identity<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     topic: &TopicIdentity,
@@ -317,8 +322,8 @@ async fn retake_rows<S: SqlStore>(
     let values = [
         store.group().into(),
         (&*topic.name).into(),
-        Value::filled(cluster_id),
-        Value::filled(&topic.id),
+        QueryParameter::filled(cluster_id),
+        QueryParameter::filled(&topic.id),
         (&*topic.target).into(),
         Uuid::new_v4().into(),
     ];
@@ -358,8 +363,8 @@ async fn move_rows<S: SqlStore>(
         let values = [
             store.group().into(),
             (&*reset.topic.name).into(),
-            Value::filled(reset.cluster_id),
-            Value::filled(&reset.topic.id),
+            QueryParameter::filled(reset.cluster_id),
+            QueryParameter::filled(&reset.topic.id),
             (&*reset.topic.target).into(),
             Uuid::new_v4().into(),
         ];

@@ -16,9 +16,9 @@ use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
 use super::events::write_moves;
-use super::operator::PATIENCE;
+use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
-use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 
 /// The maximum number of attempts at a pause. It can lose a deadlock against a writer that has several of its
 /// partitions.
@@ -48,7 +48,7 @@ pub(super) async fn pause<S: SqlStore>(
 
 /// Pauses the scopes, and returns all their partitions that have a row. It is idempotent.
 async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> Result<Vec<Moved>, Failure> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let state_reason = stored_reason(store.who(), reason);
     let mut values = vec![store.group().into()];
     let statement = format!(
@@ -81,7 +81,7 @@ async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> R
     Ok(all)
 }
 
-fn condition<'v>(scopes: &'v [Scope], values: &mut Vec<Value<'v>>) -> String {
+fn condition<'v>(scopes: &'v [Scope], values: &mut Vec<QueryParameter<'v>>) -> String {
     let mut topic_is = |topic: &'v str| {
         values.push(topic.into());
         format!("topic = ${}", values.len())
@@ -148,10 +148,10 @@ async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Resul
     let insert = format!(
         "INSERT INTO @topics@ (consumer_group, topic, partition_count, start_policy)
          VALUES ($1, $2, 0, '') {}",
-        (dialect.or_keep)("topic")
+        (dialect.on_conflict_keep)("topic")
     );
     let lock = "SELECT partition_count FROM @topics@ WHERE consumer_group = $1 AND topic = $2 @lock@";
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     for topic in topics {
         let key = [store.group().into(), (&**topic).into()];
         transaction.execute(&insert, &key).await?;
@@ -166,7 +166,7 @@ pub(super) async fn end_pauses<S: SqlStore>(
     scopes: &[Scope],
     reason: &str,
 ) -> Result<(), Failure> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let events = changed_scopes(&mut pauses(store, &mut transaction).await?, scopes.iter(), None);
     write_moves(store, &mut transaction, RESUMED, reason, &events).await?;
     store.finish(transaction).await
@@ -193,7 +193,7 @@ pub(super) async fn pauses_by_group(
          ORDER BY id",
         if group.is_some() { "consumer_group = $1 AND" } else { "" }
     );
-    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
+    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
     let mut groups: BTreeMap<String, Pauses> = BTreeMap::new();
     for row in transaction.fetch(&statement, &values).await? {
         let reason = stored_reason(&row.text(3)?, &row.text(4)?);

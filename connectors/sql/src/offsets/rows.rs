@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use oncesink_engine::store::{Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{CHUNK, SqlStore, SqlTransaction, Value};
+use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 
 /// See [`oncesink_engine::store::Store::rows`].
 pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Vec<Stored>, Failure> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for place in wanted {
         topics.entry(&place.topic).or_default().push(place.partition);
@@ -30,10 +30,10 @@ pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Ve
              ORDER BY topic, partition_id",
             any.join(" OR ")
         );
-        let values: Vec<Value<'_>> = [store.group()]
+        let values: Vec<QueryParameter<'_>> = [store.group()]
             .into_iter()
             .chain(topics.iter().map(|(topic, _)| *topic))
-            .map(Value::from)
+            .map(QueryParameter::from)
             .collect();
         for row in transaction.fetch(&statement, &values).await? {
             found.push(Stored {
@@ -55,7 +55,7 @@ pub(super) fn list<N: Copy + Into<i64>>(numbers: &[N]) -> String {
 
 /// See [`oncesink_engine::store::Store::state_reason`].
 pub async fn state_reason(store: &impl SqlStore, place: &TopicPartition) -> Result<Option<String>, Failure> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let found = transaction
         .fetch(
             "SELECT state_reason FROM @offsets@ WHERE consumer_group = $1 AND topic = $2 AND partition_id = $3",

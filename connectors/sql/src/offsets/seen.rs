@@ -14,9 +14,9 @@ use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
 
 use super::events::write_event;
-use super::extra::Extra;
+use super::optional_table::OptionalTable;
 use super::rows::list;
-use super::{BesideRows, Row, SqlTransaction, Value};
+use super::{QueryParameter, ResultRow, SinkTransactionSql, SqlTransaction};
 use crate::bookkeeping;
 
 /// The unqualified name of the inbox table.
@@ -27,7 +27,7 @@ pub const COLUMNS: &str = "seen, consumer_group, topic_id, partition_id, record_
 pub const PRIVILEGES: &[&str] = &["SELECT", "INSERT", "DELETE"];
 
 /// The maximum number of ids in one query. MariaDB builds a temporary table for a list of 1,000 or more.
-const ASKED_MAX: usize = 999;
+const LOOKUP_IDS_MAX: usize = 999;
 
 /// The kind of the rows in `oncesink_events` whose reason is the list of `dedupe` paths, as JSON.
 pub(super) const PATHS: &str = "dedupe_paths";
@@ -38,9 +38,9 @@ const FAR_FUTURE: i64 = 32_503_680_000_000;
 
 /// The database-specific SQL for the inbox table, `oncesink_seen`.
 #[async_trait]
-pub trait SeenTable: BesideRows {
+pub trait InboxTable: SinkTransactionSql {
     /// The definition of the inbox table.
-    const SEEN: Extra;
+    const SEEN: OptionalTable;
     /// An expression that returns the column `seen` as hexadecimal text.
     const HEX: &'static str;
     /// The prefix that turns a quoted hexadecimal string into a literal for the column `seen`.
@@ -64,9 +64,9 @@ pub trait SeenTable: BesideRows {
 }
 
 /// Implements the inbox's storage of event ids for a store with SQL tables.
-pub struct SqlSeen<'s, S>(pub &'s S);
+pub struct SqlInbox<'s, S>(pub &'s S);
 
-impl<S: SeenTable> SqlSeen<'_, S> {
+impl<S: InboxTable> SqlInbox<'_, S> {
     /// Returns the topic ids that are stored with the offsets of these records, if the brokers reported any.
     async fn topic_ids(&self, tx: &mut S::Tx, records: &[EventIdEntry]) -> Result<TopicIds, Failure> {
         let (mut topics, mut partitions) = (BTreeSet::new(), BTreeSet::new());
@@ -74,20 +74,21 @@ impl<S: SeenTable> SqlSeen<'_, S> {
             topics.insert(&*place.topic);
             partitions.insert(place.partition);
         }
-        let values: Vec<Value<'_>> = [self.0.group()].into_iter().chain(topics).map(Value::from).collect();
-        let question = format!(
+        let values: Vec<QueryParameter<'_>> =
+            [self.0.group()].into_iter().chain(topics).map(QueryParameter::from).collect();
+        let query = format!(
             "SELECT topic, partition_id, topic_id FROM @offsets@
              WHERE consumer_group = $1 AND topic IN ({}) AND partition_id IN ({}) AND topic_id IS NOT NULL",
             (2..=values.len()).map(|nth| format!("${nth}")).collect::<Vec<_>>().join(", "),
             list(&Vec::from_iter(partitions))
         );
-        let rows = S::fetch(tx, &question, &values).await?;
+        let rows = S::fetch(tx, &query, &values).await?;
         rows.iter().map(|row| Ok((row.partition(0)?, row.text(2)?))).collect::<Result<_, _>>().map(TopicIds)
     }
 
     /// Runs a query in which `$1` is the group.
-    async fn first_row(&self, query: &str) -> Result<Option<Row>, Failure> {
-        let mut transaction = self.0.reading().await?;
+    async fn first_row(&self, query: &str) -> Result<Option<ResultRow>, Failure> {
+        let mut transaction = self.0.begin_read().await?;
         let rows = transaction.fetch(query, &[self.0.group().into()]).await?;
         self.0.finish(transaction).await?;
         Ok(rows.into_iter().next())
@@ -101,11 +102,11 @@ impl<S: SeenTable> SqlSeen<'_, S> {
         topics: &[&str],
     ) -> Result<Option<i64>, Failure> {
         let now = (S::Transaction::DIALECT.milliseconds)("@now@");
-        let question = format!(
+        let query = format!(
             "SELECT topic, until_ms, {now} FROM @completeness@ WHERE consumer_group = $1 AND until_ms IS NOT NULL"
         );
         let mut times = HashMap::new();
-        for row in transaction.fetch(&question, &[self.0.group().into()]).await? {
+        for row in transaction.fetch(&query, &[self.0.group().into()]).await? {
             times.insert(row.text(0)?, row.int(1)?.min(row.int(2)?));
         }
         // `None` is the least value, so one topic without a time makes the result `None`.
@@ -117,13 +118,13 @@ struct TopicIds(HashMap<TopicPartition, String>);
 
 impl TopicIds {
     /// Returns the topic id of a partition, or the topic name if the id is unknown.
-    fn of<'t>(&'t self, place: &'t TopicPartition) -> &'t str {
+    fn id_of<'t>(&'t self, place: &'t TopicPartition) -> &'t str {
         self.0.get(place).map_or(&place.topic, String::as_str)
     }
 }
 
 #[async_trait]
-impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
+impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
     async fn migrate(&self) -> Result<Option<String>, Failure> {
         S::SEEN.make(self.0).await
     }
@@ -133,9 +134,9 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
     }
 
     async fn problem(&self) -> Result<Option<String>, Failure> {
-        let mut transaction = self.0.reading().await?;
+        let mut transaction = self.0.begin_read().await?;
         let problem = match S::unfit(&mut transaction).await? {
-            None => not_ours::<S>(&mut transaction).await?,
+            None => definition_problem::<S>(&mut transaction).await?,
             unfit => unfit,
         };
         self.0.finish(transaction).await?;
@@ -144,7 +145,7 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
 
     async fn note(&self, tx: &mut S::Tx, new: &[EventIdEntry]) -> Result<bool, Failure> {
         let topics = self.topic_ids(tx, new).await?;
-        let rows: Vec<_> = new.iter().map(|record| (record, topics.of(&record.place))).collect();
+        let rows: Vec<_> = new.iter().map(|record| (record, topics.id_of(&record.place))).collect();
         match self.0.insert(tx, &rows).await {
             Ok(took) if took == new.len() as u64 => Ok(true),
             Ok(took) => Err(Failure::new(
@@ -166,19 +167,19 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
         let mut ids: Vec<Uuid> = asked.iter().map(|record| record.id).collect();
         ids.dedup();
         let mut known = Known::new();
-        for ids in ids.chunks(ASKED_MAX) {
+        for ids in ids.chunks(LOOKUP_IDS_MAX) {
             let ids: Vec<String> = ids.iter().map(|id| format!("{}'{}'", S::LITERAL, id.simple())).collect();
-            let question = format!(
+            let query = format!(
                 "SELECT {}, topic_id, partition_id, record_offset FROM @seen@ WHERE seen IN ({})",
                 S::HEX,
                 ids.join(",")
             );
-            for row in S::fetch(tx, &question, &[]).await.map_err(|failure| failure.context(TABLE))? {
+            for row in S::fetch(tx, &query, &[]).await.map_err(|failure| failure.context(TABLE))? {
                 let (id, topic, at) = (row.token(0)?, row.text(1)?, (row.small(2)?, row.int(3)?));
                 let from = asked.partition_point(|record| record.id < id);
                 let mut same = asked[from..].iter().take_while(|record| record.id == id);
                 let itself = same.find(|EventIdEntry { place, offset, .. }| {
-                    (place.partition, *offset) == at && [topics.of(place), &place.topic].contains(&&*topic)
+                    (place.partition, *offset) == at && [topics.id_of(place), &place.topic].contains(&&*topic)
                 });
                 known.insert(id, itself.cloned());
             }
@@ -188,7 +189,7 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
 
     async fn forget(&self, topics: &[&str], window: Duration, most: u64) -> Result<u64, Failure> {
         let number = |number: u128| i64::try_from(number).unwrap_or(i64::MAX);
-        let (mut transaction, mut gone) = (self.0.writing().await?, 0);
+        let (mut transaction, mut gone) = (self.0.begin_write().await?, 0);
         if let Some(complete) = self.complete_until(&mut transaction, topics).await? {
             let before = complete.saturating_sub(number(window.as_millis())).max(0);
             let values = [self.0.group().into(), before.into(), number(most.into()).into()];
@@ -204,7 +205,7 @@ impl<S: SeenTable> SeenIds<S::Tx> for SqlSeen<'_, S> {
 }
 
 #[async_trait]
-impl<S: SeenTable> IdPaths for SqlSeen<'_, S> {
+impl<S: InboxTable> IdPaths for SqlInbox<'_, S> {
     async fn recorded(&self) -> Result<Option<Vec<String>>, Failure> {
         let query = format!(
             "SELECT reason FROM @events@ WHERE consumer_group = $1 AND kind = '{PATHS}' ORDER BY id DESC LIMIT 1"
@@ -220,7 +221,7 @@ impl<S: SeenTable> IdPaths for SqlSeen<'_, S> {
 
     async fn record(&self, paths: &[String], reason: Option<&str>) -> Result<(), Failure> {
         let changed = reason.map(|reason| ("dedupe_changed", reason.to_owned()));
-        let mut transaction = self.0.writing().await?;
+        let mut transaction = self.0.begin_write().await?;
         for (kind, reason) in changed.into_iter().chain([(PATHS, serde_json::json!(paths).to_string())]) {
             // These events concern the whole group, so they name no topic.
             let event = EventRow {
@@ -245,7 +246,7 @@ impl<S: SeenTable> IdPaths for SqlSeen<'_, S> {
     async fn delete_ids(&self) -> Result<u64, Failure> {
         let (values, mut deleted) = ([self.0.group().into(), FAR_FUTURE.into(), DELETED_MAX.into()], 0);
         loop {
-            let mut transaction = self.0.writing().await?;
+            let mut transaction = self.0.begin_write().await?;
             let rows =
                 transaction.execute(S::FORGET, &values).await.map_err(|failure| failure.context(TABLE))?;
             self.0.finish(transaction).await?;
@@ -259,7 +260,9 @@ impl<S: SeenTable> IdPaths for SqlSeen<'_, S> {
 
 /// Returns a message if the inbox table is missing, or lacks a column or its primary key. Without the key, it
 /// would silently accept every duplicate.
-async fn not_ours<S: SeenTable>(transaction: &mut S::Transaction) -> Result<Option<String>, Failure> {
+async fn definition_problem<S: InboxTable>(
+    transaction: &mut S::Transaction,
+) -> Result<Option<String>, Failure> {
     let names = transaction.names();
     let (shown, columns) = (names.shown(TABLE), transaction.columns(TABLE).await?);
     if columns.is_empty() {

@@ -27,14 +27,14 @@ pub struct Dialect {
     /// database.
     pub lock: &'static str,
     /// Returns the clause that makes an INSERT keep an existing row. The argument is any column of the table.
-    pub or_keep: fn(&str) -> String,
+    pub on_conflict_keep: fn(&str) -> String,
     /// Returns an expression that converts a time column to milliseconds since the Unix epoch.
     pub milliseconds: fn(&str) -> String,
     /// The condition that the column `offsets_table` names the table `$1`.
     pub same_table: &'static str,
     /// The select list that converts the topic, partition and offset of a plain offsets table to oncesink's
     /// column types.
-    pub recipe: &'static str,
+    pub plain_columns: &'static str,
     /// Returns whether a failure is a conflict with a concurrent transaction, such as a duplicate key or a
     /// deadlock, so that a retry may succeed.
     pub lost_race: fn(&Failure) -> bool,
@@ -44,7 +44,7 @@ pub struct Dialect {
 
 /// The names of oncesink's own tables, both for SQL statements and for messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Names {
+pub struct OwnTableNames {
     /// The schema or database that contains the tables.
     pub schema: String,
     /// The unqualified name of the offsets table.
@@ -69,7 +69,7 @@ pub struct Names {
     is_shown: bool,
 }
 
-impl Names {
+impl OwnTableNames {
     /// Builds the names from a schema and a table name that are valid in the database.
     pub fn new(dialect: &Dialect, schema: &str, table: &str) -> Self {
         let qualified = |table: &str| dialect.qualified(schema, table);
@@ -132,7 +132,12 @@ impl Dialect {
 
 /// Replaces the placeholders in a statement: the table names, `@now@` and `@lock@`. Each parameter `$1`, `$2`
 /// and so on is replaced by what `value` returns for its number.
-pub fn fill(template: &str, names: &Names, dialect: &Dialect, value: impl Fn(usize) -> String) -> String {
+pub fn fill(
+    template: &str,
+    names: &OwnTableNames,
+    dialect: &Dialect,
+    value: impl Fn(usize) -> String,
+) -> String {
     let word = |word: &str| match word {
         "now" => Some(dialect.now),
         "lock" => Some(dialect.lock),
@@ -177,7 +182,7 @@ fn placeholders<'w>(
 
 /// A parameter of a statement on oncesink's own tables.
 #[derive(Clone, Copy, Debug)]
-pub enum Value<'v> {
+pub enum QueryParameter<'v> {
     /// A string or NULL. Strings are compared byte by byte.
     Text(Option<&'v str>),
     /// An integer or NULL.
@@ -186,32 +191,32 @@ pub enum Value<'v> {
     Token(Uuid),
 }
 
-impl<'v> Value<'v> {
+impl<'v> QueryParameter<'v> {
     /// Returns a text parameter that is NULL if the string is empty.
     pub(super) fn filled(text: &'v str) -> Self {
         Self::Text(Some(text).filter(|text| !text.is_empty()))
     }
 }
 
-impl<'v> From<&'v str> for Value<'v> {
+impl<'v> From<&'v str> for QueryParameter<'v> {
     fn from(text: &'v str) -> Self {
         Self::Text(Some(text))
     }
 }
 
-impl From<i64> for Value<'_> {
+impl From<i64> for QueryParameter<'_> {
     fn from(number: i64) -> Self {
         Self::Int(Some(number))
     }
 }
 
-impl From<i32> for Value<'_> {
+impl From<i32> for QueryParameter<'_> {
     fn from(number: i32) -> Self {
         Self::Int(Some(number.into()))
     }
 }
 
-impl From<Uuid> for Value<'_> {
+impl From<Uuid> for QueryParameter<'_> {
     fn from(token: Uuid) -> Self {
         Self::Token(token)
     }
@@ -219,7 +224,7 @@ impl From<Uuid> for Value<'_> {
 
 /// One value in the result of a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Cell {
+pub enum ResultValue {
     /// SQL NULL.
     Null,
     /// An integer.
@@ -232,13 +237,13 @@ pub enum Cell {
 
 /// One row in the result of a query.
 #[derive(Clone, Debug)]
-pub struct Row(pub Vec<Cell>);
+pub struct ResultRow(pub Vec<ResultValue>);
 
-impl Row {
+impl ResultRow {
     pub(crate) fn maybe_int(&self, column: usize) -> Result<Option<i64>, Failure> {
         match self.0.get(column) {
-            Some(Cell::Int(number)) => Ok(Some(*number)),
-            Some(Cell::Null) => Ok(None),
+            Some(ResultValue::Int(number)) => Ok(Some(*number)),
+            Some(ResultValue::Null) => Ok(None),
             other => Err(unexpected(column, "a number", other)),
         }
     }
@@ -261,8 +266,8 @@ impl Row {
 
     pub(crate) fn maybe_text(&self, column: usize) -> Result<Option<String>, Failure> {
         match self.0.get(column) {
-            Some(Cell::Text(text)) => Ok(Some(text.clone())),
-            Some(Cell::Null) => Ok(None),
+            Some(ResultValue::Text(text)) => Ok(Some(text.clone())),
+            Some(ResultValue::Null) => Ok(None),
             other => Err(unexpected(column, "text", other)),
         }
     }
@@ -273,7 +278,7 @@ impl Row {
 
     pub(crate) fn maybe_bytes(&self, column: usize) -> Result<Option<Vec<u8>>, Failure> {
         match self.0.get(column) {
-            Some(Cell::Bytes(bytes)) => Ok(Some(bytes.clone())),
+            Some(ResultValue::Bytes(bytes)) => Ok(Some(bytes.clone())),
             _ => Ok(self.maybe_text(column)?.map(String::into_bytes)),
         }
     }
@@ -290,12 +295,12 @@ impl Row {
 
 /// Returns the error for a column of an unexpected type, which means that oncesink's tables were altered. The
 /// message does not include the value.
-fn unexpected(column: usize, wanted: &str, found: Option<&Cell>) -> Failure {
+fn unexpected(column: usize, wanted: &str, found: Option<&ResultValue>) -> Failure {
     let found = match found {
-        Some(Cell::Int(_)) => "a number",
-        Some(Cell::Text(_)) => "text",
-        Some(Cell::Bytes(_)) => "bytes",
-        Some(Cell::Null) | None => "nothing",
+        Some(ResultValue::Int(_)) => "a number",
+        Some(ResultValue::Text(_)) => "text",
+        Some(ResultValue::Bytes(_)) => "bytes",
+        Some(ResultValue::Null) | None => "nothing",
     };
     let number = column + 1;
     Failure::new(
@@ -315,10 +320,10 @@ mod tests {
         one_schema: false,
         now: "NOW",
         lock: "LOCK",
-        or_keep: |_| String::new(),
+        on_conflict_keep: |_| String::new(),
         milliseconds: str::to_owned,
         same_table: "",
-        recipe: "",
+        plain_columns: "",
         form: "",
         lost_race: |_| false,
         may_not_create: |_| false,
@@ -326,7 +331,7 @@ mod tests {
 
     #[test]
     fn placeholders_are_filled_once_whatever_names_hold() {
-        let names = Names::new(&DIALECT, "s", "a$1@now@");
+        let names = OwnTableNames::new(&DIALECT, "s", "a$1@now@");
         let filled = fill("UPDATE @offsets@ SET at = @now@, x = $2, y = $10 @lock@", &names, &DIALECT, |n| {
             format!("({n})")
         });
@@ -336,7 +341,11 @@ mod tests {
 
     #[test]
     fn what_is_not_as_expected_is_told_without_its_content() {
-        let row = Row(vec![Cell::Text("secret".to_owned()), Cell::Null, Cell::Int(1 << 40)]);
+        let row = ResultRow(vec![
+            ResultValue::Text("secret".to_owned()),
+            ResultValue::Null,
+            ResultValue::Int(1 << 40),
+        ]);
         assert_eq!(row.maybe_text(1).unwrap(), None);
         for failure in [
             row.int(0).unwrap_err(),

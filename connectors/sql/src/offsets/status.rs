@@ -4,12 +4,12 @@ use oncesink_engine::Failure;
 use oncesink_engine::store::UNCLAIMED;
 use oncesink_engine::store::operator_rules::StatusRow;
 
-use super::{SqlStore, SqlTransaction, Value};
+use super::{QueryParameter, SqlStore, SqlTransaction};
 
 /// Returns the stored state of every partition of one consumer group, or of all groups. The rows are sorted
 /// by group, topic and partition.
 pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let [since, record, updated] =
         ["state_since", "record_timestamp", "updated_at"].map(S::Transaction::DIALECT.milliseconds);
     let statement = format!(
@@ -27,7 +27,7 @@ pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<S
          ORDER BY consumer_group, topic, partition_id",
         if group.is_some() { "WHERE consumer_group = $1" } else { "" }
     );
-    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
+    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
     let rows = transaction.fetch(&statement, &values).await?;
     store.finish(transaction).await?;
     rows.iter()
@@ -48,7 +48,7 @@ pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<S
                 new_dead_letters: row.int(13)?,
             };
             // A newer `unclaimed` event replaces the state, because the row itself could not be updated.
-            Ok(store.seen(stored.unclaimed(row.maybe_text(14)?)))
+            Ok(store.complete_status(stored.unclaimed(row.maybe_text(14)?)))
         })
         .collect()
 }

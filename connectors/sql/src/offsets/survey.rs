@@ -10,7 +10,7 @@ use oncesink_engine::store::pauses::Pauses;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::pause::pauses_by_group;
-use super::{Row, SqlStore, SqlTransaction, Value, recent_events, status};
+use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events, status};
 
 /// How many of the latest events are read. One command may write an event for each partition.
 const EVENTS: usize = 200;
@@ -20,13 +20,13 @@ const BOOKKEEPING: [&str; 2] = [super::table_owners::FILLED, super::seen::PATHS]
 /// The contents of an offsets table and of the tables next to it.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Survey {
+pub struct OffsetsSnapshot {
     /// The name of the offsets table, with its schema.
     pub table: String,
     /// The rows of oncesink's own offsets table.
     pub rows: Vec<StatusRow>,
     /// The rows of a table that another consumer maintains.
-    pub plain_rows: Vec<PlainRow>,
+    pub plain_rows: Vec<PlainOffsetRow>,
     /// The pending dead letters.
     pub dead_letters: Vec<DeadLetterCount>,
     /// The latest events that concern an operator, the newest first.
@@ -40,7 +40,7 @@ pub struct Survey {
 /// A row of a plain table `(topic, partition_id, last_offset)`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct PlainRow {
+pub struct PlainOffsetRow {
     /// The value of the column `consumer_group`, if the table has one.
     pub group: Option<String>,
     /// The partition.
@@ -64,10 +64,10 @@ pub struct DeadLetterCount {
 }
 
 /// Reads the rows of one consumer group, or of all groups.
-pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Survey, Failure> {
-    let mut transaction = store.reading().await?;
+pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
+    let mut transaction = store.begin_read().await?;
     let names = transaction.names();
-    let mut survey = Survey { table: names.display(), ..Survey::default() };
+    let mut survey = OffsetsSnapshot { table: names.display(), ..OffsetsSnapshot::default() };
     let columns = transaction.columns(&names.table).await?;
     let has = |wanted: &str| columns.iter().any(|column| column == wanted);
     if !["topic", "partition_id", "last_offset"].into_iter().all(has) {
@@ -99,12 +99,12 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Surve
 async fn plain_rows<T: SqlTransaction>(
     transaction: &mut T,
     has_group: bool,
-) -> Result<Vec<PlainRow>, Failure> {
-    let (columns, group) = (T::DIALECT.recipe, if has_group { ", consumer_group" } else { "" });
+) -> Result<Vec<PlainOffsetRow>, Failure> {
+    let (columns, group) = (T::DIALECT.plain_columns, if has_group { ", consumer_group" } else { "" });
     let query = format!("SELECT {columns}{group} FROM @offsets@ WHERE last_offset IS NOT NULL");
-    let plain_row = |row: &Row| {
+    let plain_row = |row: &ResultRow| {
         let group = if has_group { row.maybe_text(3)? } else { None };
-        Ok(PlainRow { group, place: row.partition(0)?, offset: row.int(2)? })
+        Ok(PlainOffsetRow { group, place: row.partition(0)?, offset: row.int(2)? })
     };
     transaction.fetch(&query, &[]).await?.iter().map(plain_row).collect()
 }
@@ -115,7 +115,7 @@ async fn recorded(
 ) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Failure> {
     let condition = if group.is_some() { "WHERE consumer_group = $1" } else { "" };
     let query = format!("SELECT consumer_group, topic, partition_count FROM @topics@ {condition}");
-    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
+    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
     let mut groups: BTreeMap<String, BTreeMap<String, i32>> = BTreeMap::new();
     for row in transaction.fetch(&query, &values).await? {
         groups.entry(row.text(0)?).or_default().insert(row.text(1)?, row.small(2)?);
@@ -133,8 +133,8 @@ async fn dead_letters<T: SqlTransaction>(
          GROUP BY consumer_group, topic, reason",
         if group.is_some() { "AND consumer_group = $1" } else { "" }
     );
-    let values: Vec<Value<'_>> = group.into_iter().map(Value::from).collect();
-    let count = |row: &Row| {
+    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
+    let count = |row: &ResultRow| {
         Ok(DeadLetterCount {
             group: row.text(0)?,
             topic: row.text(1)?,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink_engine::tables::{FilledTable, TableOwners, target_tables};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::managed::Alters;
+use super::managed::DdlTransaction;
 use super::{SqlStore, SqlTransaction};
 
 /// The kind of the events. Their reason has the form `TABLE (id ID)`, which is a stored format.
@@ -23,11 +23,11 @@ struct GroupOffset {
 }
 
 /// See [`Tables::owners`](oncesink_engine::tables::Tables::owners).
-pub(super) async fn owners<S: SqlStore<Transaction: Alters>>(
+pub(super) async fn owners<S: SqlStore<Transaction: DdlTransaction>>(
     store: &S,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let owners = read(store.group(), &mut transaction, configured).await?;
     store.finish(transaction).await?;
     Ok(owners)
@@ -35,7 +35,7 @@ pub(super) async fn owners<S: SqlStore<Transaction: Alters>>(
 
 async fn read(
     group: &str,
-    transaction: &mut impl Alters,
+    transaction: &mut impl DdlTransaction,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
     let mut owners = TableOwners::default();
@@ -129,7 +129,7 @@ pub(super) async fn record<S: SqlStore>(store: &S, tables: &[FilledTable]) -> Re
         "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, reason)
          VALUES ($1, $2, $3, 0, '{FILLED}', $4)"
     );
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     for filled in tables {
         let reason = format!("{}{ID_PREFIX}{})", filled.table, filled.table_id);
         let values = [store.who(), &filled.group, &filled.topic, &reason].map(Into::into);

@@ -12,9 +12,9 @@ use oncesink_engine::store::operator_rules::Moved;
 use oncesink_engine::store::{Starts, TopicIdentity};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::completeness::take_back;
+use super::completeness::clear_completeness;
 use super::events::write_moves;
-use super::{CHUNK, SqlStore, SqlTransaction, Value, pause};
+use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction, pause};
 use crate::bookkeeping::partition_count;
 
 /// The kind of the event that records the offset at which a partition started.
@@ -25,7 +25,7 @@ const ATTEMPTS: usize = 5;
 
 /// See [`oncesink_engine::store::Store::recorded`].
 pub async fn recorded(store: &impl SqlStore, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let mut counts = HashMap::new();
     for topics in topics.chunks(CHUNK) {
         let numbers: Vec<String> = (2..).zip(topics).map(|(nth, _)| format!("${nth}")).collect();
@@ -33,8 +33,11 @@ pub async fn recorded(store: &impl SqlStore, topics: &[Arc<str>]) -> Result<Vec<
             "SELECT topic, partition_count FROM @topics@ WHERE consumer_group = $1 AND topic IN ({})",
             numbers.join(", ")
         );
-        let values: Vec<Value<'_>> =
-            [store.group()].into_iter().chain(topics.iter().map(|topic| &**topic)).map(Value::from).collect();
+        let values: Vec<QueryParameter<'_>> = [store.group()]
+            .into_iter()
+            .chain(topics.iter().map(|topic| &**topic))
+            .map(QueryParameter::from)
+            .collect();
         for row in transaction.fetch(&statement, &values).await? {
             counts.insert(row.text(0)?, row.small(1)?);
         }
@@ -56,7 +59,7 @@ pub async fn register<S: SqlStore>(store: &S, cluster_id: &str, starts: &Starts)
 }
 
 async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Result<(), Failure> {
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     let (name, id) = (&*starts.topic.name, &*starts.topic.id);
     let known = transaction
         .fetch(
@@ -70,14 +73,20 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
             .execute(
                 "INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
                  VALUES ($1, $2, $3, $4, $5)",
-                &[store.group().into(), name.into(), Value::filled(id), count.into(), policy.as_str().into()],
+                &[
+                    store.group().into(),
+                    name.into(),
+                    QueryParameter::filled(id),
+                    count.into(),
+                    policy.as_str().into(),
+                ],
             )
             .await?;
         let rows: Vec<(i32, i64)> = (0..).zip(starts.first.iter().copied()).collect();
         insert_rows(store, &mut transaction, cluster_id, &starts.topic, &rows).await?;
         record_start(store, &mut transaction, starts).await?;
         if count > 0 {
-            take_back(store, &mut transaction, name).await?;
+            clear_completeness(store, &mut transaction, name).await?;
         }
         return store.finish(transaction).await;
     };
@@ -131,7 +140,7 @@ async fn grow<S: SqlStore>(
             "UPDATE @topics@
              SET topic_id = COALESCE(topic_id, $3), partition_count = $4, resolved_at = @now@
              WHERE consumer_group = $1 AND topic = $2",
-            &[store.group().into(), (&*starts.topic.name).into(), Value::filled(here), count.into()],
+            &[store.group().into(), (&*starts.topic.name).into(), QueryParameter::filled(here), count.into()],
         )
         .await?;
     Ok(())
@@ -155,10 +164,10 @@ pub(super) async fn insert_rows<S: SqlStore>(
         let values = [
             store.group().into(),
             (&*topic.name).into(),
-            Value::filled(cluster_id),
-            Value::filled(&topic.id),
+            QueryParameter::filled(cluster_id),
+            QueryParameter::filled(&topic.id),
             (&*topic.target).into(),
-            Value::Text(reason),
+            QueryParameter::Text(reason),
         ];
         let state = if reason.is_some() { "'paused', @now@" } else { "NULL, NULL" };
         for rows in rows.chunks(CHUNK) {
@@ -173,7 +182,7 @@ pub(super) async fn insert_rows<S: SqlStore>(
                                         sink, state_reason, state, state_since)
                  VALUES {} {}",
                 rows.join(", "),
-                (S::Transaction::DIALECT.or_keep)("partition_id")
+                (S::Transaction::DIALECT.on_conflict_keep)("partition_id")
             );
             transaction.execute(&statement, &values).await?;
         }

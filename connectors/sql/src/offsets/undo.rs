@@ -8,10 +8,10 @@ use oncesink_engine::tables::target_tables;
 use oncesink_engine::{Failure, Origin};
 
 use super::events::write_moves;
-use super::managed::Alters;
-use super::operator::{PATIENCE, reset_within};
+use super::managed::DdlTransaction;
+use super::operator::{LOCK_TIMEOUT, reset_within};
 use super::statement::verbatim;
-use super::{SqlStore, SqlTransaction, Value};
+use super::{QueryParameter, SqlStore, SqlTransaction};
 
 /// The kind of the event that records a deletion.
 pub(crate) const ROWS_DELETED: &str = "rows_deleted";
@@ -37,7 +37,7 @@ pub trait TracesRows {
 
 /// The rows to delete along with a reset.
 #[derive(Clone, Copy, Debug)]
-pub struct Deletion<'a> {
+pub struct RowDeletion<'a> {
     /// The tables of the topic, in the order in which they are written.
     pub tables: &'a [TracedTable],
     /// Continues even if rows without a stored offset may be written a second time.
@@ -51,12 +51,12 @@ pub type RowCounts = Vec<(String, u64)>;
 ///
 /// # Errors
 /// Refuses if the rows cannot be identified. Nothing is changed after any error but a failed commit.
-pub async fn reset_and_delete<S: SqlStore<Transaction: Alters>>(
+pub async fn reset_and_delete<S: SqlStore<Transaction: DdlTransaction>>(
     store: &S,
     reset: &Reset<'_>,
-    deletion: Deletion<'_>,
+    deletion: RowDeletion<'_>,
 ) -> Result<(Vec<Moved>, RowCounts), CommandError> {
-    let mut transaction = store.patient(PATIENCE).await?;
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
     let ranges = checked_ranges(&mut transaction, &moves, deletion).await?;
     let mut counts = Vec::new();
@@ -79,13 +79,13 @@ pub async fn reset_and_delete<S: SqlStore<Transaction: Alters>>(
 ///
 /// # Errors
 /// Refuses if the rows cannot be identified.
-pub async fn count_rows<S: SqlStore<Transaction: Alters>>(
+pub async fn count_rows<S: SqlStore<Transaction: DdlTransaction>>(
     store: &S,
     topic: &str,
     moves: &[Moved],
-    deletion: Deletion<'_>,
+    deletion: RowDeletion<'_>,
 ) -> Result<RowCounts, CommandError> {
-    let mut transaction = store.reading().await?;
+    let mut transaction = store.begin_read().await?;
     let ranges = checked_ranges(&mut transaction, moves, deletion).await?;
     let mut counts = Vec::new();
     for table in deletion.tables {
@@ -101,9 +101,9 @@ pub async fn count_rows<S: SqlStore<Transaction: Alters>>(
 
 /// Returns each partition with the first offset to delete, after checking that the deletion is exact.
 async fn checked_ranges(
-    transaction: &mut impl Alters,
+    transaction: &mut impl DdlTransaction,
     moves: &[Moved],
-    deletion: Deletion<'_>,
+    deletion: RowDeletion<'_>,
 ) -> Result<Vec<(i32, i64)>, CommandError> {
     transaction.forbid_hidden_rows().await?;
     let mut ranges = Vec::new();
@@ -186,14 +186,18 @@ async fn exists(
     transaction: &mut impl SqlTransaction,
     table: &str,
     condition: &str,
-    values: &[Value<'_>],
+    values: &[QueryParameter<'_>],
 ) -> Result<bool, Failure> {
     let query = format!("SELECT 1 FROM {table} WHERE {condition} LIMIT 1");
     Ok(!transaction.fetch(&query, values).await?.is_empty())
 }
 
 /// Returns the condition that selects the rows of the ranges, and its values.
-fn condition<'v>(table: &TracedTable, topic: &'v str, ranges: &[(i32, i64)]) -> (String, Vec<Value<'v>>) {
+fn condition<'v>(
+    table: &TracedTable,
+    topic: &'v str,
+    ranges: &[(i32, i64)],
+) -> (String, Vec<QueryParameter<'v>>) {
     let (partition, offset) = (verbatim(&table.origin.partition), verbatim(&table.origin.offset));
     let (of_topic, values) = topic_condition(table, topic);
     let Some(lowest) = ranges.iter().map(|(_, from)| from).min() else {
@@ -206,7 +210,7 @@ fn condition<'v>(table: &TracedTable, topic: &'v str, ranges: &[(i32, i64)]) -> 
     (format!("{of_topic}{offset} >= {lowest} AND {offset} >= CASE {partition} {cases} END"), values)
 }
 
-fn topic_condition<'v>(table: &TracedTable, topic: &'v str) -> (String, Vec<Value<'v>>) {
+fn topic_condition<'v>(table: &TracedTable, topic: &'v str) -> (String, Vec<QueryParameter<'v>>) {
     match &table.origin.topic {
         Some(column) => (format!("{} = $1 AND ", verbatim(column)), vec![topic.into()]),
         None => (String::new(), Vec::new()),

@@ -7,9 +7,9 @@ use oncesink_engine::relay::{Event, OutboxKeys};
 use oncesink_engine::{Class, CommitFailure, Failure, Sink, SinkError, Statements};
 
 use super::published::list;
-use super::tables::Tables;
+use super::tables::RelayTableNames;
 use super::{OutboxStore, Published, dialect};
-use crate::offsets::Row;
+use crate::offsets::ResultRow;
 
 /// The maximum number of events in one statement.
 const CHUNK: usize = 500;
@@ -28,9 +28,9 @@ pub struct DeadEvent {
     pub event: Event,
 }
 
-async fn begin<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<(S::Tx, Tables), Failure> {
+async fn begin<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<(S::Tx, RelayTableNames), Failure> {
     let tx = store.begin(store.connect().await?, Statements::Known).await?;
-    let tables = Tables::new::<S>(&S::names(&tx), keys);
+    let tables = RelayTableNames::new::<S>(&S::names(&tx), keys);
     Ok((tx, tables))
 }
 
@@ -43,12 +43,12 @@ pub async fn all<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec<Dea
         tables.dead,
         (dialect::<S>().text)(&keys.relay)
     );
-    let rows = S::ask(&mut tx, &query).await?;
+    let rows = S::query(&mut tx, &query).await?;
     store.rollback(tx).await;
     rows.iter().map(dead_event).collect()
 }
 
-fn dead_event(row: &Row) -> Result<DeadEvent, Failure> {
+fn dead_event(row: &ResultRow) -> Result<DeadEvent, Failure> {
     let event = Event {
         position: row.int(3)?,
         id: row.text(4)?,
@@ -68,7 +68,7 @@ pub async fn payload<S: OutboxStore>(
     row: i64,
 ) -> Result<Option<Vec<u8>>, Failure> {
     let (mut tx, tables) = begin(store, keys).await?;
-    let found = S::ask(&mut tx, &format!("SELECT payload FROM {} WHERE id = {row}", tables.dead)).await?;
+    let found = S::query(&mut tx, &format!("SELECT payload FROM {} WHERE id = {row}", tables.dead)).await?;
     store.rollback(tx).await;
     let gone = || Failure::new(Class::Transient, "the dead event has just been replayed or deleted");
     found.first().ok_or_else(gone)?.maybe_bytes(0)
@@ -107,10 +107,10 @@ async fn move_back<S: OutboxStore>(
     tx: &mut S::Tx,
     rows: &[i64],
 ) -> Result<usize, Failure> {
-    let Published { relay, tables: Tables { dead, relays, .. }, table, .. } = outbox;
+    let Published { relay, tables: RelayTableNames { dead, relays, .. }, table, .. } = outbox;
     // A second replay waits here, and then finds that the rows are gone.
     let lock = format!("SELECT 1 FROM {relays} WHERE relay = {relay} FOR UPDATE");
-    if S::ask(tx, &lock).await?.is_empty() {
+    if S::query(tx, &lock).await?.is_empty() {
         return Err(Failure::fatal(format!("the relay has no row in {relays}; start it once first")));
     }
     let (columns, values): (Vec<&str>, Vec<&str>) =
@@ -122,7 +122,7 @@ async fn move_back<S: OutboxStore>(
         let statements = format!(
             "SELECT id {chosen}; INSERT INTO {name} ({columns}) SELECT {values} {chosen} ORDER BY position, id; DELETE {chosen}"
         );
-        moved += S::ask(tx, &statements).await?.len();
+        moved += S::query(tx, &statements).await?.len();
     }
     Ok(moved)
 }

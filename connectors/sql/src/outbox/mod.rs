@@ -2,9 +2,9 @@
 //! catalog and runs the statements whose plans and locks matter. The rest is shared.
 
 pub mod dead_events;
-mod fit;
 mod published;
 mod tables;
+mod validation;
 
 use std::sync::Arc;
 
@@ -13,14 +13,14 @@ use oncesink_engine::Failure;
 use oncesink_engine::relay::{Entry, Page};
 use oncesink_engine::store::Store;
 
-pub use self::fit::Table;
 pub use self::published::Published;
 pub use self::tables::{migrate, migration_text};
-use crate::offsets::{Names, Row, SqlStore};
+pub use self::validation::OutboxTable;
+use crate::offsets::{OwnTableNames, ResultRow, SqlStore};
 
 /// A column of an outbox table, as read from the catalog.
 #[derive(Clone, Debug)]
-pub struct Column {
+pub struct OutboxColumn {
     /// The name of the column.
     pub name: String,
     /// An expression for the column's value as UTF-8 text.
@@ -40,20 +40,20 @@ pub struct Column {
     /// The name of an index that finds single rows by this column.
     pub index: Option<String>,
     /// The reason why a relay cannot use the column, with the fix.
-    pub flaw: Option<String>,
+    pub problem: Option<String>,
 }
 
 /// What the catalog says about a table that is to serve as an outbox.
 #[derive(Clone, Debug)]
-pub struct Described {
+pub struct OutboxDescription {
     /// The columns, which are empty if the table does not exist.
-    pub columns: Vec<Column>,
+    pub columns: Vec<OutboxColumn>,
     /// The reason why the table cannot be an outbox, with the fix.
-    pub flaw: Option<String>,
+    pub problem: Option<String>,
     /// The name of a table that has a foreign key to this one.
     pub referrer: Option<String>,
     /// The reason why the relay cannot see which transactions are writing to the table, with the fix.
-    pub blind: Option<String>,
+    pub hidden_writers: Option<String>,
     /// Whether the table is partitioned. Every unique index must then contain the partition key.
     pub is_partitioned: bool,
 }
@@ -79,7 +79,7 @@ pub struct TriggerCopy {
 
 /// The database-specific SQL for creating and preparing an outbox.
 #[derive(Debug)]
-pub struct Words {
+pub struct OutboxTemplates {
     /// The value of `kind` in the relay's source.
     pub kind: &'static str,
     /// The templates that create the relays table, the dead events table and the outbox, in that order.
@@ -99,43 +99,44 @@ pub struct Words {
 #[async_trait]
 pub trait OutboxStore: Store + SqlStore {
     /// The database-specific SQL for an outbox.
-    const WORDS: Words;
+    const TEMPLATES: OutboxTemplates;
 
     /// Returns the names of oncesink's tables.
-    fn names(tx: &Self::Tx) -> Arc<Names>;
+    fn names(tx: &Self::Tx) -> Arc<OwnTableNames>;
 
     /// Runs SQL verbatim and returns its rows.
-    async fn ask(tx: &mut Self::Tx, sql: &str) -> Result<Vec<Row>, Failure>;
+    async fn query(tx: &mut Self::Tx, sql: &str) -> Result<Vec<ResultRow>, Failure>;
 
     /// Returns the current account in the form that GRANT expects.
     async fn account(tx: &mut Self::Tx) -> Result<String, Failure>;
 
     /// Reads the description of a table from the catalog.
-    async fn describe(tx: &mut Self::Tx, schema: &str, table: &str) -> Result<Described, Failure>;
+    async fn describe(tx: &mut Self::Tx, schema: &str, table: &str) -> Result<OutboxDescription, Failure>;
 
     /// Returns a cheap query whose result changes whenever a column of the table is added, dropped or
     /// altered.
     fn definition(schema: &str, table: &str) -> String;
 
     /// Returns how many rows any session has deleted from the table, if the database counts them.
-    async fn deleted_rows(tx: &mut Self::Tx, table: &Table) -> Result<Option<i64>, Failure>;
+    async fn deleted_rows(tx: &mut Self::Tx, table: &OutboxTable) -> Result<Option<i64>, Failure>;
 
     /// Returns the statements that create the copy and the trigger that fills it.
     fn copy_statements(copy: &TriggerCopy) -> String;
 
-    /// Fills a page with the result of [`Table::look`], and stops reading when the page is full.
-    async fn read(tx: &mut Self::Tx, table: &Table, floor: i64, page: &mut Page) -> Result<(), Failure>;
+    /// Fills a page with the result of [`OutboxTable::poll_query`], and stops reading when the page is full.
+    async fn read(tx: &mut Self::Tx, table: &OutboxTable, floor: i64, page: &mut Page)
+    -> Result<(), Failure>;
 
     /// Deletes the rows that match both the position and the id of an entry, without waiting for locks on
     /// other rows. Returns the number of deleted rows.
-    async fn delete(tx: &mut Self::Tx, table: &Table, entries: &[Entry<'_>]) -> Result<u64, Failure>;
+    async fn delete(tx: &mut Self::Tx, table: &OutboxTable, entries: &[Entry<'_>]) -> Result<u64, Failure>;
 
     /// See [`oncesink_engine::relay::Outbox::writers`].
-    async fn writers(tx: &mut Self::Tx, table: &Table) -> Result<Option<Vec<String>>, Failure>;
+    async fn writers(tx: &mut Self::Tx, table: &OutboxTable) -> Result<Option<Vec<String>>, Failure>;
 }
 
 /// Returns a failure that an operator must fix in the database. The relay retries until then.
-fn unfit(message: String) -> Failure {
+fn setup_failure(message: String) -> Failure {
     Failure::new(oncesink_engine::Class::SickObject, message)
 }
 

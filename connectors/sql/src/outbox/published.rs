@@ -9,39 +9,40 @@ use oncesink_engine::relay::{Backlog, Entry, Ledger, Outbox, OutboxKeys, OwnDele
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
 use uuid::Uuid;
 
-use super::tables::{RELAYS, Tables};
-use super::{OutboxStore, Table, dialect, unfit};
-use crate::offsets::Cell;
+use super::tables::{RELAYS, RelayTableNames};
+use super::{OutboxStore, OutboxTable, dialect, setup_failure};
+use crate::offsets::ResultValue;
 
 /// The prefixes of column names with which other relays commonly mark published rows.
-const MARKS: [&str; 7] = ["published", "processed", "sent", "dispatched", "delivered", "status", "state"];
+const MARKER_COLUMN_PREFIXES: [&str; 7] =
+    ["published", "processed", "sent", "dispatched", "delivered", "status", "state"];
 /// The values of a marker column, other than NULL, that mean that a row is not yet published.
-const UNMARKED: &str = "'', '0', '00', 'false', 'n', 'no', 'new', 'pending'";
+const UNPUBLISHED_MARKERS: &str = "'', '0', '00', 'false', 'n', 'no', 'new', 'pending'";
 
 /// An outbox table in the database `S`. As a sink of the relay's ledger, it deletes the published events.
 pub struct Published<S> {
     /// The name of the relay, as a SQL literal.
     pub(super) relay: String,
-    pub(super) tables: Tables,
-    pub(super) table: Table,
+    pub(super) tables: RelayTableNames,
+    pub(super) table: OutboxTable,
     /// The definition of the table from which the expressions in `table` were made.
-    definition: Vec<Vec<Cell>>,
+    definition: Vec<Vec<ResultValue>>,
     own_deletes: OwnDeletes,
     /// Rows that other programs deleted before the relay's first start.
     deleted_before: i64,
     source: Option<Uuid>,
-    blind: Option<String>,
+    hidden_writers: Option<String>,
     store: PhantomData<fn() -> S>,
 }
 
 #[async_trait]
 impl<S: OutboxStore> Sink<S> for Published<S> {
-    const KIND: &'static str = S::WORDS.kind;
+    const KIND: &'static str = S::TEMPLATES.kind;
     const STATEMENTS: Statements = Statements::Known;
     type Config = OutboxKeys;
 
     async fn open(keys: OutboxKeys, _: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
-        let tables = Tables::new::<S>(&S::names(tx), &keys);
+        let tables = RelayTableNames::new::<S>(&S::names(tx), &keys);
         tables.probe::<S>(tx).await?;
         let [schema, name] = &tables.place;
         let definition = Self::definition(tx, &tables).await?;
@@ -51,10 +52,13 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
                 "a foreign key of {child} refers to {}, whose rows the relay deletes: drop that foreign key",
                 tables.shown()
             );
-            return Err(unfit(why).into());
+            return Err(setup_failure(why).into());
         }
-        let table =
-            found.flaw.clone().map_or_else(|| Table::of::<S>(&keys, &tables, &found), Err).map_err(unfit)?;
+        let table = found
+            .problem
+            .clone()
+            .map_or_else(|| OutboxTable::validate::<S>(&keys, &tables, &found), Err)
+            .map_err(setup_failure)?;
         let relay = Self::literal(&keys.relay);
         let mut opened = Self {
             relay,
@@ -64,10 +68,10 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
             own_deletes: keys.own_deletes.clone(),
             deleted_before: 0,
             source: None,
-            blind: found.blind,
+            hidden_writers: found.hidden_writers,
             store: PhantomData,
         };
-        opened.source = opened.enlisted(tx, &keys.relay).await?;
+        opened.source = opened.registered_source(tx, &keys.relay).await?;
         if opened.source.is_none() {
             opened.refuse_taken(tx).await?;
             opened.refuse_marked(tx).await?;
@@ -105,19 +109,19 @@ impl<S: OutboxStore> Published<S> {
     #[doc(hidden)]
     pub async fn count_events(store: &S, keys: &OutboxKeys) -> Result<Backlog, Failure> {
         let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-        let tables = Tables::new::<S>(&S::names(&tx), keys);
+        let tables = RelayTableNames::new::<S>(&S::names(&tx), keys);
         let [schema, name] = &tables.place;
         let definition = Self::definition(&mut tx, &tables).await?;
         let found = S::describe(&mut tx, schema, name).await?;
         let outbox = Self {
             relay: Self::literal(&keys.relay),
-            table: Table::of::<S>(keys, &tables, &found).map_err(unfit)?,
+            table: OutboxTable::validate::<S>(keys, &tables, &found).map_err(setup_failure)?,
             tables,
             definition,
             own_deletes: OwnDeletes::default(),
             deleted_before: 0,
             source: None,
-            blind: None,
+            hidden_writers: None,
             store: PhantomData,
         };
         let backlog = outbox.backlog(&mut tx).await;
@@ -131,10 +135,10 @@ impl<S: OutboxStore> Published<S> {
 
     /// Reads the definition of the outbox table. The first statement locks the table, so the definition holds
     /// until the transaction ends.
-    async fn definition(tx: &mut S::Tx, tables: &Tables) -> Result<Vec<Vec<Cell>>, Failure> {
+    async fn definition(tx: &mut S::Tx, tables: &RelayTableNames) -> Result<Vec<Vec<ResultValue>>, Failure> {
         let [schema, name] = &tables.place;
         let query = format!("SELECT 1 FROM {} WHERE 1 = 0; {}", tables.outbox, S::definition(schema, name));
-        Ok(S::ask(tx, &query).await?.into_iter().map(|row| row.0).collect())
+        Ok(S::query(tx, &query).await?.into_iter().map(|row| row.0).collect())
     }
 
     /// Fails if the table was altered since it was opened: the old expressions would misread its rows. The
@@ -147,7 +151,7 @@ impl<S: OutboxStore> Published<S> {
         Err(Failure::new(Class::StaleCatalog, message))
     }
 
-    fn enlisting(&self) -> String {
+    fn register_statement(&self) -> String {
         let (relays, relay, outbox) = (&self.tables.relays, &self.relay, Self::literal(&self.tables.shown()));
         format!(
             "INSERT INTO {relays} (relay, outbox, source) VALUES ({relay}, {outbox}, '{}')",
@@ -157,14 +161,14 @@ impl<S: OutboxStore> Published<S> {
 
     /// Returns the source id of the relay if it is registered. Fails if the outbox belongs to another relay,
     /// because both would publish its events, or if this relay belongs to another outbox.
-    async fn enlisted(&self, tx: &mut S::Tx, name: &str) -> Result<Option<Uuid>, Failure> {
-        let (Self { relay, tables: Tables { relays, .. }, .. }, shown) = (self, self.tables.shown());
+    async fn registered_source(&self, tx: &mut S::Tx, name: &str) -> Result<Option<Uuid>, Failure> {
+        let (Self { relay, tables: RelayTableNames { relays, .. }, .. }, shown) = (self, self.tables.shown());
         let outbox = Self::literal(&shown);
-        let question =
+        let query =
             format!("SELECT relay, outbox, source FROM {relays} WHERE relay = {relay} OR outbox = {outbox}");
-        let Some(row) = S::ask(tx, &question).await?.pop() else { return Ok(None) };
+        let Some(row) = S::query(tx, &query).await?.pop() else { return Ok(None) };
         match (row.text(0)?, row.text(1)?) {
-            (other, _) if other != name => Err(self.taken(&other, relays)),
+            (other, _) if other != name => Err(self.outbox_in_use(&other, relays)),
             (_, other) if other != shown => Err(Failure::fatal(format!(
                 "relay {name} already belongs to the outbox {other}; a different outbox needs a relay with \
                  a different name. If that table was renamed, run: UPDATE {relays} SET outbox = {outbox} \
@@ -182,17 +186,17 @@ impl<S: OutboxStore> Published<S> {
             Self::literal(&S::names(tx).schema)
         );
         let outbox = Self::literal(&self.tables.shown());
-        for schema in S::ask(tx, &schemas).await? {
+        for schema in S::query(tx, &schemas).await? {
             let relays = dialect::<S>().qualified(&schema.text(0)?, RELAYS);
-            let found = S::ask(tx, &format!("SELECT relay FROM {relays} WHERE outbox = {outbox}")).await;
+            let found = S::query(tx, &format!("SELECT relay FROM {relays} WHERE outbox = {outbox}")).await;
             if let Some(row) = found.map_err(|failure| failure.context("looking for other relays"))?.pop() {
-                return Err(self.taken(&row.text(0)?, &relays));
+                return Err(self.outbox_in_use(&row.text(0)?, &relays));
             }
         }
         Ok(())
     }
 
-    fn taken(&self, other: &str, relays: &str) -> Failure {
+    fn outbox_in_use(&self, other: &str, relays: &str) -> Failure {
         let shown = self.tables.shown();
         Failure::fatal(format!(
             "{shown} is the outbox of relay {other}, and two relays would publish its events twice. To \
@@ -207,19 +211,22 @@ impl<S: OutboxStore> Published<S> {
     /// statement.
     async fn refuse_marked(&self, tx: &mut S::Tx) -> Result<(), Failure> {
         let is_mark = |name: &str| {
-            MARKS.iter().any(|mark| name.to_lowercase().trim_start_matches("is_").starts_with(mark))
+            MARKER_COLUMN_PREFIXES
+                .iter()
+                .any(|mark| name.to_lowercase().trim_start_matches("is_").starts_with(mark))
         };
         for column in self.table.others.iter().filter(|column| is_mark(&column.name)) {
             let (table, value) = (&self.table.name, &column.text);
-            let marked = format!("SELECT 1 FROM {table} WHERE lower({value}) NOT IN ({UNMARKED}) LIMIT 1");
-            if !S::ask(tx, &marked).await?.is_empty() {
-                return Err(unfit(format!(
+            let marked =
+                format!("SELECT 1 FROM {table} WHERE lower({value}) NOT IN ({UNPUBLISHED_MARKERS}) LIMIT 1");
+            if !S::query(tx, &marked).await?.is_empty() {
+                return Err(setup_failure(format!(
                     "{} has rows that {:?} seems to mark as published, but a relay publishes every row. \
                      Delete the rows that are already published. If all remaining rows should be published \
                      regardless of that column, confirm it with: {};",
                     self.tables.shown(),
                     column.name,
-                    self.enlisting()
+                    self.register_statement()
                 )));
             }
         }
@@ -228,12 +235,12 @@ impl<S: OutboxStore> Published<S> {
 
     async fn apply(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
         self.own_deletes.add(entries.len());
-        self.keep_dead(tx, entries).await?;
+        self.store_dead_events(tx, entries).await?;
         // It is normal to delete fewer rows if the ledger is read again, or if a failover has lost rows.
         if S::delete(tx, &self.table, entries).await? < entries.len() as u64
             && !self.present(tx, entries).await?.is_empty()
         {
-            return Err(unfit(format!(
+            return Err(setup_failure(format!(
                 "rows of {} remain after they are deleted, and would be published again; remove the \
                  trigger, rule or policy that keeps them",
                 self.tables.shown()
@@ -246,12 +253,12 @@ impl<S: OutboxStore> Published<S> {
     async fn present(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<Vec<i64>, Failure> {
         // The callers conclude from the result that a row is gone, or copy its values.
         self.require_unaltered(tx).await?;
-        let Table { name, position, id, .. } = &self.table;
+        let OutboxTable { name, position, id, .. } = &self.table;
         let named: HashSet<(i64, &str)> = entries.iter().map(|entry| (entry.position, &*entry.id)).collect();
         let positions = list(entries.iter().map(|entry| entry.position));
         let mut present = Vec::new();
         for row in
-            S::ask(tx, &format!("SELECT {position}, {id} FROM {name} WHERE {position} IN ({positions})"))
+            S::query(tx, &format!("SELECT {position}, {id} FROM {name} WHERE {position} IN ({positions})"))
                 .await?
         {
             if named.contains(&(row.int(0)?, &row.text(1)?)) {
@@ -261,11 +268,11 @@ impl<S: OutboxStore> Published<S> {
         Ok(present)
     }
 
-    async fn keep_dead(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
+    async fn store_dead_events(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
         let Self {
             relay,
-            tables: Tables { dead, relays, .. },
-            table: Table { name, position, fields, .. },
+            tables: RelayTableNames { dead, relays, .. },
+            table: OutboxTable { name, position, fields, .. },
             ..
         } = self;
         let mut entries: Vec<Entry<'_>> =
@@ -279,13 +286,13 @@ impl<S: OutboxStore> Published<S> {
                  SELECT {relay}, {reason}, {fields} FROM {name} WHERE {position} IN ({positions});
                  UPDATE {relays} SET stopped_at = NULL, skip_reason = NULL WHERE relay = {relay} AND stopped_at IN ({positions})"
             );
-            S::ask(tx, &keep).await?;
+            S::query(tx, &keep).await?;
         }
         Ok(())
     }
 
-    async fn number(tx: &mut S::Tx, question: &str) -> Result<Option<i64>, Failure> {
-        S::ask(tx, question).await?.pop().map_or(Ok(None), |row| row.maybe_int(0))
+    async fn number(tx: &mut S::Tx, query: &str) -> Result<Option<i64>, Failure> {
+        S::query(tx, query).await?.pop().map_or(Ok(None), |row| row.maybe_int(0))
     }
 }
 
@@ -315,11 +322,13 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
             self.deleted_before
         );
         let remarks = [(!others.is_empty()).then_some(lost), (self.deleted_before > 0).then_some(deleted)];
-        remarks.into_iter().flatten().chain(self.blind.clone()).collect()
+        remarks.into_iter().flatten().chain(self.hidden_writers.clone()).collect()
     }
 
     async fn enlist(&self, tx: &mut S::Tx) -> Result<(), Failure> {
-        S::ask(tx, &format!("{} {}", self.enlisting(), (dialect::<S>().or_keep)("relay"))).await.map(drop)
+        S::query(tx, &format!("{} {}", self.register_statement(), (dialect::<S>().on_conflict_keep)("relay")))
+            .await
+            .map(drop)
     }
 
     async fn applied(
@@ -328,20 +337,20 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
         group: &str,
         ledger: &TopicPartition,
     ) -> Result<Option<i64>, Failure> {
-        let Self { relay, tables: Tables { offsets, relays, .. }, .. } = self;
+        let Self { relay, tables: RelayTableNames { offsets, relays, .. }, .. } = self;
         let (group, topic, partition) =
             (Self::literal(group), Self::literal(&ledger.topic), ledger.partition);
-        let question = format!(
+        let query = format!(
             "SELECT (SELECT last_offset FROM {offsets} WHERE consumer_group = {group} AND topic = {topic} AND partition_id = {partition})
              FROM {relays} WHERE relay = {relay}"
         );
         let gone = || {
-            unfit(format!(
+            setup_failure(format!(
                 "its row in {relays} is gone, so another relay may have taken over the outbox; restore the \
                  row"
             ))
         };
-        S::ask(tx, &question).await?.pop().ok_or_else(gone)?.maybe_int(0)
+        S::query(tx, &query).await?.pop().ok_or_else(gone)?.maybe_int(0)
     }
 
     async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut Page) -> Result<(), Failure> {
@@ -350,7 +359,7 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
     }
 
     async fn writers(&self, tx: &mut S::Tx) -> Result<Option<Vec<String>>, Failure> {
-        if self.blind.is_some() { Ok(None) } else { S::writers(tx, &self.table).await }
+        if self.hidden_writers.is_some() { Ok(None) } else { S::writers(tx, &self.table).await }
     }
 
     async fn deleted_rows(&self, tx: &mut S::Tx) -> Result<Option<i64>, Failure> {
@@ -359,36 +368,46 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
 
     async fn backlog(&self, tx: &mut S::Tx) -> Result<Backlog, Failure> {
         self.require_unaltered(tx).await?;
-        let Self { relay, tables: Tables { dead, .. }, table: Table { name, position, age, .. }, .. } = self;
-        let question = format!(
+        let Self {
+            relay,
+            tables: RelayTableNames { dead, .. },
+            table: OutboxTable { name, position, age, .. },
+            ..
+        } = self;
+        let query = format!(
             "SELECT b.n, b.low, b.high, (SELECT {} FROM {name} WHERE {position} = b.low LIMIT 1), (SELECT count(*) FROM {dead} WHERE relay = {relay})
              FROM (SELECT count(*) AS n, min({position}) AS low, max({position}) AS high FROM {name}) AS b",
             age.as_deref().unwrap_or("NULL")
         );
-        let row = S::ask(tx, &question)
+        let row = S::query(tx, &query)
             .await?
             .pop()
-            .ok_or_else(|| unfit("counting the outbox returned no row".to_owned()))?;
+            .ok_or_else(|| setup_failure("counting the outbox returned no row".to_owned()))?;
         let positions = row.maybe_int(1)?.zip(row.maybe_int(2)?);
         Ok(Backlog { events: row.int(0)?, positions, age_ms: row.maybe_int(3)?, dead: row.int(4)? })
     }
 
     async fn stop_at(&self, tx: &mut S::Tx, position: i64) -> Result<Option<String>, Failure> {
-        let Self { relay, tables: Tables { relays, .. }, .. } = self;
-        let question = format!(
+        let Self { relay, tables: RelayTableNames { relays, .. }, .. } = self;
+        let query = format!(
             "UPDATE {relays} SET stopped_at = {position}, skip_reason = NULL WHERE relay = {relay} AND (stopped_at IS NULL OR stopped_at <> {position});
              SELECT skip_reason FROM {relays} WHERE relay = {relay}"
         );
-        S::ask(tx, &question).await?.pop().map_or(Ok(None), |row| row.maybe_text(0))
+        S::query(tx, &query).await?.pop().map_or(Ok(None), |row| row.maybe_text(0))
     }
 
     async fn skip(&self, tx: &mut S::Tx, at: i64, reason: &str) -> Result<Option<i64>, Failure> {
-        let Self { relay, tables: Tables { relays, .. }, table: Table { name, position, .. }, .. } = self;
-        let question = format!(
+        let Self {
+            relay,
+            tables: RelayTableNames { relays, .. },
+            table: OutboxTable { name, position, .. },
+            ..
+        } = self;
+        let query = format!(
             "UPDATE {relays} SET skip_reason = {} WHERE relay = {relay} AND stopped_at = {at};
              SELECT r.stopped_at FROM {relays} AS r JOIN {name} AS o ON o.{position} = r.stopped_at WHERE r.relay = {relay}",
             Self::literal(reason)
         );
-        Self::number(tx, &question).await
+        Self::number(tx, &query).await
     }
 }

@@ -3,16 +3,16 @@
 use oncesink_engine::relay::{OUTBOX, OutboxKeys};
 use oncesink_engine::{Failure, Statements};
 
-use super::{OutboxStore, dialect, unfit};
+use super::{OutboxStore, dialect, setup_failure};
 use crate::bookkeeping;
-use crate::offsets::Names;
-use crate::offsets::extra::Extra;
+use crate::offsets::OwnTableNames;
+use crate::offsets::optional_table::OptionalTable;
 
 pub(super) const RELAYS: &str = "oncesink_relays";
 const DEAD_EVENTS: &str = "oncesink_dead_events";
 
 /// The names of the tables that a relay uses.
-pub(super) struct Tables {
+pub(super) struct RelayTableNames {
     /// The schema and the unqualified name of the outbox.
     pub(super) place: [String; 2],
     /// The name of the outbox. It and the following names are qualified and quoted.
@@ -22,8 +22,8 @@ pub(super) struct Tables {
     pub(super) offsets: String,
 }
 
-impl Tables {
-    pub(super) fn new<S: OutboxStore>(names: &Names, keys: &OutboxKeys) -> Self {
+impl RelayTableNames {
+    pub(super) fn new<S: OutboxStore>(names: &OwnTableNames, keys: &OutboxKeys) -> Self {
         let (schema, table) = keys.table.split_once('.').unwrap_or((&names.schema, &keys.table));
         let [relays, dead] =
             [RELAYS, DEAD_EVENTS].map(|table| dialect::<S>().qualified(&names.schema, table));
@@ -61,9 +61,9 @@ impl Tables {
             (None, format!("DELETE FROM {outbox} WHERE 1 = 0")),
         ];
         for (ours, probe) in probes {
-            let Err(failure) = S::ask(tx, &probe).await else { continue };
+            let Err(failure) = S::query(tx, &probe).await else { continue };
             let ours = ours.or((self.shown() == names.shown(OUTBOX)).then_some(OUTBOX));
-            return Err(unfit(match (failure.sql_state.as_deref(), ours) {
+            return Err(setup_failure(match (failure.sql_state.as_deref(), ours) {
                 (Some("42P01" | "42S02"), Some(table)) => bookkeeping::no_table(&names.shown(table)),
                 (Some("42P01" | "42S02"), None) => {
                     format!("{}: no such table; check the option outbox", self.shown())
@@ -82,16 +82,16 @@ impl Tables {
 
 /// Returns the tables that `migrate` creates. An outbox with a custom name belongs to the application and is
 /// left out, so that a typo does not create an empty outbox.
-fn extras<S: OutboxStore>(keys: &OutboxKeys) -> Vec<Extra> {
-    let all = [RELAYS, DEAD_EVENTS, OUTBOX].into_iter().zip(S::WORDS.templates);
+fn optional_tables<S: OutboxStore>(keys: &OutboxKeys) -> Vec<OptionalTable> {
+    let all = [RELAYS, DEAD_EVENTS, OUTBOX].into_iter().zip(S::TEMPLATES.templates);
     let ours = all.filter(|(table, _)| *table != OUTBOX || keys.table == OUTBOX);
-    ours.map(|(table, template)| Extra { table, template }).collect()
+    ours.map(|(table, template)| OptionalTable { table, template }).collect()
 }
 
 /// Creates the missing tables of a relay, and returns one line for each.
 pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {
     let mut done = Vec::new();
-    for extra in extras::<S>(keys) {
+    for extra in optional_tables::<S>(keys) {
         done.extend(extra.make(store).await?);
     }
     Ok(done)
@@ -101,6 +101,6 @@ pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec
 pub async fn migration_text<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<String, Failure> {
     let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
     let (account, names) = (S::account(&mut tx).await?, S::names(&tx));
-    let texts = extras::<S>(keys).into_iter().map(|extra| extra.text(&dialect::<S>(), &names));
-    Ok(texts.chain(Tables::new::<S>(&names, keys).grants(&account)).collect::<Vec<_>>().join("\n"))
+    let texts = optional_tables::<S>(keys).into_iter().map(|extra| extra.text(&dialect::<S>(), &names));
+    Ok(texts.chain(RelayTableNames::new::<S>(&names, keys).grants(&account)).collect::<Vec<_>>().join("\n"))
 }

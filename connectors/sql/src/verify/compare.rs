@@ -6,16 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
-use super::doubts::{Coverage, Different, Doubt, Extra};
-use super::report::{Counts, Example, Kind, Limit};
-use super::sources::Source;
+use super::doubts::{ExplainableColumns, ExplainableDifferences, ExplainableExtraRows, MismatchDoubt};
+use super::report::{MismatchCounts, MismatchExample, MismatchKind, VerificationGap};
+use super::sources::SourceTopic;
 
 /// The number of characters of a value that an example shows.
 const SHOWN_MAX: usize = 200;
 
 /// The table that a row comes from.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Side {
+pub(super) enum RowOrigin {
     /// The scratch table.
     Expected = 0,
     /// The scratch table into which the partitions were replayed in reverse order.
@@ -26,7 +26,7 @@ pub(super) enum Side {
 
 /// How the values of a column are compared.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Rule {
+pub(super) enum ColumnMatchRule {
     Exact,
     /// An expected NULL means that no record had a value, so the database has chosen one.
     NullIsFilled,
@@ -38,7 +38,7 @@ pub(super) enum Rule {
     },
 }
 
-impl Rule {
+impl ColumnMatchRule {
     fn matches(self, expected: Option<&[u8]>, found: Option<&[u8]>) -> bool {
         expected == found
             || match self {
@@ -68,24 +68,24 @@ pub(super) fn number<N: FromStr>(text: Option<&[u8]>) -> Option<N> {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Column {
+pub(super) struct ComparedColumn {
     /// The position of the column in the table.
     pub(super) index: usize,
     pub(super) name: String,
-    pub(super) rule: Rule,
+    pub(super) rule: ColumnMatchRule,
 }
 
 /// What a row of the comparison contains after its side and its record.
 #[derive(Debug, Default)]
-pub(super) struct Layout {
+pub(super) struct ComparisonLayout {
     /// The columns that are compared.
-    pub(super) columns: Vec<Column>,
+    pub(super) columns: Vec<ComparedColumn>,
     /// The number of leading columns by which rows are grouped.
     pub(super) identity: usize,
     /// Whether the grouping columns are a key. If not, they are the content of the row.
     pub(super) has_key: bool,
     /// Further columns that help to find a stored row of a table without such a key.
-    pub(super) labels: Vec<Column>,
+    pub(super) labels: Vec<ComparedColumn>,
     /// The positions in the table of the columns that store the topic, the partition and the offset.
     pub(super) record_columns: [Option<usize>; 3],
     /// Whether to ignore rows that no record touches, because they belong to another writer.
@@ -93,39 +93,44 @@ pub(super) struct Layout {
     pub(super) has_deletes: bool,
 }
 
-type Values = Vec<Option<Vec<u8>>>;
+type RowValues = Vec<Option<Vec<u8>>>;
 
 /// A set of rows that have the same values.
 #[derive(Debug)]
-struct Copies {
+struct IdenticalRows {
     count: u64,
     /// The topic number, the partition and the offset of the record that wrote one of them.
     record: Option<(usize, i32, i64)>,
-    labels: Values,
+    labels: RowValues,
 }
 
-type Rows = BTreeMap<Values, Copies>;
-type Row<'r> = (&'r Values, &'r Copies);
+type DistinctRows = BTreeMap<RowValues, IdenticalRows>;
+type DistinctRow<'r> = (&'r RowValues, &'r IdenticalRows);
 
 /// Rows that are only expected, only found, or both with different values.
-struct Mismatch<'r> {
-    expected: Option<Row<'r>>,
-    found: Option<Row<'r>>,
+struct RowMismatch<'r> {
+    expected: Option<DistinctRow<'r>>,
+    found: Option<DistinctRow<'r>>,
     count: u64,
 }
 
-impl Layout {
+impl ComparisonLayout {
     /// Returns the positions in a row at which it does not match.
-    fn differing<'d>(&'d self, expected: &'d Values, found: &'d Values) -> impl Iterator<Item = usize> + 'd {
+    fn differing<'d>(
+        &'d self,
+        expected: &'d RowValues,
+        found: &'d RowValues,
+    ) -> impl Iterator<Item = usize> + 'd {
         (0..self.columns.len())
             .filter(|nth| !self.columns[*nth].rule.matches(expected[*nth].as_deref(), found[*nth].as_deref()))
     }
 
     /// Cancels identical rows, then rows that match by the rules, and pairs the rest as different rows.
-    fn mismatches<'r>(&self, expected: &'r Rows, found: &'r Rows) -> Vec<Mismatch<'r>> {
-        let surplus = |rows: &'r Rows, other: &Rows| -> Vec<(Row<'r>, u64)> {
-            let left =
-                |row: Row<'r>| row.1.count.saturating_sub(other.get(row.0).map_or(0, |same| same.count));
+    fn mismatches<'r>(&self, expected: &'r DistinctRows, found: &'r DistinctRows) -> Vec<RowMismatch<'r>> {
+        let surplus = |rows: &'r DistinctRows, other: &DistinctRows| -> Vec<(DistinctRow<'r>, u64)> {
+            let left = |row: DistinctRow<'r>| {
+                row.1.count.saturating_sub(other.get(row.0).map_or(0, |same| same.count))
+            };
             rows.iter().map(|row| (row, left(row))).filter(|(_, count)| *count > 0).collect()
         };
         let (mut missing, mut extra) = (surplus(expected, found), surplus(found, expected));
@@ -143,15 +148,19 @@ impl Layout {
                     let count = (*wanted).min(*left);
                     (*wanted, *left) = (*wanted - count, *left - count);
                     if !must_match {
-                        mismatches.push(Mismatch { expected: Some(*expected), found: Some(*found), count });
+                        mismatches.push(RowMismatch {
+                            expected: Some(*expected),
+                            found: Some(*found),
+                            count,
+                        });
                     }
                 }
             }
         }
         let missing =
-            missing.into_iter().map(|(row, count)| Mismatch { expected: Some(row), found: None, count });
+            missing.into_iter().map(|(row, count)| RowMismatch { expected: Some(row), found: None, count });
         let extra =
-            extra.into_iter().map(|(row, count)| Mismatch { expected: None, found: Some(row), count });
+            extra.into_iter().map(|(row, count)| RowMismatch { expected: None, found: Some(row), count });
         mismatches.extend(missing.chain(extra.filter(|_| !self.ignores_extra_rows)));
         mismatches.retain(|mismatch| mismatch.count > 0);
         mismatches
@@ -159,29 +168,29 @@ impl Layout {
 }
 
 /// The state and the result of the comparison of one table.
-pub(super) struct Comparison<'c> {
-    pub(super) layout: &'c Layout,
+pub(super) struct TableComparison<'c> {
+    pub(super) layout: &'c ComparisonLayout,
     /// All topics of the sink, by number.
-    sources: &'c [Source],
+    sources: &'c [SourceTopic],
     /// The topics that write this table.
     topics: &'c BTreeSet<String>,
-    doubts: Vec<Doubt>,
+    doubts: Vec<MismatchDoubt>,
     /// Present if the partitions were also replayed in reverse order.
-    order_doubt: Option<Doubt>,
+    order_doubt: Option<MismatchDoubt>,
     examples_max: usize,
     shows_values: bool,
-    identity: Values,
-    group: [Rows; 3],
-    pub(super) counts: Counts,
-    examples: BTreeMap<Kind, Vec<Example>>,
+    identity: RowValues,
+    group: [DistinctRows; 3],
+    pub(super) counts: MismatchCounts,
+    examples: BTreeMap<MismatchKind, Vec<MismatchExample>>,
 }
 
-impl<'c> Comparison<'c> {
+impl<'c> TableComparison<'c> {
     pub(super) fn new(
-        layout: &'c Layout,
-        sources: &'c [Source],
+        layout: &'c ComparisonLayout,
+        sources: &'c [SourceTopic],
         topics: &'c BTreeSet<String>,
-        doubts: Vec<Doubt>,
+        doubts: Vec<MismatchDoubt>,
     ) -> Self {
         Self {
             layout,
@@ -193,7 +202,7 @@ impl<'c> Comparison<'c> {
             shows_values: false,
             identity: Vec::new(),
             group: Default::default(),
-            counts: Counts::default(),
+            counts: MismatchCounts::default(),
             examples: BTreeMap::new(),
         }
     }
@@ -202,17 +211,18 @@ impl<'c> Comparison<'c> {
         Self { examples_max, shows_values, ..self }
     }
 
-    /// Announces that rows of [`Side::Reversed`] will be pushed too.
+    /// Announces that rows of [`RowOrigin::Reversed`] will be pushed too.
     pub(super) fn expect_reversed(&mut self) {
         let message = "records in several partitions write the same rows, and the order in which the sink \
                        wrote them is not recorded";
-        self.order_doubt = Some(Doubt::possible("partition_order", message.to_owned(), Coverage::ALL));
+        self.order_doubt =
+            Some(MismatchDoubt::possible("partition_order", message.to_owned(), ExplainableDifferences::ALL));
     }
 
     /// Takes the next row: its side, the three columns of its record, its values and its labels.
     pub(super) fn push(&mut self, row: &[Option<&[u8]>]) {
         let owned =
-            |cells: &[Option<&[u8]>]| -> Values { cells.iter().map(|cell| cell.map(Vec::from)).collect() };
+            |cells: &[Option<&[u8]>]| -> RowValues { cells.iter().map(|cell| cell.map(Vec::from)).collect() };
         let (values, labels) = row[4..].split_at(self.layout.columns.len());
         let identity = &values[..self.layout.identity];
         if !self.identity.iter().map(Option::as_deref).eq(identity.iter().copied()) {
@@ -220,9 +230,11 @@ impl<'c> Comparison<'c> {
             self.identity = owned(identity);
         }
         let record = || Some((number(row[1])?, number(row[2])?, number(row[3])?));
-        let side = number(row[0]).unwrap_or(Side::Stored as usize);
+        let side = number(row[0]).unwrap_or(RowOrigin::Stored as usize);
         let copies = self.group[side].entry(owned(values));
-        copies.or_insert_with(|| Copies { count: 0, record: record(), labels: owned(labels) }).count += 1;
+        copies
+            .or_insert_with(|| IdenticalRows { count: 0, record: record(), labels: owned(labels) })
+            .count += 1;
     }
 
     /// Judges the rows since the last change of identity.
@@ -249,20 +261,29 @@ impl<'c> Comparison<'c> {
     }
 
     /// Returns whether another order of the partitions could have produced the stored rows.
-    fn depends_on_order(&self, expected: &Rows, reversed: &Rows, mismatches: &[Mismatch<'_>]) -> bool {
+    fn depends_on_order(
+        &self,
+        expected: &DistinctRows,
+        reversed: &DistinctRows,
+        mismatches: &[RowMismatch<'_>],
+    ) -> bool {
         if expected.len() != reversed.len() || !self.layout.mismatches(expected, reversed).is_empty() {
             return true;
         }
-        let partitions = |rows: &Rows| -> BTreeSet<(usize, i32)> {
+        let partitions = |rows: &DistinctRows| -> BTreeSet<(usize, i32)> {
             rows.values()
                 .filter_map(|copies| copies.record)
                 .map(|(topic, number, _)| (topic, number))
                 .collect()
         };
         // A sum is the same in any order, unless a delete restarts it.
-        let is_sum =
-            |nth: usize| matches!(self.layout.columns[nth].rule, Rule::ExactSum | Rule::FloatSum { .. });
-        let is_overwrite = |mismatch: &Mismatch<'_>| {
+        let is_sum = |nth: usize| {
+            matches!(
+                self.layout.columns[nth].rule,
+                ColumnMatchRule::ExactSum | ColumnMatchRule::FloatSum { .. }
+            )
+        };
+        let is_overwrite = |mismatch: &RowMismatch<'_>| {
             let rows = mismatch.expected.zip(mismatch.found);
             rows.is_some_and(|(expected, found)| !self.layout.differing(expected.0, found.0).any(is_sum))
         };
@@ -271,34 +292,37 @@ impl<'c> Comparison<'c> {
     }
 
     /// Returns the first doubt that can explain a mismatch.
-    fn doubt_about(&self, mismatch: &Mismatch<'_>) -> Option<usize> {
-        let first =
-            |covers: &dyn Fn(&Coverage) -> bool| self.doubts.iter().position(|doubt| covers(&doubt.covers));
+    fn doubt_about(&self, mismatch: &RowMismatch<'_>) -> Option<usize> {
+        let first = |covers: &dyn Fn(&ExplainableDifferences) -> bool| {
+            self.doubts.iter().position(|doubt| covers(&doubt.covers))
+        };
         match (mismatch.expected, mismatch.found) {
             (Some((expected, _)), Some((found, _))) => {
                 let of_column = |nth: usize| {
                     let index = self.layout.columns[nth].index;
                     first(&|covers| match &covers.different {
-                        Different::None => false,
-                        Different::Columns(columns) => columns.contains(&index),
-                        Different::Nulls(columns) => columns.contains(&index) && expected[nth].is_none(),
-                        Different::All => true,
+                        ExplainableColumns::None => false,
+                        ExplainableColumns::Columns(columns) => columns.contains(&index),
+                        ExplainableColumns::Nulls(columns) => {
+                            columns.contains(&index) && expected[nth].is_none()
+                        }
+                        ExplainableColumns::All => true,
                     })
                 };
                 // `None` is the least, so one column without a doubt makes the difference certain.
                 self.layout.differing(expected, found).map(of_column).min().flatten()
             }
             (None, Some((found, _))) => first(&|covers| match covers.extra {
-                Extra::None => false,
-                Extra::OfUnavailableRecords => !self.names_available_record(found),
-                Extra::All => true,
+                ExplainableExtraRows::None => false,
+                ExplainableExtraRows::OfUnavailableRecords => !self.names_available_record(found),
+                ExplainableExtraRows::All => true,
             }),
             (_, None) => first(&|covers| covers.missing),
         }
     }
 
     /// Returns whether a stored row has a partition and an offset for which the log is complete.
-    fn names_available_record(&self, row: &Values) -> bool {
+    fn names_available_record(&self, row: &RowValues) -> bool {
         let [topic, partition, offset] = self.layout.record_columns.map(|index| {
             let nth = self.layout.columns.iter().position(|column| Some(column.index) == index)?;
             row[nth].as_deref()
@@ -306,7 +330,7 @@ impl<'c> Comparison<'c> {
         let Some((partition, offset)) = number::<i32>(partition).zip(number::<i64>(offset)) else {
             return false;
         };
-        let is_candidate = |source: &&Source| {
+        let is_candidate = |source: &&SourceTopic| {
             self.topics.contains(&source.name) && topic.is_none_or(|topic| topic == source.name.as_bytes())
         };
         let partitions = self.sources.iter().filter(is_candidate);
@@ -314,12 +338,12 @@ impl<'c> Comparison<'c> {
         partitions.map(|partition| partition.complete_from).max().is_some_and(|from| offset >= from)
     }
 
-    fn add_difference(&mut self, mismatch: &Mismatch<'_>, all_expected: &Rows) {
-        let Mismatch { expected, found, count } = *mismatch;
+    fn add_difference(&mut self, mismatch: &RowMismatch<'_>, all_expected: &DistinctRows) {
+        let RowMismatch { expected, found, count } = *mismatch;
         let (kind, total) = match (expected, found) {
-            (Some(_), Some(_)) => (Kind::Different, &mut self.counts.different),
-            (Some(_), None) => (Kind::Missing, &mut self.counts.missing),
-            (None, _) => (Kind::Extra, &mut self.counts.extra),
+            (Some(_), Some(_)) => (MismatchKind::Different, &mut self.counts.different),
+            (Some(_), None) => (MismatchKind::Missing, &mut self.counts.missing),
+            (None, _) => (MismatchKind::Extra, &mut self.counts.extra),
         };
         *total += count;
         let (layout, examples) = (self.layout, self.examples.entry(kind).or_default());
@@ -342,12 +366,12 @@ impl<'c> Comparison<'c> {
             Some((expected, found)) => layout.differing(expected.0, found.0).collect(),
             None => Vec::new(),
         };
-        let values = |row: Option<Row<'_>>| {
+        let values = |row: Option<DistinctRow<'_>>| {
             let (values, _) = row.filter(|_| self.shows_values)?;
             let shown = (0..values.len()).filter(|nth| differing.is_empty() || differing.contains(nth));
             Some(named(shown.map(|nth| (&layout.columns[nth], &values[nth]))))
         };
-        examples.push(Example {
+        examples.push(MismatchExample {
             kind,
             rows: count,
             key,
@@ -360,7 +384,7 @@ impl<'c> Comparison<'c> {
     }
 
     /// Returns the examples, and the doubts that have to be reported.
-    pub(super) fn finish(self) -> (Vec<Example>, Vec<Limit>) {
+    pub(super) fn finish(self) -> (Vec<MismatchExample>, Vec<VerificationGap>) {
         let doubts = self.doubts.into_iter().chain(self.order_doubt);
         let reported = doubts.filter(|doubt| doubt.is_always_reported || doubt.limit.rows > 0);
         (self.examples.into_values().flatten().collect(), reported.map(|doubt| doubt.limit).collect())
@@ -368,7 +392,7 @@ impl<'c> Comparison<'c> {
 }
 
 fn named<'v>(
-    cells: impl Iterator<Item = (&'v Column, &'v Option<Vec<u8>>)>,
+    cells: impl Iterator<Item = (&'v ComparedColumn, &'v Option<Vec<u8>>)>,
 ) -> BTreeMap<String, Option<String>> {
     let shown = |bytes: &[u8]| {
         let text =
@@ -387,13 +411,13 @@ mod tests {
 
     /// Compares rows that are written as `side partition key value`, where `-` is NULL. Returns the numbers
     /// of missing, extra, different and unverified rows.
-    fn compare(rule: Rule, doubt: Option<Coverage>, rows: &[&str]) -> [u64; 4] {
-        let column = |index, rule| Column { index, name: format!("c{index}"), rule };
-        let columns = vec![column(0, Rule::Exact), column(1, rule)];
-        let layout = Layout { columns, identity: 1, has_key: true, ..Layout::default() };
-        let doubts = doubt.map(|covers| Doubt::possible("test", String::new(), covers));
+    fn compare(rule: ColumnMatchRule, doubt: Option<ExplainableDifferences>, rows: &[&str]) -> [u64; 4] {
+        let column = |index, rule| ComparedColumn { index, name: format!("c{index}"), rule };
+        let columns = vec![column(0, ColumnMatchRule::Exact), column(1, rule)];
+        let layout = ComparisonLayout { columns, identity: 1, has_key: true, ..ComparisonLayout::default() };
+        let doubts = doubt.map(|covers| MismatchDoubt::possible("test", String::new(), covers));
         let topics = BTreeSet::new();
-        let mut comparison = Comparison::new(&layout, &[], &topics, Vec::from_iter(doubts));
+        let mut comparison = TableComparison::new(&layout, &[], &topics, Vec::from_iter(doubts));
         if rows.iter().any(|row| row.starts_with('1')) {
             comparison.expect_reversed();
         }
@@ -402,42 +426,53 @@ mod tests {
             comparison.push(&[cells[0], Some(b"0"), cells[1], Some(b"0"), cells[2], cells[3]]);
         }
         comparison.end_group();
-        let Counts { missing, extra, different, unverified } = comparison.counts;
+        let MismatchCounts { missing, extra, different, unverified } = comparison.counts;
         [missing, extra, different, unverified]
     }
 
     #[test]
     fn each_row_that_does_not_match_is_counted_once() {
         let rows = ["0 0 a 1", "0 0 b 1", "2 - b 1", "2 - b 1", "2 - b 1", "0 0 c -", "2 - c 1", "2 - - 1"];
-        assert_eq!(compare(Rule::Exact, None, &rows), [1, 3, 1, 0]);
-        assert_eq!(compare(Rule::NullIsFilled, None, &rows), [1, 3, 0, 0]);
+        assert_eq!(compare(ColumnMatchRule::Exact, None, &rows), [1, 3, 1, 0]);
+        assert_eq!(compare(ColumnMatchRule::NullIsFilled, None, &rows), [1, 3, 0, 0]);
     }
 
     #[test]
     fn a_doubt_covers_only_its_own_kinds_of_difference() {
         let rows = ["0 0 a 1", "2 - b 1", "0 0 c -", "2 - c 1", "0 0 d 1", "2 - d 2"];
-        let extra = Coverage { extra: Extra::All, ..Coverage::default() };
-        assert_eq!(compare(Rule::Exact, Some(extra), &rows), [1, 0, 2, 1]);
-        let nulls = Coverage { different: Different::Nulls([1].into()), ..Coverage::default() };
-        assert_eq!(compare(Rule::Exact, Some(nulls), &rows), [1, 1, 1, 1]);
-        assert_eq!(compare(Rule::Exact, Some(Coverage::ALL), &rows), [0, 0, 0, 4]);
+        let extra =
+            ExplainableDifferences { extra: ExplainableExtraRows::All, ..ExplainableDifferences::default() };
+        assert_eq!(compare(ColumnMatchRule::Exact, Some(extra), &rows), [1, 0, 2, 1]);
+        let nulls = ExplainableDifferences {
+            different: ExplainableColumns::Nulls([1].into()),
+            ..ExplainableDifferences::default()
+        };
+        assert_eq!(compare(ColumnMatchRule::Exact, Some(nulls), &rows), [1, 1, 1, 1]);
+        assert_eq!(compare(ColumnMatchRule::Exact, Some(ExplainableDifferences::ALL), &rows), [0, 0, 0, 4]);
     }
 
     #[test]
     fn a_row_from_several_partitions_is_different_only_if_no_order_explains_it() {
-        assert_eq!(compare(Rule::Exact, None, &["0 2 a 2", "1 0 a 0", "2 - a 0"]), [0; 4]);
-        assert_eq!(compare(Rule::Exact, None, &["0 2 a 2", "1 0 a 0", "2 - a 1"]), [0, 0, 0, 1]);
-        assert_eq!(compare(Rule::Exact, None, &["0 2 a 2", "1 0 a 2", "2 - a 1"]), [0, 0, 0, 1]);
-        assert_eq!(compare(Rule::Exact, None, &["0 2 a 2", "1 2 a 2", "2 - a 1"]), [0, 0, 1, 0]);
-        assert_eq!(compare(Rule::ExactSum, None, &["0 2 a 2", "1 0 a 2", "2 - a 1"]), [0, 0, 1, 0]);
+        assert_eq!(compare(ColumnMatchRule::Exact, None, &["0 2 a 2", "1 0 a 0", "2 - a 0"]), [0; 4]);
+        assert_eq!(compare(ColumnMatchRule::Exact, None, &["0 2 a 2", "1 0 a 0", "2 - a 1"]), [0, 0, 0, 1]);
+        assert_eq!(compare(ColumnMatchRule::Exact, None, &["0 2 a 2", "1 0 a 2", "2 - a 1"]), [0, 0, 0, 1]);
+        assert_eq!(compare(ColumnMatchRule::Exact, None, &["0 2 a 2", "1 2 a 2", "2 - a 1"]), [0, 0, 1, 0]);
+        assert_eq!(
+            compare(ColumnMatchRule::ExactSum, None, &["0 2 a 2", "1 0 a 2", "2 - a 1"]),
+            [0, 0, 1, 0]
+        );
     }
 
     #[test]
     fn sums_may_differ_only_in_their_form_or_rounding() {
-        let matches =
-            |rule: Rule, one: &str, other: &str| rule.matches(Some(one.as_bytes()), Some(other.as_bytes()));
-        assert!(matches(Rule::ExactSum, "10.00", "10") && !matches(Rule::ExactSum, "10", "100"));
-        let float = Rule::FloatSum { tolerance: 1e-9 };
+        let matches = |rule: ColumnMatchRule, one: &str, other: &str| {
+            rule.matches(Some(one.as_bytes()), Some(other.as_bytes()))
+        };
+        assert!(
+            matches(ColumnMatchRule::ExactSum, "10.00", "10")
+                && !matches(ColumnMatchRule::ExactSum, "10", "100")
+        );
+        let float = ColumnMatchRule::FloatSum { tolerance: 1e-9 };
         assert!(matches(float, "0.30000000000000004", "0.3") && !matches(float, "0.3", "0.31"));
     }
 }

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use oncesink_engine::config::{OnBadRecord, SinkSection};
 
 use super::TableFacts;
-use super::report::Limit;
-use super::sources::Source;
+use super::report::VerificationGap;
+use super::sources::SourceTopic;
 use crate::inspect::scratch::{ColumnUsage, DestinationTable};
 use crate::plan::Table;
 
@@ -18,23 +18,23 @@ const LISTED_MAX: usize = 5;
 
 /// A reason to count a row that does not match as unverified.
 #[derive(Debug)]
-pub(super) struct Doubt {
-    pub(super) limit: Limit,
+pub(super) struct MismatchDoubt {
+    pub(super) limit: VerificationGap,
     /// Whether to report the cause even if all rows match, because some records could not be compared.
     pub(super) is_always_reported: bool,
-    pub(super) covers: Coverage,
+    pub(super) covers: ExplainableDifferences,
 }
 
 /// The differences that a cause can produce.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Coverage {
+pub(super) struct ExplainableDifferences {
     pub(super) missing: bool,
-    pub(super) extra: Extra,
-    pub(super) different: Different,
+    pub(super) extra: ExplainableExtraRows,
+    pub(super) different: ExplainableColumns,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Extra {
+pub(super) enum ExplainableExtraRows {
     #[default]
     None,
     /// Rows that can come from records that are not in the log.
@@ -43,7 +43,7 @@ pub(super) enum Extra {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) enum Different {
+pub(super) enum ExplainableColumns {
     #[default]
     None,
     Columns(BTreeSet<usize>),
@@ -52,24 +52,26 @@ pub(super) enum Different {
     All,
 }
 
-impl Coverage {
-    pub(super) const ALL: Self = Self { missing: true, extra: Extra::All, different: Different::All };
-    const REFUSED_ROWS: Self = Self { missing: true, extra: Extra::None, different: Different::All };
+impl ExplainableDifferences {
+    pub(super) const ALL: Self =
+        Self { missing: true, extra: ExplainableExtraRows::All, different: ExplainableColumns::All };
+    const REFUSED_ROWS: Self =
+        Self { missing: true, extra: ExplainableExtraRows::None, different: ExplainableColumns::All };
 }
 
-impl Doubt {
+impl MismatchDoubt {
     /// Returns a doubt that is reported only if it accounts for a row.
-    pub(super) fn possible(code: &'static str, message: String, covers: Coverage) -> Self {
-        Self { limit: Limit::new(code, message), is_always_reported: false, covers }
+    pub(super) fn possible(code: &'static str, message: String, covers: ExplainableDifferences) -> Self {
+        Self { limit: VerificationGap::new(code, message), is_always_reported: false, covers }
     }
 
-    fn certain(code: &'static str, message: String, covers: Coverage) -> Self {
+    fn certain(code: &'static str, message: String, covers: ExplainableDifferences) -> Self {
         Self { is_always_reported: true, ..Self::possible(code, message, covers) }
     }
 }
 
 /// Everything that is known about a table after the replay.
-pub(super) struct Evidence<'e, T> {
+pub(super) struct TableEvidence<'e, T> {
     pub(super) sink: &'e SinkSection,
     pub(super) destination: &'e DestinationTable<T>,
     pub(super) facts: &'e TableFacts,
@@ -83,7 +85,7 @@ pub(super) struct Evidence<'e, T> {
     pub(super) may_refuse_records: bool,
 }
 
-impl<T: Table> Evidence<'_, T> {
+impl<T: Table> TableEvidence<'_, T> {
     /// Returns the columns that get a value from the database, or keep one, if a record omits them.
     pub(super) fn filled_columns(&self) -> BTreeSet<usize> {
         let is_filled =
@@ -91,10 +93,10 @@ impl<T: Table> Evidence<'_, T> {
         self.usage.written.intersection(&self.usage.omitted).copied().filter(is_filled).collect()
     }
 
-    pub(super) fn doubts(&self, sources: &[Source]) -> Vec<Doubt> {
+    pub(super) fn doubts(&self, sources: &[SourceTopic]) -> Vec<MismatchDoubt> {
         let sources = sources.iter().filter(|source| self.destination.topics.contains(&source.name));
-        let mut doubts: Vec<Doubt> = sources.flat_map(|source| self.of_topic(source)).collect();
-        doubts.extend(self.of_table());
+        let mut doubts: Vec<MismatchDoubt> = sources.flat_map(|source| self.topic_doubts(source)).collect();
+        doubts.extend(self.table_doubts());
         doubts
     }
 
@@ -103,34 +105,38 @@ impl<T: Table> Evidence<'_, T> {
     }
 
     /// Returns the differences that records written before the replayed ones can have caused.
-    fn earlier_records(&self) -> Coverage {
+    fn earlier_records(&self) -> ExplainableDifferences {
         let DestinationTable { ignores_conflicts, has_version, only_inserts, sums, table, .. } =
             self.destination;
         let first_wins = *ignores_conflicts || (self.skips_bad_records() && !table.primary_key().is_empty());
         let different = if first_wins || *has_version {
-            Different::All
+            ExplainableColumns::All
         } else if *only_inserts {
-            Different::None
+            ExplainableColumns::None
         } else {
-            Different::Columns(self.usage.omitted.union(sums).copied().collect())
+            ExplainableColumns::Columns(self.usage.omitted.union(sums).copied().collect())
         };
-        Coverage { missing: *ignores_conflicts, extra: Extra::OfUnavailableRecords, different }
-    }
-
-    /// Returns the differences that records written at any time, but not replayed, can have caused.
-    fn other_records(&self) -> Coverage {
-        if self.destination.only_inserts {
-            Coverage { extra: Extra::All, ..Coverage::default() }
-        } else {
-            Coverage::ALL
+        ExplainableDifferences {
+            missing: *ignores_conflicts,
+            extra: ExplainableExtraRows::OfUnavailableRecords,
+            different,
         }
     }
 
-    fn of_topic(&self, source: &Source) -> Vec<Doubt> {
+    /// Returns the differences that records written at any time, but not replayed, can have caused.
+    fn other_records(&self) -> ExplainableDifferences {
+        if self.destination.only_inserts {
+            ExplainableDifferences { extra: ExplainableExtraRows::All, ..ExplainableDifferences::default() }
+        } else {
+            ExplainableDifferences::ALL
+        }
+    }
+
+    fn topic_doubts(&self, source: &SourceTopic) -> Vec<MismatchDoubt> {
         let (topic, findings, mut doubts) = (&source.name, &source.findings, Vec::new());
         if let Some(mismatch) = &source.mismatch {
             let message = format!("records of {topic} could not be read again, because {mismatch}");
-            doubts.push(Doubt::certain("other_log", message, self.other_records()));
+            doubts.push(MismatchDoubt::certain("other_log", message, self.other_records()));
         }
         let removed = source.partitions.iter().filter_map(|(number, partition)| {
             let removed = partition.removed?;
@@ -138,9 +144,9 @@ impl<T: Table> Evidence<'_, T> {
         });
         if let Some(removed) = list(removed.collect()) {
             let message = format!("retention has removed {removed}, so their rows could not be checked");
-            doubts.push(Doubt::certain("retention", message, self.earlier_records()));
+            doubts.push(MismatchDoubt::certain("retention", message, self.earlier_records()));
         }
-        doubts.extend(self.of_compaction(source));
+        doubts.extend(self.compaction_doubt(source));
         if findings.rejected > 0 {
             let message = format!(
                 "the replay rejected {} of the records of {topic} that have no dead letter, first {}. The \
@@ -148,16 +154,19 @@ impl<T: Table> Evidence<'_, T> {
                  not in the topic",
                 findings.rejected, findings.first_rejected
             );
-            let absent_rows = Coverage { extra: Extra::All, ..Coverage::default() };
+            let absent_rows = ExplainableDifferences {
+                extra: ExplainableExtraRows::All,
+                ..ExplainableDifferences::default()
+            };
             let covers = if findings.rejected_values { self.other_records() } else { absent_rows };
-            doubts.push(Doubt::certain("rejected_records", message, covers));
+            doubts.push(MismatchDoubt::certain("rejected_records", message, covers));
         }
         if source.has_unknown_start {
             let message = format!(
                 "the offsets at which the sink started to read {topic} are not recorded, so it may never have \
                  read the oldest records"
             );
-            doubts.push(Doubt::possible("unknown_start", message, Coverage::ALL));
+            doubts.push(MismatchDoubt::possible("unknown_start", message, ExplainableDifferences::ALL));
         }
         // A sink that inserts refuses to start on a table with rows, unless it is configured to.
         let may_have_had_rows = !self.destination.only_inserts
@@ -167,26 +176,26 @@ impl<T: Table> Evidence<'_, T> {
         if may_have_had_rows && source.histories().any(|history| history.start() > 0) {
             let message =
                 format!("the sink did not start at offset 0 of {topic}, and the table may have older rows");
-            doubts.push(Doubt::possible("earlier_rows", message, self.earlier_records()));
+            doubts.push(MismatchDoubt::possible("earlier_rows", message, self.earlier_records()));
         }
         if source.histories().any(|history| history.is_rewound()) {
             let message = format!(
                 "{topic} was reset to an earlier offset, and the table may have rows from beyond the stored \
                  offsets. Verify again when the sink has caught up"
             );
-            doubts.push(Doubt::possible("reset", message, self.other_records()));
+            doubts.push(MismatchDoubt::possible("reset", message, self.other_records()));
         }
         if findings.unrecorded_duplicates > 0 {
             let message = format!(
                 "{topic} has duplicates whose event IDs are not stored, so it is not known which copies were \
                  written"
             );
-            doubts.push(Doubt::possible("expired_ids", message, Coverage::ALL));
+            doubts.push(MismatchDoubt::possible("expired_ids", message, ExplainableDifferences::ALL));
         }
         doubts
     }
 
-    fn of_compaction(&self, source: &Source) -> Option<Doubt> {
+    fn compaction_doubt(&self, source: &SourceTopic) -> Option<MismatchDoubt> {
         let (topic, compaction) = (&source.name, source.findings.compaction?);
         let message = if compaction.is_confirmed {
             format!("compaction may have removed records of {topic} that the sink has written")
@@ -200,55 +209,58 @@ impl<T: Table> Evidence<'_, T> {
         if !self.destination.last_record_wins {
             // The removed records can be later than the replayed records of the same row.
             if !self.destination.only_inserts {
-                covers = Coverage::ALL;
+                covers = ExplainableDifferences::ALL;
             }
-            return Some(Doubt::certain("compaction", message, covers));
+            return Some(MismatchDoubt::certain("compaction", message, covers));
         }
         // A bad record replaces the earlier records of its key in the log, but not their row.
         let has_bad_records =
             self.skips_bad_records() || source.histories().any(|history| history.has_letters);
         if compaction.is_caught_up && self.destination.always_deletes && !has_bad_records {
-            covers.extra = Extra::None;
+            covers.extra = ExplainableExtraRows::None;
         }
-        Some(Doubt::possible("compaction", message, covers))
+        Some(MismatchDoubt::possible("compaction", message, covers))
     }
 
-    fn of_table(&self) -> Vec<Doubt> {
+    fn table_doubts(&self) -> Vec<MismatchDoubt> {
         let (destination, facts, mut doubts) = (self.destination, self.facts, Vec::new());
-        let missing_rows = Coverage { missing: true, ..Coverage::default() };
+        let missing_rows = ExplainableDifferences { missing: true, ..ExplainableDifferences::default() };
         if destination.only_updates && !destination.sums.is_empty() {
             let message = format!(
                 "mode = \"update\" adds to {}, whose initial values are not in the topic",
                 self.names(&destination.sums)
             );
-            let different = Different::Columns(destination.sums.clone());
-            doubts.push(Doubt::certain(
+            let different = ExplainableColumns::Columns(destination.sums.clone());
+            doubts.push(MismatchDoubt::certain(
                 "update_mode",
                 message,
-                Coverage { different, ..Coverage::default() },
+                ExplainableDifferences { different, ..ExplainableDifferences::default() },
             ));
         }
         if destination.only_updates && destination.may_delete {
             let message = "with mode = \"update\", the topic does not show which rows should exist, so \
                            deletes could not be checked";
-            doubts.push(Doubt::certain("update_mode", message.to_owned(), missing_rows.clone()));
+            doubts.push(MismatchDoubt::certain("update_mode", message.to_owned(), missing_rows.clone()));
         }
         if destination.only_updates && destination.has_version {
             let message = "with mode = \"update\", a row may have been newer than its records from the start";
-            let covers = Coverage { different: Different::All, ..Coverage::default() };
-            doubts.push(Doubt::possible("update_mode", message.to_owned(), covers));
+            let covers = ExplainableDifferences {
+                different: ExplainableColumns::All,
+                ..ExplainableDifferences::default()
+            };
+            doubts.push(MismatchDoubt::possible("update_mode", message.to_owned(), covers));
         }
         if facts.hides_rows {
             let message = "row-level security may hide rows from this role";
-            doubts.push(Doubt::certain("row_security", message.to_owned(), missing_rows.clone()));
+            doubts.push(MismatchDoubt::certain("row_security", message.to_owned(), missing_rows.clone()));
         }
         if let Some(writers) = list(self.other_writers.clone()) {
             let message = format!("the table is also written by {writers}");
-            doubts.push(Doubt::possible("shared_table", message, self.other_records()));
+            doubts.push(MismatchDoubt::possible("shared_table", message, self.other_records()));
         }
         if let Some(parents) = list(self.cascades_from.clone()) {
             let message = format!("deletes from {parents} cascade to this table, which was not replayed");
-            doubts.push(Doubt::possible("cascade", message, Coverage::REFUSED_ROWS));
+            doubts.push(MismatchDoubt::possible("cascade", message, ExplainableDifferences::REFUSED_ROWS));
         }
         let refuses = self.may_refuse_records;
         if self.skips_bad_records() && (refuses || destination.only_updates) {
@@ -256,14 +268,18 @@ impl<T: Table> Evidence<'_, T> {
                            and not every reason to refuse one could be replayed. Use on_bad_record = \
                            \"dead-letter\" to make this table verifiable";
             let covers = match (refuses, destination.only_inserts) {
-                (true, false) => Coverage::ALL,
+                (true, false) => ExplainableDifferences::ALL,
                 (true, true) | (false, _) => missing_rows,
             };
-            doubts.push(Doubt::possible("skipped_records", message.to_owned(), covers));
+            doubts.push(MismatchDoubt::possible("skipped_records", message.to_owned(), covers));
         }
         if destination.uses_other_unique_indexes && facts.has_other_unique_indexes {
             let message = "a unique index that decides which records are ignored could not be replayed";
-            doubts.push(Doubt::possible("unique_index", message.to_owned(), Coverage::REFUSED_ROWS));
+            doubts.push(MismatchDoubt::possible(
+                "unique_index",
+                message.to_owned(),
+                ExplainableDifferences::REFUSED_ROWS,
+            ));
         }
         let ambiguous: BTreeSet<usize> =
             self.filled_columns().intersection(&self.usage.nulled).copied().collect();
@@ -273,8 +289,11 @@ impl<T: Table> Evidence<'_, T> {
                  told apart",
                 self.names(&ambiguous)
             );
-            let covers = Coverage { different: Different::Nulls(ambiguous), ..Coverage::default() };
-            doubts.push(Doubt::possible("null_or_default", message, covers));
+            let covers = ExplainableDifferences {
+                different: ExplainableColumns::Nulls(ambiguous),
+                ..ExplainableDifferences::default()
+            };
+            doubts.push(MismatchDoubt::possible("null_or_default", message, covers));
         }
         doubts
     }

@@ -8,11 +8,11 @@ use oncesink_engine::letters::REPLAYED;
 use oncesink_engine::position::{Interval, after};
 use oncesink_engine::{Failure, TopicPartition};
 
-use crate::offsets::{BesideRows, ROWS_DELETED, Row, STARTED, SqlTransaction, Value};
+use crate::offsets::{QueryParameter, ROWS_DELETED, ResultRow, STARTED, SinkTransactionSql, SqlTransaction};
 
 /// An event that moved the stored offset of a partition without reading records.
 #[derive(Clone, Copy, Debug)]
-struct Move {
+struct OffsetJump {
     /// The previous offset, or `None` if the partition had no stored offset of ours.
     from: Option<i64>,
     to: i64,
@@ -24,13 +24,13 @@ struct Move {
 
 /// A range of offsets that the sink read without a jump.
 #[derive(Clone, Copy, Debug)]
-struct Pass {
+struct ConsumedRange {
     range: Interval,
     began_at: i64,
 }
 
 /// A dead letter, without its content.
-pub(super) struct Letter {
+pub(super) struct DeadLetterSummary {
     pub(super) is_replayed: bool,
     is_unique_violation: bool,
     attempts: i64,
@@ -39,7 +39,7 @@ pub(super) struct Letter {
 
 /// The offsets of one partition that the sink has read, as reconstructed from its events.
 #[derive(Debug, Default)]
-pub(super) struct History {
+pub(super) struct PartitionHistory {
     pub(super) stored: i64,
     pub(super) cluster_id: Option<String>,
     pub(super) topic_id: Option<String>,
@@ -53,15 +53,15 @@ pub(super) struct History {
     pub(super) has_letters: bool,
     /// The range that contains all replayed dead letters.
     replayed: Option<Interval>,
-    passes: Vec<Pass>,
+    passes: Vec<ConsumedRange>,
 }
 
-impl History {
-    fn follow(&mut self, moves: &[Move]) {
+impl PartitionHistory {
+    fn follow(&mut self, moves: &[OffsetJump]) {
         let (mut from, mut began_at) = (0, i64::MIN);
         for step in moves {
             match step.from {
-                Some(to) => self.passes.push(Pass { range: Interval { from, to }, began_at }),
+                Some(to) => self.passes.push(ConsumedRange { range: Interval { from, to }, began_at }),
                 None => {
                     self.passes.clear();
                     self.has_recorded_start = true;
@@ -72,7 +72,7 @@ impl History {
             }
             (from, began_at) = (step.to, step.at);
         }
-        self.passes.push(Pass { range: Interval { from, to: self.stored }, began_at });
+        self.passes.push(ConsumedRange { range: Interval { from, to: self.stored }, began_at });
     }
 
     /// Returns the lowest offset that the partition has had.
@@ -85,7 +85,7 @@ impl History {
         self.passes.iter().any(|pass| pass.range.from < pass.range.to && pass.range.to > self.stored)
     }
 
-    fn passes_over(&self, offset: i64) -> impl Iterator<Item = &Pass> {
+    fn passes_over(&self, offset: i64) -> impl Iterator<Item = &ConsumedRange> {
         self.passes.iter().filter(move |pass| (pass.range.from..pass.range.to).contains(&offset))
     }
 
@@ -95,7 +95,7 @@ impl History {
     }
 
     /// Returns whether the sink wrote a record although it has a dead letter, by reading it more than once.
-    pub(super) fn wrote_despite(&self, offset: i64, letter: &Letter) -> bool {
+    pub(super) fn wrote_despite(&self, offset: i64, letter: &DeadLetterSummary) -> bool {
         let passes = i64::try_from(self.passes_over(offset).count()).unwrap_or(i64::MAX);
         self.passes_over(offset).any(|pass| pass.began_at >= letter.last_seen)
             // The record collided with its own row from an earlier pass.
@@ -133,26 +133,26 @@ pub(super) fn length(range: Interval) -> u64 {
     u64::try_from(range.to - range.from).unwrap_or(0)
 }
 
-fn place(row: &Row) -> Result<TopicPartition, Failure> {
+fn place(row: &ResultRow) -> Result<TopicPartition, Failure> {
     Ok(TopicPartition::new(row.text(0)?, i32::try_from(row.int(1)?).unwrap_or(i32::MAX)))
 }
 
 /// Reads the history of every partition of the group.
-pub(super) async fn read<S: BesideRows>(
+pub(super) async fn read<S: SinkTransactionSql>(
     tx: &mut S::Tx,
     group: &str,
-) -> Result<BTreeMap<TopicPartition, History>, Failure> {
-    let group = [Value::from(group)];
+) -> Result<BTreeMap<TopicPartition, PartitionHistory>, Failure> {
+    let group = [QueryParameter::from(group)];
     let mut histories = BTreeMap::new();
     let offsets = "SELECT topic, partition_id, last_offset, cluster_id, topic_id, sink
                    FROM @offsets@ WHERE consumer_group = $1";
     for row in S::fetch(tx, offsets, &group).await? {
-        let history = History {
+        let history = PartitionHistory {
             stored: row.int(2)?,
             cluster_id: row.maybe_text(3)?,
             topic_id: row.maybe_text(4)?,
             sink: row.maybe_text(5)?,
-            ..History::default()
+            ..PartitionHistory::default()
         };
         histories.insert(place(&row)?, history);
     }
@@ -166,7 +166,7 @@ pub(super) async fn read<S: BesideRows>(
          ORDER BY id",
         (S::Transaction::DIALECT.milliseconds)("e.at")
     );
-    let mut all: Vec<(TopicPartition, Move)> = Vec::new();
+    let mut all: Vec<(TopicPartition, OffsetJump)> = Vec::new();
     for row in S::fetch(tx, &events, &group).await? {
         let (place, kind) = (place(&row)?, row.text(2)?);
         let Some(history) = histories.get_mut(&place) else { continue };
@@ -183,9 +183,9 @@ pub(super) async fn read<S: BesideRows>(
         history.was_taken_over |= from.is_none() && kind != STARTED;
         // A partition that a reset removed starts at its beginning when it is created again.
         let to = row.maybe_int(4)?.unwrap_or(0);
-        all.push((place, Move { from, to, at: row.int(5)?, deletes_rows: false }));
+        all.push((place, OffsetJump { from, to, at: row.int(5)?, deletes_rows: false }));
     }
-    let mut moves: BTreeMap<TopicPartition, Vec<Move>> = BTreeMap::new();
+    let mut moves: BTreeMap<TopicPartition, Vec<OffsetJump>> = BTreeMap::new();
     all.into_iter().for_each(|(place, step)| moves.entry(place).or_default().push(step));
     for (place, history) in &mut histories {
         history.follow(moves.get(place).map_or(&[], Vec::as_slice));
@@ -206,7 +206,7 @@ pub(super) async fn read<S: BesideRows>(
 }
 
 /// Returns the start policy that is recorded for each topic of the group.
-pub(super) async fn start_policies<S: BesideRows>(
+pub(super) async fn start_policies<S: SinkTransactionSql>(
     tx: &mut S::Tx,
     group: &str,
 ) -> Result<BTreeMap<String, String>, Failure> {
@@ -215,7 +215,7 @@ pub(super) async fn start_policies<S: BesideRows>(
 }
 
 /// Returns the topic and the sink of every stored offset of other groups that has moved.
-pub(super) async fn other_groups<S: BesideRows>(
+pub(super) async fn other_groups<S: SinkTransactionSql>(
     tx: &mut S::Tx,
     group: &str,
 ) -> Result<Vec<(String, String)>, Failure> {
@@ -225,12 +225,12 @@ pub(super) async fn other_groups<S: BesideRows>(
 }
 
 /// Reads the dead letters in a range, by offset.
-pub(super) async fn letters<S: BesideRows>(
+pub(super) async fn letters<S: SinkTransactionSql>(
     tx: &mut S::Tx,
     group: &str,
     place: &TopicPartition,
     range: Interval,
-) -> Result<BTreeMap<i64, Letter>, Failure> {
+) -> Result<BTreeMap<i64, DeadLetterSummary>, Failure> {
     let query = format!(
         "SELECT record_offset, status, reason, attempts, {} FROM @dead_letters@
          WHERE consumer_group = $1 AND topic = $2 AND partition_id = $3
@@ -239,8 +239,8 @@ pub(super) async fn letters<S: BesideRows>(
     );
     let values =
         [group.into(), (&*place.topic).into(), place.partition.into(), range.from.into(), range.to.into()];
-    let letter = |row: &Row| {
-        let letter = Letter {
+    let letter = |row: &ResultRow| {
+        let letter = DeadLetterSummary {
             is_replayed: row.text(1)? == REPLAYED,
             is_unique_violation: row.text(2)? == oncesink_engine::Reason::Unique.code(),
             attempts: row.int(3)?,
@@ -258,7 +258,7 @@ pub(super) struct ReplayedContent {
 }
 
 /// Reads the content of the replayed dead letters in a range, by offset.
-pub(super) async fn replayed_contents<S: BesideRows>(
+pub(super) async fn replayed_contents<S: SinkTransactionSql>(
     tx: &mut S::Tx,
     group: &str,
     place: &TopicPartition,
@@ -271,7 +271,7 @@ pub(super) async fn replayed_contents<S: BesideRows>(
     );
     let values =
         [group.into(), (&*place.topic).into(), place.partition.into(), range.from.into(), range.to.into()];
-    let content = |row: &Row| {
+    let content = |row: &ResultRow| {
         Ok((row.int(0)?, ReplayedContent { key: row.maybe_bytes(1)?, value: row.maybe_bytes(2)? }))
     };
     S::fetch(tx, &query, &values).await?.iter().map(content).collect()
@@ -282,15 +282,19 @@ mod tests {
     use super::*;
 
     /// The n-th move happens at the time `10 * n`.
-    fn history(moves: &[(Option<i64>, i64)], stored: i64) -> History {
-        let moves =
-            (1..).zip(moves).map(|(nth, &(from, to))| Move { from, to, at: 10 * nth, deletes_rows: false });
-        let mut history = History { stored, ..History::default() };
+    fn history(moves: &[(Option<i64>, i64)], stored: i64) -> PartitionHistory {
+        let moves = (1..).zip(moves).map(|(nth, &(from, to))| OffsetJump {
+            from,
+            to,
+            at: 10 * nth,
+            deletes_rows: false,
+        });
+        let mut history = PartitionHistory { stored, ..PartitionHistory::default() };
         history.follow(&moves.collect::<Vec<_>>());
         history
     }
 
-    fn ranges(history: &History) -> String {
+    fn ranges(history: &PartitionHistory) -> String {
         history.ranges().iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
     }
 
@@ -313,7 +317,7 @@ mod tests {
 
     #[test]
     fn a_dead_letter_is_outdated_only_if_the_record_was_read_again() {
-        let letter = |last_seen, is_unique_violation| Letter {
+        let letter = |last_seen, is_unique_violation| DeadLetterSummary {
             is_replayed: false,
             is_unique_violation,
             attempts: 1,

@@ -5,7 +5,7 @@
 //! table is then compared with its real table, first by a checksum and, if that differs, row by row.
 //!
 //! Invariants: only scratch tables are written, and the transaction is never committed. Whatever could not be
-//! compared is reported as a [`Limit`], and a report with a limit is never equal.
+//! compared is reported as a [`VerificationGap`], and a report with a limit is never equal.
 
 mod compare;
 pub mod definition;
@@ -22,14 +22,17 @@ use oncesink_engine::Failure;
 use oncesink_engine::config::{KafkaSection, SinkSection};
 use oncesink_engine::store::Store;
 
-pub use self::report::{Counts, Example, Kind, Limit, Records, Report, TableReport, Verdict};
+pub use self::report::{
+    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, SinkReport, TableReport, VerificationGap,
+    VerifyOutcome,
+};
 pub use self::run::verify;
 use crate::Database;
-use crate::offsets::BesideRows;
+use crate::offsets::SinkTransactionSql;
 use crate::plan::Column;
 
 /// What to verify, and how much to show.
-pub struct Request<'r> {
+pub struct VerifyRequest<'r> {
     /// The Kafka connection settings.
     pub kafka: &'r KafkaSection,
     /// The configuration of the sink to verify.
@@ -52,7 +55,7 @@ pub type RowVisitor<'v> = dyn FnMut(&[Option<&[u8]>]) + Send + 'v;
 #[async_trait]
 pub trait Verifiable: Database {
     /// The offset store for this database.
-    type Store: BesideRows + Store<Tx = Self::Tx>;
+    type Store: SinkTransactionSql + Store<Tx = Self::Tx>;
 
     /// A statement after which only temporary tables can be written, until the enclosing savepoint ends.
     const READ_ONLY: Option<&'static str> = None;

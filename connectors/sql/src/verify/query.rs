@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::Failure;
 
-use super::compare::{Column, Comparison, Layout, Rule, Side};
-use super::doubts::Evidence;
+use super::compare::{ColumnMatchRule, ComparedColumn, ComparisonLayout, RowOrigin, TableComparison};
+use super::doubts::TableEvidence;
 use super::{RowVisitor, Verifiable};
 use crate::compat::capability::Class;
 use crate::inspect::scratch::RECORD_COLUMNS;
 use crate::plan::Table;
 
 /// Returns the columns that records have written, with those that identify a row first.
-pub(super) fn layout<T: Table>(evidence: &Evidence<'_, T>) -> Layout {
-    let Evidence { destination, usage, .. } = evidence;
+pub(super) fn layout<T: Table>(evidence: &TableEvidence<'_, T>) -> ComparisonLayout {
+    let TableEvidence { destination, usage, .. } = evidence;
     let table = &*destination.table;
     let real = table.columns();
     let filled = evidence.filled_columns();
@@ -33,16 +33,16 @@ pub(super) fn layout<T: Table>(evidence: &Evidence<'_, T>) -> Layout {
 
     let rule = |column: usize| match table.class(column) {
         Some(Class::Float) if destination.sums.contains(&column) => {
-            Rule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }
+            ColumnMatchRule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }
         }
-        _ if destination.sums.contains(&column) => Rule::ExactSum,
-        _ if filled.contains(&column) && !usage.nulled.contains(&column) => Rule::NullIsFilled,
-        _ => Rule::Exact,
+        _ if destination.sums.contains(&column) => ColumnMatchRule::ExactSum,
+        _ if filled.contains(&column) && !usage.nulled.contains(&column) => ColumnMatchRule::NullIsFilled,
+        _ => ColumnMatchRule::Exact,
     };
     let column =
-        |index: &usize| Column { index: *index, name: real[*index].name.clone(), rule: rule(*index) };
+        |index: &usize| ComparedColumn { index: *index, name: real[*index].name.clone(), rule: rule(*index) };
     let others = written.iter().filter(|index| !identity.contains(index));
-    Layout {
+    ComparisonLayout {
         columns: identity.iter().chain(others).map(column).collect(),
         identity: identity.len(),
         has_key: key.is_some(),
@@ -56,7 +56,7 @@ pub(super) fn layout<T: Table>(evidence: &Evidence<'_, T>) -> Layout {
 /// Returns the names of the columns that are neither compared nor computed by an expression.
 pub(super) fn unwritten_columns<T: Table>(
     table: &T,
-    layout: &Layout,
+    layout: &ComparisonLayout,
     computed: &BTreeSet<usize>,
 ) -> Vec<String> {
     let mut written = computed.clone();
@@ -69,7 +69,7 @@ pub(super) fn unwritten_columns<T: Table>(
 pub(super) async fn checksums<D: Verifiable>(
     tx: &mut D::Tx,
     [real, scratch]: [&D::Table; 2],
-    layout: &Layout,
+    layout: &ComparisonLayout,
 ) -> Result<(u64, bool), Failure> {
     let columns: Vec<usize> = layout.columns.iter().map(|column| column.index).collect();
     // A new seed for each run means that no pair of rows can collide twice.
@@ -91,15 +91,15 @@ pub(super) async fn checksums<D: Verifiable>(
 /// Lets the database sort the rows of the tables by their identity, and passes them to the comparison.
 pub(super) async fn rows<D: Verifiable>(
     tx: &mut D::Tx,
-    tables: &[(Side, &D::Table)],
-    comparison: &mut Comparison<'_>,
+    tables: &[(RowOrigin, &D::Table)],
+    comparison: &mut TableComparison<'_>,
 ) -> Result<(), Failure> {
     let layout = comparison.layout;
-    let select = |(side, table): &(Side, &D::Table)| {
+    let select = |(side, table): &(RowOrigin, &D::Table)| {
         let first_record_column = table.columns().len().saturating_sub(RECORD_COLUMNS.len());
         let record = (0..RECORD_COLUMNS.len()).map(|nth| match side {
-            Side::Stored => "''".to_owned(),
-            Side::Expected | Side::Reversed => D::text(table, first_record_column + nth),
+            RowOrigin::Stored => "''".to_owned(),
+            RowOrigin::Expected | RowOrigin::Reversed => D::text(table, first_record_column + nth),
         });
         let values = layout.columns.iter().chain(&layout.labels).map(|column| D::text(table, column.index));
         let record = record.enumerate().map(|(nth, text)| format!(", {text} AS r{nth}"));

@@ -11,9 +11,9 @@ use oncesink_engine::verify::event_ids;
 use oncesink_engine::{BadRecord, Batch, Class, Encoded, Failure, Part, Reason, SinkError, SliceBuilder};
 
 use super::Verifiable;
-use super::history::{self, History, ReplayedContent, length};
-use super::report::Records;
-use super::sources::Findings;
+use super::history::{self, PartitionHistory, ReplayedContent, length};
+use super::report::RecordCounts;
+use super::sources::ReplayFindings;
 use crate::TableSink;
 use crate::plan::Keys;
 
@@ -30,9 +30,9 @@ pub(super) struct Replayer<'r, D: Verifiable> {
 }
 
 /// Where the outcome of a replay is counted.
-pub(super) struct Tally<'t> {
-    pub(super) records: &'t mut Records,
-    pub(super) findings: &'t mut Findings,
+pub(super) struct ReplayCounters<'t> {
+    pub(super) records: &'t mut RecordCounts,
+    pub(super) findings: &'t mut ReplayFindings,
 }
 
 impl<D: Verifiable> Replayer<'_, D> {
@@ -41,8 +41,8 @@ impl<D: Verifiable> Replayer<'_, D> {
         &self,
         tx: &mut D::Tx,
         mut part: Part,
-        history: &History,
-        tally: &mut Tally<'_>,
+        history: &PartitionHistory,
+        tally: &mut ReplayCounters<'_>,
     ) -> Result<(), Failure> {
         if part.read() as u64 != length(part.interval()) {
             tally.findings.gaps_until.insert(part.topic_partition().partition, part.interval().to);
@@ -100,7 +100,12 @@ impl<D: Verifiable> Replayer<'_, D> {
     }
 
     /// Leaves out bad records. Unless the sink skips such records, it must have accepted them at the time.
-    fn reject(&self, part: &mut Part, bad: Vec<BadRecord>, tally: &mut Tally<'_>) -> Result<(), Failure> {
+    fn reject(
+        &self,
+        part: &mut Part,
+        bad: Vec<BadRecord>,
+        tally: &mut ReplayCounters<'_>,
+    ) -> Result<(), Failure> {
         let before = part.len();
         for bad in bad {
             let (offset, code, reason) = (bad.offset, bad.code(), bad.reason);
@@ -129,8 +134,8 @@ impl<D: Verifiable> Replayer<'_, D> {
         &self,
         tx: &mut D::Tx,
         part: &mut Part,
-        history: &History,
-        tally: &mut Tally<'_>,
+        history: &PartitionHistory,
+        tally: &mut ReplayCounters<'_>,
     ) -> Result<(), Failure> {
         let (place, range) = (part.topic_partition(), part.interval());
         let letters = history::letters::<D::Store>(tx, &self.section.group, place, range).await?;
@@ -157,7 +162,7 @@ impl<D: Verifiable> Replayer<'_, D> {
         tx: &mut D::Tx,
         part: &mut Part,
         dedupe: &Dedupe,
-        tally: &mut Tally<'_>,
+        tally: &mut ReplayCounters<'_>,
     ) -> Result<(), Failure> {
         let ids = loop {
             match event_ids(part, dedupe, &self.section.group) {

@@ -8,7 +8,7 @@ use serde::Serialize;
 /// The overall result, in order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Verdict {
+pub enum VerifyOutcome {
     /// Everything was compared, and nothing differs.
     Equal,
     /// No difference was proven, but something could not be compared.
@@ -17,8 +17,8 @@ pub enum Verdict {
     Different,
 }
 
-impl Verdict {
-    pub(super) fn of(counts: Counts, limits: &[Limit]) -> Self {
+impl VerifyOutcome {
+    pub(super) fn from_counts(counts: MismatchCounts, limits: &[VerificationGap]) -> Self {
         if counts.differences() > 0 {
             Self::Different
         } else if counts.unverified > 0 || !limits.is_empty() {
@@ -32,24 +32,24 @@ impl Verdict {
 /// The numbers of rows that do not match.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Counts {
+pub struct MismatchCounts {
     /// Rows that the records produce and the table lacks.
     pub missing: u64,
     /// Rows in the table that no record produces, including duplicates.
     pub extra: u64,
     /// Rows that have other values than the records produce.
     pub different: u64,
-    /// Rows that do not match, but for which a [`Limit`] is a possible explanation.
+    /// Rows that do not match, but for which a [`VerificationGap`] is a possible explanation.
     pub unverified: u64,
 }
 
-impl Counts {
+impl MismatchCounts {
     pub(super) fn differences(self) -> u64 {
         self.missing + self.extra + self.different
     }
 }
 
-impl AddAssign for Counts {
+impl AddAssign for MismatchCounts {
     fn add_assign(&mut self, other: Self) {
         self.missing += other.missing;
         self.extra += other.extra;
@@ -61,7 +61,7 @@ impl AddAssign for Counts {
 /// What happened to the records below the stored offsets.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 #[non_exhaustive]
-pub struct Records {
+pub struct RecordCounts {
     /// Records that were replayed.
     pub replayed: u64,
     /// Dead letters that are new or discarded.
@@ -77,7 +77,7 @@ pub struct Records {
 /// Something that could not be compared.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
-pub struct Limit {
+pub struct VerificationGap {
     /// A stable code for the cause.
     pub code: &'static str,
     /// The cause and its consequence.
@@ -86,7 +86,7 @@ pub struct Limit {
     pub rows: u64,
 }
 
-impl Limit {
+impl VerificationGap {
     pub(super) fn new(code: &'static str, message: String) -> Self {
         Self { code, message, rows: 0 }
     }
@@ -95,28 +95,28 @@ impl Limit {
 /// A kind of difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Kind {
-    /// See [`Counts::missing`].
+pub enum MismatchKind {
+    /// See [`MismatchCounts::missing`].
     Missing,
-    /// See [`Counts::extra`].
+    /// See [`MismatchCounts::extra`].
     Extra,
-    /// See [`Counts::different`].
+    /// See [`MismatchCounts::different`].
     Different,
 }
 
 /// Values by column name. `None` is NULL.
-type Values = BTreeMap<String, Option<String>>;
+type ValuesByColumn = BTreeMap<String, Option<String>>;
 
 /// A row that does not match.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
-pub struct Example {
+pub struct MismatchExample {
     /// How the row differs.
-    pub kind: Kind,
+    pub kind: MismatchKind,
     /// The number of identical rows that differ in this way.
     pub rows: u64,
     /// The columns that identify the row. It is empty if the table has none.
-    pub key: Values,
+    pub key: ValuesByColumn,
     /// The record that last wrote the expected row, as `TOPIC/PARTITION@OFFSET`.
     pub record: Option<String>,
     /// Whether an extra row is a copy of the row that `record` produces.
@@ -125,10 +125,10 @@ pub struct Example {
     pub columns: Vec<String>,
     /// The values that the records produce, if values were requested.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub expected: Option<Values>,
+    pub expected: Option<ValuesByColumn>,
     /// The values in the table, if values were requested.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub found: Option<Values>,
+    pub found: Option<ValuesByColumn>,
 }
 
 /// The result for one table.
@@ -138,46 +138,54 @@ pub struct TableReport {
     /// The name of the table.
     pub table: String,
     /// The result of the comparison.
-    pub result: Verdict,
+    pub result: VerifyOutcome,
     /// The number of rows in the snapshot.
     pub rows: u64,
     /// The rows that do not match.
     #[serde(flatten)]
-    pub counts: Counts,
+    pub counts: MismatchCounts,
     /// The columns that were compared.
     pub columns: Vec<String>,
     /// The columns that were not compared, because no record writes them.
     pub unwritten_columns: Vec<String>,
     /// Some of the rows that do not match.
-    pub examples: Vec<Example>,
+    pub examples: Vec<MismatchExample>,
     /// What could not be compared.
-    pub not_verified: Vec<Limit>,
+    pub not_verified: Vec<VerificationGap>,
 }
 
 /// The result for one sink.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
-pub struct Report {
+pub struct SinkReport {
     /// The name of the sink.
     pub sink: String,
     /// The most severe verdict of the sink and its tables.
-    pub result: Verdict,
+    pub result: VerifyOutcome,
     /// The sum of the counts of all tables.
     #[serde(flatten)]
-    pub counts: Counts,
+    pub counts: MismatchCounts,
     /// What happened to the sink's records.
-    pub records: Records,
+    pub records: RecordCounts,
     /// The results for the sink's tables, sorted by name.
     pub tables: Vec<TableReport>,
     /// What could not be compared, apart from the limits of single tables.
-    pub not_verified: Vec<Limit>,
+    pub not_verified: Vec<VerificationGap>,
 }
 
-impl Report {
-    pub(super) fn new(sink: &str, records: Records, tables: Vec<TableReport>, limits: Vec<Limit>) -> Self {
-        let mut counts = Counts::default();
+impl SinkReport {
+    pub(super) fn new(
+        sink: &str,
+        records: RecordCounts,
+        tables: Vec<TableReport>,
+        limits: Vec<VerificationGap>,
+    ) -> Self {
+        let mut counts = MismatchCounts::default();
         tables.iter().for_each(|table| counts += table.counts);
-        let result = tables.iter().map(|table| table.result).fold(Verdict::of(counts, &limits), Verdict::max);
+        let result = tables
+            .iter()
+            .map(|table| table.result)
+            .fold(VerifyOutcome::from_counts(counts, &limits), VerifyOutcome::max);
         Self { sink: sink.to_owned(), result, counts, records, tables, not_verified: limits }
     }
 
@@ -187,6 +195,11 @@ impl Report {
             "its target has kind = {kind:?}, and verify compares only the tables of the bundled postgres, \
              mysql and sqlite connectors"
         );
-        Self::new(sink, Records::default(), Vec::new(), vec![Limit::new("unsupported_target", message)])
+        Self::new(
+            sink,
+            RecordCounts::default(),
+            Vec::new(),
+            vec![VerificationGap::new("unsupported_target", message)],
+        )
     }
 }

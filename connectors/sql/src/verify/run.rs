@@ -8,13 +8,13 @@ use oncesink_engine::store::Store;
 use oncesink_engine::verify::{Logs, Piece};
 use oncesink_engine::{Failure, SinkError, SinkSettings, Topics};
 
-use super::compare::{Comparison, Side};
-use super::doubts::Evidence;
+use super::compare::{RowOrigin, TableComparison};
+use super::doubts::TableEvidence;
 use super::history::{self, length};
-use super::replay::{Replayer, Tally};
-use super::report::{Limit, Records, Report, TableReport, Verdict};
-use super::sources::{Findings, Source};
-use super::{Request, ScratchOptions, TableFacts, Verifiable, query};
+use super::replay::{ReplayCounters, Replayer};
+use super::report::{RecordCounts, SinkReport, TableReport, VerificationGap, VerifyOutcome};
+use super::sources::{ReplayFindings, SourceTopic};
+use super::{ScratchOptions, TableFacts, Verifiable, VerifyRequest, query};
 use crate::TableSink;
 use crate::inspect::scratch::DestinationTable;
 use crate::plan::{Keys, Mode, Table};
@@ -27,7 +27,10 @@ const END_OF_READING: &str = "ROLLBACK TO SAVEPOINT oncesink_reading; RELEASE SA
 ///
 /// # Errors
 /// Fails if Kafka, the database or the schema registry fails, or if the sink cannot be opened.
-pub async fn verify<D: Verifiable>(store: &D::Store, request: &Request<'_>) -> Result<Report, Failure> {
+pub async fn verify<D: Verifiable>(
+    store: &D::Store,
+    request: &VerifyRequest<'_>,
+) -> Result<SinkReport, Failure> {
     let logs = Logs::new(&SinkSettings::for_store(request.kafka, request.sink))?;
     let cluster = logs.monitor().cluster_id().await.map_err(|error| logs.failure(&error))?;
     let mut tx = D::snapshot(store).await?;
@@ -42,11 +45,15 @@ pub async fn verify<D: Verifiable>(store: &D::Store, request: &Request<'_>) -> R
     }
     other_writers.extend(history::other_groups::<D::Store>(&mut tx, &request.sink.group).await?);
 
-    let records = Records {
-        skipped_offsets: sources.iter().flat_map(Source::histories).map(|history| history.skipped()).sum(),
-        ..Records::default()
+    let records = RecordCounts {
+        skipped_offsets: sources
+            .iter()
+            .flat_map(SourceTopic::histories)
+            .map(|history| history.skipped())
+            .sum(),
+        ..RecordCounts::default()
     };
-    let mut run = Run::<D> {
+    let mut run = VerificationRun::<D> {
         store,
         request,
         logs: &logs,
@@ -65,18 +72,18 @@ pub async fn verify<D: Verifiable>(store: &D::Store, request: &Request<'_>) -> R
     }
     store.rollback(tx).await;
     tables.sort_by(|one, other| one.table.cmp(&other.table));
-    Ok(Report::new(&request.sink.name, run.records, tables, run.limits()))
+    Ok(SinkReport::new(&request.sink.name, run.records, tables, run.limits()))
 }
 
 /// Returns the topics of the sink, and the topic and the sink of the group's other stored offsets.
 async fn read_sources<D: Verifiable>(
     tx: &mut D::Tx,
-    request: &Request<'_>,
-) -> Result<(Vec<Source>, Vec<(String, String)>), Failure> {
+    request: &VerifyRequest<'_>,
+) -> Result<(Vec<SourceTopic>, Vec<(String, String)>), Failure> {
     let sink = request.sink;
     let topics = Topics::parse(&sink.topics).map_err(Failure::fatal)?;
-    let mut sources: BTreeMap<String, Source> =
-        topics.names().iter().map(|name| (name.to_string(), Source::default())).collect();
+    let mut sources: BTreeMap<String, SourceTopic> =
+        topics.names().iter().map(|name| (name.to_string(), SourceTopic::default())).collect();
     let mut others = Vec::new();
     for (place, history) in history::read::<D::Store>(tx, &sink.group).await? {
         if topics.select(&place.topic) {
@@ -88,15 +95,15 @@ async fn read_sources<D: Verifiable>(
     let policies = history::start_policies::<D::Store>(tx, &sink.group).await?;
     for (name, source) in &mut sources {
         source.name.clone_from(name);
-        source.judge_start(sink, topics.is_named(name), policies.get(name).map(String::as_str));
+        source.check_start_known(sink, topics.is_named(name), policies.get(name).map(String::as_str));
     }
     Ok((sources.into_values().collect(), others))
 }
 
 async fn open<D: Verifiable>(
     tx: &mut D::Tx,
-    request: &Request<'_>,
-    sources: &[Source],
+    request: &VerifyRequest<'_>,
+    sources: &[SourceTopic],
 ) -> Result<TableSink<D, Keys>, Failure> {
     let keys = request.sink.sink_config::<Keys>().map_err(|error| Failure::fatal(error.to_string()))?;
     let topics: Vec<String> = sources.iter().map(|source| source.name.clone()).collect();
@@ -109,7 +116,7 @@ async fn open<D: Verifiable>(
     Ok(sink)
 }
 
-fn offsets_of(source: &Source) -> u64 {
+fn offsets_of(source: &SourceTopic) -> u64 {
     source.partitions.values().flat_map(|partition| &partition.ranges).copied().map(length).sum()
 }
 
@@ -128,16 +135,16 @@ fn related<T>(destinations: &[DestinationTable<T>]) -> Vec<Vec<&DestinationTable
     groups
 }
 
-struct Run<'r, D: Verifiable> {
+struct VerificationRun<'r, D: Verifiable> {
     store: &'r D::Store,
-    request: &'r Request<'r>,
+    request: &'r VerifyRequest<'r>,
     logs: &'r Logs,
     sink: &'r TableSink<D, Keys>,
     destinations: &'r [DestinationTable<D::Table>],
     /// The topic and the sink of the stored offsets that are not verified here.
     other_writers: Vec<(String, String)>,
-    sources: Vec<Source>,
-    records: Records,
+    sources: Vec<SourceTopic>,
+    records: RecordCounts,
     offsets_read: u64,
     offsets_total: u64,
     /// The number of temporary tables so far, which makes their names unique.
@@ -145,12 +152,12 @@ struct Run<'r, D: Verifiable> {
 }
 
 /// One scratch table for each table of a group.
-struct Scratch<'r, D: Verifiable> {
+struct ScratchTables<'r, D: Verifiable> {
     replayer: Replayer<'r, D>,
     tables: Vec<(Arc<D::Table>, TableFacts)>,
 }
 
-impl<'r, D: Verifiable> Run<'r, D> {
+impl<'r, D: Verifiable> VerificationRun<'r, D> {
     async fn group(
         &mut self,
         tx: &mut D::Tx,
@@ -170,20 +177,20 @@ impl<'r, D: Verifiable> Run<'r, D> {
         if let Some(statement) = D::READ_ONLY {
             D::execute(tx, statement).await?;
         }
-        self.replay(tx, &forward.replayer, &topics, Side::Expected).await?;
+        self.replay(tx, &forward.replayer, &topics, RowOrigin::Expected).await?;
         for topic in &topics {
-            self.sources[*topic].judge_gaps(self.logs).await?;
+            self.sources[*topic].check_compaction(self.logs).await?;
         }
         let (mut reports, mut is_reversed_filled) = (Vec::new(), false);
         for (nth, depends_on_order) in depends_on_order.into_iter().enumerate() {
             let mut report = self.compare(tx, group, nth, &forward, None).await?;
             if let Some(reversed) = reversed.as_ref().filter(|_| depends_on_order)
-                && report.result == Verdict::Different
+                && report.result == VerifyOutcome::Different
             {
                 if !std::mem::replace(&mut is_reversed_filled, true) {
                     self.offsets_total +=
                         topics.iter().map(|topic| offsets_of(&self.sources[*topic])).sum::<u64>();
-                    self.replay(tx, &reversed.replayer, &topics, Side::Reversed).await?;
+                    self.replay(tx, &reversed.replayer, &topics, RowOrigin::Reversed).await?;
                 }
                 report = self.compare(tx, group, nth, &forward, Some(&reversed.tables[nth].0)).await?;
             }
@@ -220,7 +227,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
         tx: &mut D::Tx,
         group: &[&DestinationTable<D::Table>],
         topics: &[usize],
-    ) -> Result<Scratch<'r, D>, Failure> {
+    ) -> Result<ScratchTables<'r, D>, Failure> {
         let mut tables = Vec::new();
         for destination in group {
             let created = self.create_table(tx, destination).await;
@@ -243,7 +250,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
         let mappings =
             self.sink.mappings().redirected(D::TABLE_FACTORY, &topics, &pairs).map_err(Failure::fatal)?;
         let sink = TableSink::of(mappings);
-        Ok(Scratch {
+        Ok(ScratchTables {
             replayer: Replayer { store: self.store, section: self.request.sink, sink, ids_table },
             tables,
         })
@@ -293,13 +300,13 @@ impl<'r, D: Verifiable> Run<'r, D> {
         tx: &mut D::Tx,
         replayer: &Replayer<'_, D>,
         topics: &[usize],
-        side: Side,
+        side: RowOrigin,
     ) -> Result<(), Failure> {
-        let mut partitions: Vec<(&Source, i32)> = Vec::new();
+        let mut partitions: Vec<(&SourceTopic, i32)> = Vec::new();
         for source in topics.iter().map(|topic| &self.sources[*topic]) {
             partitions.extend(source.partitions.keys().map(|number| (source, *number)));
         }
-        let is_first = matches!(side, Side::Expected);
+        let is_first = matches!(side, RowOrigin::Expected);
         if !is_first {
             partitions.reverse();
         }
@@ -312,14 +319,15 @@ impl<'r, D: Verifiable> Run<'r, D> {
             source.partitions[&number].ranges.iter().map(move |range| (source.place(number), *range))
         });
         let mut pieces = self.logs.read(ranges.collect())?;
-        let (mut uncounted_records, mut uncounted_findings) = (Records::default(), Findings::default());
+        let (mut uncounted_records, mut uncounted_findings) =
+            (RecordCounts::default(), ReplayFindings::default());
         while let Some(piece) = pieces.next().await? {
             let (place, range) = match &piece {
                 Piece::Records(part) => (part.topic_partition().clone(), part.interval()),
                 Piece::Removed(place, range) => (place.clone(), *range),
             };
             let source = self.sources.iter_mut().find(|source| *source.name == *place.topic);
-            let found = source.and_then(|Source { partitions, findings, .. }| {
+            let found = source.and_then(|SourceTopic { partitions, findings, .. }| {
                 Some((partitions.get_mut(&place.partition)?, findings))
             });
             let (partition, findings) =
@@ -328,8 +336,11 @@ impl<'r, D: Verifiable> Run<'r, D> {
                 Piece::Removed(..) => partition.note_removed(range),
                 Piece::Records(part) => {
                     let mut tally = match is_first {
-                        true => Tally { records: &mut self.records, findings },
-                        false => Tally { records: &mut uncounted_records, findings: &mut uncounted_findings },
+                        true => ReplayCounters { records: &mut self.records, findings },
+                        false => ReplayCounters {
+                            records: &mut uncounted_records,
+                            findings: &mut uncounted_findings,
+                        },
                     };
                     let replayed = replayer.replay(tx, part, &partition.history, &mut tally).await;
                     replayed.map_err(|failure| failure.context(&format!("replaying {place}")))?;
@@ -347,7 +358,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
         tx: &mut D::Tx,
         group: &[&DestinationTable<D::Table>],
         nth: usize,
-        forward: &Scratch<'_, D>,
+        forward: &ScratchTables<'_, D>,
         reversed: Option<&D::Table>,
     ) -> Result<TableReport, Failure> {
         let (destination, (scratch, facts)) = (group[nth], &forward.tables[nth]);
@@ -373,7 +384,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
             (needs_rows || facts.has_other_constraints || facts.has_other_unique_indexes)
                 && !other.topics.is_disjoint(&destination.topics)
         };
-        let evidence = Evidence {
+        let evidence = TableEvidence {
             may_refuse_records: destination.topics.iter().any(has_statement)
                 || group.iter().zip(&forward.tables).any(may_refuse),
             sink: self.request.sink,
@@ -385,11 +396,11 @@ impl<'r, D: Verifiable> Run<'r, D> {
         };
         let layout = query::layout(&evidence);
         let mut comparison =
-            Comparison::new(&layout, &self.sources, &destination.topics, evidence.doubts(&self.sources))
+            TableComparison::new(&layout, &self.sources, &destination.topics, evidence.doubts(&self.sources))
                 .with_examples(self.request.examples, self.request.shows_values);
-        let mut tables = vec![(Side::Expected, &**scratch), (Side::Stored, real)];
+        let mut tables = vec![(RowOrigin::Expected, &**scratch), (RowOrigin::Stored, real)];
         if let Some(reversed) = reversed {
-            tables.push((Side::Reversed, reversed));
+            tables.push((RowOrigin::Reversed, reversed));
             comparison.expect_reversed();
         }
         let failed = |failure: Failure| failure.context(&format!("comparing {name}"));
@@ -407,13 +418,13 @@ impl<'r, D: Verifiable> Run<'r, D> {
                 "column {column} is computed by a SQL expression, which may have side effects. The expression \
                  was not run, so this column was not compared"
             );
-            not_verified.push(Limit::new("column_expression", message));
+            not_verified.push(VerificationGap::new("column_expression", message));
         }
         let mut columns: Vec<_> = layout.columns.iter().collect();
         columns.sort_by_key(|column| column.index);
         Ok(TableReport {
             table: name,
-            result: Verdict::of(counts, &not_verified),
+            result: VerifyOutcome::from_counts(counts, &not_verified),
             rows,
             counts,
             columns: columns.into_iter().map(|column| column.name.clone()).collect(),
@@ -434,7 +445,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
     }
 
     /// Returns what could not be compared and belongs to no existing table.
-    fn limits(&self) -> Vec<Limit> {
+    fn limits(&self) -> Vec<VerificationGap> {
         let mut limits = Vec::new();
         if self.sources.iter().all(|source| source.partitions.is_empty()) {
             let message = format!(
@@ -442,7 +453,7 @@ impl<'r, D: Verifiable> Run<'r, D> {
                  compare",
                 self.request.sink.group
             );
-            limits.push(Limit::new("not_started", message));
+            limits.push(VerificationGap::new("not_started", message));
         }
         for source in self.sources.iter().filter(|source| source.was_read()) {
             let (topic, mappings) =
@@ -452,12 +463,12 @@ impl<'r, D: Verifiable> Run<'r, D> {
                     "{topic} has a table mapping with sql. Its statement cannot be replayed without changing \
                      your tables, so what it wrote was not compared"
                 );
-                limits.push(Limit::new("custom_sql", message));
+                limits.push(VerificationGap::new("custom_sql", message));
             }
             for table in mappings.iter().filter_map(|mapping| mapping.absent.as_ref()) {
                 let message =
                     format!("the sink has read {topic}, but table {} does not exist", table.display());
-                limits.push(Limit::new("no_table", message));
+                limits.push(VerificationGap::new("no_table", message));
             }
         }
         limits

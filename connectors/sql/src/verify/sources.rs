@@ -11,24 +11,24 @@ use oncesink_engine::position::{Interval, StartPolicy};
 use oncesink_engine::verify::Logs;
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::history::History;
+use super::history::PartitionHistory;
 
 /// A topic of the sink.
 #[derive(Debug, Default)]
-pub(super) struct Source {
+pub(super) struct SourceTopic {
     pub(super) name: String,
-    pub(super) partitions: BTreeMap<i32, Partition>,
+    pub(super) partitions: BTreeMap<i32, SourcePartition>,
     /// Why some or all of the stored offsets do not refer to the records that the topic has now.
     pub(super) mismatch: Option<String>,
     /// The sink did not start at the beginning, and the offsets at which it started are not recorded.
     pub(super) has_unknown_start: bool,
-    pub(super) findings: Findings,
+    pub(super) findings: ReplayFindings,
 }
 
 /// A partition that has a stored offset.
 #[derive(Debug)]
-pub(super) struct Partition {
-    pub(super) history: History,
+pub(super) struct SourcePartition {
+    pub(super) history: PartitionHistory,
     /// The ranges to replay.
     pub(super) ranges: Vec<Interval>,
     /// The offsets that the sink has read and retention has removed.
@@ -37,7 +37,7 @@ pub(super) struct Partition {
     pub(super) complete_from: i64,
 }
 
-impl Partition {
+impl SourcePartition {
     pub(super) fn note_removed(&mut self, range: Interval) {
         let from = self.removed.map_or(range.from, |removed| removed.from.min(range.from));
         let to = self.removed.map_or(range.to, |removed| removed.to.max(range.to));
@@ -48,10 +48,10 @@ impl Partition {
 
 /// What the replay of a topic has shown.
 #[derive(Debug, Default)]
-pub(super) struct Findings {
+pub(super) struct ReplayFindings {
     /// By partition, the end of the last piece in which some offset had no record.
     pub(super) gaps_until: BTreeMap<i32, i64>,
-    pub(super) compaction: Option<Compaction>,
+    pub(super) compaction: Option<CompactionRisk>,
     /// The number of records that were rejected although the sink must have written them.
     pub(super) rejected: u64,
     /// The first rejected record, with its reason code.
@@ -64,14 +64,14 @@ pub(super) struct Findings {
 
 /// Compaction may have removed records that the sink has read.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Compaction {
+pub(super) struct CompactionRisk {
     /// False if the cleanup policy of the topic could not be read.
     pub(super) is_confirmed: bool,
     /// The topic has no records beyond the stored offsets, which could have replaced earlier ones.
     pub(super) is_caught_up: bool,
 }
 
-impl Source {
+impl SourceTopic {
     pub(super) fn place(&self, partition: i32) -> TopicPartition {
         TopicPartition::new(self.name.as_str(), partition)
     }
@@ -80,7 +80,7 @@ impl Source {
         self.partitions.keys().map(|partition| self.place(*partition)).collect()
     }
 
-    pub(super) fn histories(&self) -> impl Iterator<Item = &History> {
+    pub(super) fn histories(&self) -> impl Iterator<Item = &PartitionHistory> {
         self.partitions.values().map(|partition| &partition.history)
     }
 
@@ -89,15 +89,15 @@ impl Source {
         self.histories().any(|history| !history.ranges().is_empty())
     }
 
-    pub(super) fn add(&mut self, partition: i32, history: History) {
+    pub(super) fn add(&mut self, partition: i32, history: PartitionHistory) {
         let complete_from = history.start();
         self.partitions
-            .insert(partition, Partition { history, ranges: Vec::new(), removed: None, complete_from });
+            .insert(partition, SourcePartition { history, ranges: Vec::new(), removed: None, complete_from });
     }
 
     /// Decides whether the start is known. Starts at offset 0 are not recorded, nor are those of databases
     /// that an earlier version has written.
-    pub(super) fn judge_start(&mut self, sink: &SinkSection, is_named: bool, policy: Option<&str>) {
+    pub(super) fn check_start_known(&mut self, sink: &SinkSection, is_named: bool, policy: Option<&str>) {
         let may_be_late = sink.start_group.is_some()
             || if self.histories().any(|history| history.was_reset) {
                 is_named && sink.start != StartPolicy::Earliest
@@ -124,7 +124,7 @@ impl Source {
         let differs =
             |stored: &Option<String>, now: &str| stored.as_deref().is_some_and(|stored| stored != now);
         let mut readable = Vec::new();
-        for (number, Partition { history, complete_from, .. }) in &mut self.partitions {
+        for (number, SourcePartition { history, complete_from, .. }) in &mut self.partitions {
             let mismatch = if differs(&history.cluster_id, cluster) {
                 "the stored offsets belong to another Kafka cluster"
             } else if *number >= count {
@@ -166,7 +166,7 @@ impl Source {
     }
 
     /// Finds out whether offsets without records can be due to compaction, and not only to transactions.
-    pub(super) async fn judge_gaps(&mut self, logs: &Logs) -> Result<(), Failure> {
+    pub(super) async fn check_compaction(&mut self, logs: &Logs) -> Result<(), Failure> {
         if self.findings.gaps_until.is_empty() {
             return Ok(());
         }
@@ -180,7 +180,8 @@ impl Source {
             .histories()
             .zip(ends)
             .all(|(history, ends)| ends.is_ok_and(|ends| ends.last_stable <= history.stored));
-        self.findings.compaction = Some(Compaction { is_confirmed: is_compacted.is_some(), is_caught_up });
+        self.findings.compaction =
+            Some(CompactionRisk { is_confirmed: is_compacted.is_some(), is_caught_up });
         for (number, until) in &self.findings.gaps_until {
             if let Some(partition) = self.partitions.get_mut(number) {
                 partition.complete_from = partition.complete_from.max(*until);

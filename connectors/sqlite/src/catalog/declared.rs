@@ -4,7 +4,7 @@ use oncesink_sql::plan::Takes;
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{DeclaredTable, OfflineConnector, TableFactory};
 
-use super::{Kind, Table, Unique};
+use super::{ColumnType, Table, UniqueIndex};
 
 /// The SQLite type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
@@ -24,13 +24,16 @@ fn table(declared: &DeclaredTable) -> Table {
     let mut table = Table {
         name: declared.name.clone(),
         primary: declared.primary.clone(),
-        unique: declared.keys().map(|(_, columns)| Unique { columns, loose: None }).collect(),
+        unique: declared
+            .keys()
+            .map(|(_, columns)| UniqueIndex { columns, inexact_collation: None })
+            .collect(),
         ..Table::default()
     };
     for column in &declared.columns {
-        let kind = Kind::of(&format!("{}{}", column.of.name, column.of.list()), true);
+        let kind = ColumnType::from_declared(&format!("{}{}", column.of.name, column.of.list()), true);
         let is_rowid = column.of.name == "integer" && declared.primary == [column.name.as_str()];
-        let mut planned = declared.column(column, kind.map_or(Takes::Unsupported, Kind::takes));
+        let mut planned = declared.column(column, kind.map_or(Takes::Unsupported, ColumnType::takes));
         planned.required &= !is_rowid;
         table.columns.push(planned);
         table.kinds.push(kind);

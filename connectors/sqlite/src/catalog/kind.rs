@@ -10,13 +10,13 @@ use oncesink_sql::plan::capability::Class;
 
 /// The type of a SQLite column, as derived from its declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ColumnType {
     /// A signed integer with this many bits.
     Integer(u8),
     /// A 64-bit float.
     Real,
     /// An exact number, with the bounds of `DECIMAL(precision, scale)` if the column has them.
-    Numeric(Option<Bounds>),
+    Numeric(Option<DecimalBounds>),
     /// Text of at most this many characters.
     Text(Option<u32>),
     /// At most this many bytes.
@@ -41,7 +41,7 @@ pub(crate) enum Kind {
 
 /// The arguments of `DECIMAL(precision, scale)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Bounds {
+pub(crate) struct DecimalBounds {
     /// The total number of decimal digits.
     pub(crate) precision: u32,
     /// The number of digits after the decimal point.
@@ -52,54 +52,54 @@ pub(crate) struct Bounds {
 const DIGITS: u8 = 6;
 
 /// The supported declared types, by their upper-case names without arguments.
-pub(crate) const NAMES: [(&str, Kind); 42] = [
-    ("INTEGER", Kind::Integer(64)),
-    ("INT", Kind::Integer(64)),
-    ("BIGINT", Kind::Integer(64)),
-    ("INT8", Kind::Integer(64)),
-    ("INT4", Kind::Integer(32)),
-    ("MEDIUMINT", Kind::Integer(24)),
-    ("SMALLINT", Kind::Integer(16)),
-    ("INT2", Kind::Integer(16)),
-    ("TINYINT", Kind::Integer(8)),
-    ("REAL", Kind::Real),
-    ("DOUBLE", Kind::Real),
-    ("DOUBLE PRECISION", Kind::Real),
-    ("FLOAT", Kind::Real),
-    ("NUMERIC", Kind::Numeric(None)),
-    ("DECIMAL", Kind::Numeric(None)),
-    ("TEXT", Kind::Text(None)),
-    ("CLOB", Kind::Text(None)),
-    ("CHAR", Kind::Text(None)),
-    ("CHARACTER", Kind::Text(None)),
-    ("NCHAR", Kind::Text(None)),
-    ("NATIVE CHARACTER", Kind::Text(None)),
-    ("VARCHAR", Kind::Text(None)),
-    ("CHARACTER VARYING", Kind::Text(None)),
-    ("VARYING CHARACTER", Kind::Text(None)),
-    ("NVARCHAR", Kind::Text(None)),
-    ("BLOB", Kind::Blob(None)),
-    ("BINARY", Kind::Blob(None)),
-    ("VARBINARY", Kind::Blob(None)),
-    ("BOOLEAN", Kind::Boolean),
-    ("BOOL", Kind::Boolean),
-    ("DATE", Kind::Date),
-    ("TIME", Kind::Time(DIGITS)),
-    ("DATETIME", Kind::Timestamp(DIGITS)),
-    ("TIMESTAMP", Kind::Timestamp(DIGITS)),
-    ("TIMESTAMP WITHOUT TIME ZONE", Kind::Timestamp(DIGITS)),
-    ("TIMESTAMPTZ", Kind::TimestampTz(DIGITS)),
-    ("TIMESTAMP WITH TIME ZONE", Kind::TimestampTz(DIGITS)),
-    ("UUID", Kind::Uuid),
-    ("JSON", Kind::Json),
-    ("JSONB", Kind::Json),
-    ("ANY", Kind::Any),
-    ("", Kind::Any),
+pub(crate) const NAMES: [(&str, ColumnType); 42] = [
+    ("INTEGER", ColumnType::Integer(64)),
+    ("INT", ColumnType::Integer(64)),
+    ("BIGINT", ColumnType::Integer(64)),
+    ("INT8", ColumnType::Integer(64)),
+    ("INT4", ColumnType::Integer(32)),
+    ("MEDIUMINT", ColumnType::Integer(24)),
+    ("SMALLINT", ColumnType::Integer(16)),
+    ("INT2", ColumnType::Integer(16)),
+    ("TINYINT", ColumnType::Integer(8)),
+    ("REAL", ColumnType::Real),
+    ("DOUBLE", ColumnType::Real),
+    ("DOUBLE PRECISION", ColumnType::Real),
+    ("FLOAT", ColumnType::Real),
+    ("NUMERIC", ColumnType::Numeric(None)),
+    ("DECIMAL", ColumnType::Numeric(None)),
+    ("TEXT", ColumnType::Text(None)),
+    ("CLOB", ColumnType::Text(None)),
+    ("CHAR", ColumnType::Text(None)),
+    ("CHARACTER", ColumnType::Text(None)),
+    ("NCHAR", ColumnType::Text(None)),
+    ("NATIVE CHARACTER", ColumnType::Text(None)),
+    ("VARCHAR", ColumnType::Text(None)),
+    ("CHARACTER VARYING", ColumnType::Text(None)),
+    ("VARYING CHARACTER", ColumnType::Text(None)),
+    ("NVARCHAR", ColumnType::Text(None)),
+    ("BLOB", ColumnType::Blob(None)),
+    ("BINARY", ColumnType::Blob(None)),
+    ("VARBINARY", ColumnType::Blob(None)),
+    ("BOOLEAN", ColumnType::Boolean),
+    ("BOOL", ColumnType::Boolean),
+    ("DATE", ColumnType::Date),
+    ("TIME", ColumnType::Time(DIGITS)),
+    ("DATETIME", ColumnType::Timestamp(DIGITS)),
+    ("TIMESTAMP", ColumnType::Timestamp(DIGITS)),
+    ("TIMESTAMP WITHOUT TIME ZONE", ColumnType::Timestamp(DIGITS)),
+    ("TIMESTAMPTZ", ColumnType::TimestampTz(DIGITS)),
+    ("TIMESTAMP WITH TIME ZONE", ColumnType::TimestampTz(DIGITS)),
+    ("UUID", ColumnType::Uuid),
+    ("JSON", ColumnType::Json),
+    ("JSONB", ColumnType::Json),
+    ("ANY", ColumnType::Any),
+    ("", ColumnType::Any),
 ];
 
-impl Kind {
+impl ColumnType {
     /// Parses a declared type from the catalog. Returns `None` if the sink does not support it.
-    pub(crate) fn of(declared: &str, strict: bool) -> Option<Self> {
+    pub(crate) fn from_declared(declared: &str, strict: bool) -> Option<Self> {
         let (name, arguments) = parts(declared)?;
         let kind = NAMES.iter().find(|(known, _)| *known == name).map(|(_, kind)| *kind)?;
         if name == "ANY" && !strict {
@@ -117,10 +117,10 @@ impl Kind {
             (Self::Integer(_) | Self::Real, [_]) => self,
             (_, [0, ..]) if !self.is_time() => return None,
             (Self::Numeric(_), [precision]) => {
-                Self::Numeric(Some(Bounds { precision: *precision, scale: 0 }))
+                Self::Numeric(Some(DecimalBounds { precision: *precision, scale: 0 }))
             }
             (Self::Numeric(_), [precision, scale]) if scale <= precision => {
-                Self::Numeric(Some(Bounds { precision: *precision, scale: *scale }))
+                Self::Numeric(Some(DecimalBounds { precision: *precision, scale: *scale }))
             }
             (Self::Text(_), [limit]) => Self::Text(Some(*limit)),
             (Self::Blob(_), [limit]) => Self::Blob(Some(*limit)),
@@ -188,33 +188,33 @@ mod tests {
 
     #[test]
     fn declarations_are_read() {
-        let numeric = |precision, scale| Some(Kind::Numeric(Some(Bounds { precision, scale })));
+        let numeric = |precision, scale| Some(ColumnType::Numeric(Some(DecimalBounds { precision, scale })));
         for (declared, expected) in [
-            ("integer", Some(Kind::Integer(64))),
-            ("INT(11)", Some(Kind::Integer(64))),
-            ("tinyint", Some(Kind::Integer(8))),
-            ("double  precision", Some(Kind::Real)),
+            ("integer", Some(ColumnType::Integer(64))),
+            ("INT(11)", Some(ColumnType::Integer(64))),
+            ("tinyint", Some(ColumnType::Integer(8))),
+            ("double  precision", Some(ColumnType::Real)),
             ("decimal(10, 2)", numeric(10, 2)),
             ("NUMERIC(5)", numeric(5, 0)),
             ("DECIMAL(2,10)", None),
             ("DECIMAL(10,-2)", None),
             ("DECIMAL(0)", None),
-            ("varchar(255)", Some(Kind::Text(Some(255)))),
+            ("varchar(255)", Some(ColumnType::Text(Some(255)))),
             ("VARCHAR(MAX)", None),
-            ("Character Varying (3)", Some(Kind::Text(Some(3)))),
-            ("DATETIME(3)", Some(Kind::Timestamp(3))),
+            ("Character Varying (3)", Some(ColumnType::Text(Some(3)))),
+            ("DATETIME(3)", Some(ColumnType::Timestamp(3))),
             ("DATETIME(9)", None),
-            ("timestamp with time zone", Some(Kind::TimestampTz(6))),
+            ("timestamp with time zone", Some(ColumnType::TimestampTz(6))),
             ("DATE(3)", None),
-            ("", Some(Kind::Any)),
+            ("", Some(ColumnType::Any)),
             ("ANY", None),
             ("STRING", None),
             ("UNSIGNED BIG INT", None),
             ("POINT", None),
         ] {
-            assert_eq!(Kind::of(declared, false), expected, "{declared}");
+            assert_eq!(ColumnType::from_declared(declared, false), expected, "{declared}");
         }
-        assert_eq!(Kind::of("any", true), Some(Kind::Any));
+        assert_eq!(ColumnType::from_declared("any", true), Some(ColumnType::Any));
     }
 
     /// Returns the affinity by the rules in "Determination Of Column Affinity" in the SQLite documentation.
@@ -233,18 +233,22 @@ mod tests {
     fn no_affinity_alters_what_is_bound() {
         for (name, kind) in NAMES {
             let fine: &[&str] = match kind {
-                Kind::Integer(_) => &["integer"],
-                Kind::Real => &["real"],
-                Kind::Text(_) => &["text"],
+                ColumnType::Integer(_) => &["integer"],
+                ColumnType::Real => &["real"],
+                ColumnType::Text(_) => &["text"],
                 // These affinities change neither bytes nor non-numeric text, and numbers are bound in their
                 // final storage class.
-                Kind::Blob(_) | Kind::Date | Kind::Time(_) | Kind::Timestamp(_) | Kind::TimestampTz(_) => {
-                    &["blob", "numeric"]
+                ColumnType::Blob(_)
+                | ColumnType::Date
+                | ColumnType::Time(_)
+                | ColumnType::Timestamp(_)
+                | ColumnType::TimestampTz(_) => &["blob", "numeric"],
+                ColumnType::Uuid | ColumnType::Json | ColumnType::Boolean | ColumnType::Numeric(_) => {
+                    &["numeric"]
                 }
-                Kind::Uuid | Kind::Json | Kind::Boolean | Kind::Numeric(_) => &["numeric"],
                 // ANY is supported only in STRICT tables, where it has no affinity.
-                Kind::Any if name == "ANY" => continue,
-                Kind::Any => &["blob"],
+                ColumnType::Any if name == "ANY" => continue,
+                ColumnType::Any => &["blob"],
             };
             assert!(fine.contains(&affinity(name)), "{name}");
         }
@@ -257,7 +261,10 @@ mod tests {
             let known: Vec<_> = NAMES.iter().filter(|(_, kind)| kind.class() == *class).collect();
             if !capability::written(*class).on(Target::Sqlite).holds() {
                 assert!(known.is_empty(), "{class:?}: {known:?}");
-                assert!(listed.iter().all(|name| Kind::of(name, false).is_none()), "{class:?}");
+                assert!(
+                    listed.iter().all(|name| ColumnType::from_declared(name, false).is_none()),
+                    "{class:?}"
+                );
                 continue;
             }
             let known = known.into_iter().map(|(name, _)| if name.is_empty() { "no type" } else { name });

@@ -17,7 +17,7 @@ use oncesink_sql::value::{Fault, Form};
 
 #[cfg(feature = "testing")]
 pub(crate) use kind::NAMES;
-pub(crate) use kind::{Bounds, Kind};
+pub(crate) use kind::{ColumnType, DecimalBounds};
 pub(crate) use read::{fingerprint, read, schema_version, vacancy};
 
 use crate::value;
@@ -30,7 +30,7 @@ pub struct Table {
     /// The columns, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
     /// For each column, its type if the sink can write it.
-    pub(crate) kinds: Vec<Option<Kind>>,
+    pub(crate) kinds: Vec<Option<ColumnType>>,
     /// For each column, the SQL expression of its default.
     pub(crate) defaults: Vec<Option<String>>,
     /// The SQL definitions of the table and its indexes.
@@ -38,7 +38,7 @@ pub struct Table {
     /// The file's schema version when the table was read. If it is unchanged, so are all definitions.
     pub(crate) schema_version: i64,
     /// The unique indexes, including the primary key.
-    pub(crate) unique: Vec<Unique>,
+    pub(crate) unique: Vec<UniqueIndex>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
     /// The columns of the primary key.
@@ -51,10 +51,10 @@ pub struct Table {
 
 /// A unique index that is not partial.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Unique {
+pub(crate) struct UniqueIndex {
     pub(crate) columns: Vec<String>,
     /// The name of a collation in the index under which different strings can be equal.
-    pub(crate) loose: Option<String>,
+    pub(crate) inexact_collation: Option<String>,
 }
 
 impl Table {
@@ -66,7 +66,7 @@ impl Table {
     }
 
     /// Returns the type of a column, if the sink can write it.
-    pub(crate) fn kind(&self, column: usize) -> Option<Kind> {
+    pub(crate) fn kind(&self, column: usize) -> Option<ColumnType> {
         self.kinds.get(column).copied().flatten()
     }
 
@@ -98,7 +98,7 @@ impl plan::Table for Table {
     }
 
     fn class(&self, column: usize) -> Option<Class> {
-        self.kind(column).map(Kind::class)
+        self.kind(column).map(ColumnType::class)
     }
 
     fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
@@ -114,8 +114,9 @@ impl plan::Table for Table {
 
     fn detail(&self, column: usize) -> Detail {
         let mut detail = Detail::default();
-        if let Some(Kind::Time(digits) | Kind::Timestamp(digits) | Kind::TimestampTz(digits)) =
-            self.kind(column)
+        if let Some(
+            ColumnType::Time(digits) | ColumnType::Timestamp(digits) | ColumnType::TimestampTz(digits),
+        ) = self.kind(column)
         {
             detail.digits = digits;
         }
@@ -127,7 +128,7 @@ impl plan::Table for Table {
     }
 
     fn refuses_sums(&self, column: usize) -> Option<&'static str> {
-        (self.kind(column) == Some(Kind::Numeric(None))).then_some(
+        (self.kind(column) == Some(ColumnType::Numeric(None))).then_some(
             "SQLite adds floating-point numbers, which stay exact only with a scale to round to; declare it \
              DECIMAL(15,2) or INTEGER",
         )
@@ -138,8 +139,11 @@ impl plan::Table for Table {
         let wanted = sorted(self.names(columns));
         let same =
             self.unique.iter().filter(|index| sorted(index.columns.iter().map(String::as_str)) == wanted);
-        let (loose, exact): (Vec<&Unique>, Vec<&Unique>) = same.partition(|index| index.loose.is_some());
-        if let Some(collation) = loose.first().and_then(|index| index.loose.as_deref()) {
+        let (inexact_collation, exact): (Vec<&UniqueIndex>, Vec<&UniqueIndex>) =
+            same.partition(|index| index.inexact_collation.is_some());
+        if let Some(collation) =
+            inexact_collation.first().and_then(|index| index.inexact_collation.as_deref())
+        {
             return Err(format!(
                 "key = ({}): a unique index of table {table} on these columns has collation {collation}, \
                  which treats different strings as the same key. Make it COLLATE BINARY, or name another key",

@@ -8,7 +8,7 @@ use sqlx::Row;
 use sqlx::sqlite::SqliteRow;
 
 use super::clauses::silent_conflict;
-use super::{Kind, Table, Unique};
+use super::{ColumnType, Table, UniqueIndex};
 use crate::store::Tx;
 
 /// Finds the table or view with exactly this name.
@@ -87,7 +87,7 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
         }
     }
     table.primary.clone_from(&key);
-    let rowid = (!key.is_empty() && alias).then_some(Unique { columns: key, loose: None });
+    let rowid = (!key.is_empty() && alias).then_some(UniqueIndex { columns: key, inexact_collation: None });
     for row in &rows {
         add_column(&mut table, row, rowid.is_some(), without_rowid || strict, strict)?;
     }
@@ -175,13 +175,13 @@ async fn read_unique(tx: &mut Tx, table: &mut Table) -> Result<bool, SinkError> 
         let column: String =
             row.try_get::<Option<String>, _>("column_name")?.unwrap_or("<expression>".to_owned());
         if last.as_ref() != Some(&index) {
-            table.unique.push(Unique { columns: Vec::new(), loose: None });
+            table.unique.push(UniqueIndex { columns: Vec::new(), inexact_collation: None });
             last = Some(index);
         }
         if let Some(unique) = table.unique.last_mut() {
             unique.columns.push(column);
             if !collation.eq_ignore_ascii_case("BINARY") {
-                unique.loose = Some(collation);
+                unique.inexact_collation = Some(collation);
             }
         }
     }
@@ -202,7 +202,7 @@ fn add_column(
         return Ok(());
     }
     let declared: String = row.try_get("type")?;
-    let kind = Kind::of(&declared, strict);
+    let kind = ColumnType::from_declared(&declared, strict);
     let generated = GENERATED.contains(&hidden);
     let takes = match kind {
         _ if generated => Takes::Generated,

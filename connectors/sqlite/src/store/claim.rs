@@ -13,8 +13,8 @@ use oncesink_engine::{Failure, TopicPartition};
 use serde_json::json;
 use sqlx::Row;
 
-use super::own_transaction::OwnTransaction;
-use super::places::{PLACES, in_order, list, no_answer, places, token};
+use super::control_transaction::ControlTransaction;
+use super::partition_lists::{PLACES, by_partition, list, no_answer, places, token};
 use super::{NOW, Sqlite, is_busy};
 
 /// Claims all wanted partitions, or none if another connection holds the write lock.
@@ -23,20 +23,20 @@ pub(super) async fn claim(
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<Vec<Claim>, Failure> {
-    store.enter(&identity.group)?;
-    let mut control = match store.control().await {
+    store.take_process_lock(&identity.group)?;
+    let mut control = match store.begin_control().await {
         Ok(control) => control,
         Err(failure) if is_busy(&failure) => return Ok(vec![Claim::Busy; wanted.len()]),
         Err(failure) => return Err(failure),
     };
     let absent = absent(&mut control, identity, wanted).await?;
     let locked = locked(&mut control, identity, wanted).await?;
-    let (claims, raises) = claim_rules::claims(identity, wanted, absent, locked);
-    if raises.is_empty() {
+    let (claims, new_fences) = claim_rules::claims(identity, wanted, absent, locked);
+    if new_fences.is_empty() {
         control.rollback().await?.close().await;
         return Ok(claims);
     }
-    raise(&mut control, identity, &raises).await?;
+    write_fences(&mut control, identity, &new_fences).await?;
     control.commit().await?.close().await;
     Ok(claims)
 }
@@ -52,14 +52,14 @@ pub(super) async fn claim_waiting(
     let claims = claim(store, identity, std::slice::from_ref(wanted)).await?;
     let claim = claims.into_iter().next().ok_or_else(no_answer)?;
     if name_holder && claim == Claim::Busy {
-        store.name_holder();
+        store.warn_about_holder();
     }
     Ok(claim)
 }
 
 /// Returns the claim results for the wanted partitions that have no row.
 async fn absent(
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<HashMap<TopicPartition, Claim>, Failure> {
@@ -78,7 +78,7 @@ async fn absent(
         .bind(places(wanted.iter().map(|want| &want.place)))
         .fetch_all(control.sql())
         .await?;
-    let recorded = in_order(&rows, |row| {
+    let recorded = by_partition(&rows, |row| {
         let recorded: (Option<i32>, Option<String>) = (row.try_get(2)?, row.try_get(3)?);
         Ok(recorded)
     })?;
@@ -91,7 +91,7 @@ async fn absent(
 }
 
 async fn locked(
-    control: &mut OwnTransaction,
+    control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
 ) -> Result<HashMap<TopicPartition, Locked>, Failure> {
@@ -107,7 +107,7 @@ async fn locked(
         .bind(places(wanted.iter().map(|want| &want.place)))
         .fetch_all(control.sql())
         .await?;
-    in_order(&rows, |row| {
+    by_partition(&rows, |row| {
         Ok(Locked {
             offset: row.try_get(2)?,
             fence: Fence { epoch: row.try_get(3)?, token: token(row, 4)? },
@@ -123,10 +123,10 @@ async fn locked(
 
 /// Writes the new fences and fills in missing identity columns. The state `paused` is kept. So is `blocked`
 /// if this process set it, because a blocked partition is claimed again on every retry.
-async fn raise(
-    control: &mut OwnTransaction,
+async fn write_fences(
+    control: &mut ControlTransaction,
     identity: &Identity,
-    raises: &[(&Wanted, Fence)],
+    new_fences: &[(&Wanted, Fence)],
 ) -> Result<(), Failure> {
     let blocked = "o.state = 'blocked' AND o.owner = ?3";
     let statement = format!(
@@ -147,7 +147,7 @@ async fn raise(
          WHERE o.consumer_group = ?1 AND o.topic = w.topic AND o.partition_id = w.partition_id",
         control.names().offsets
     );
-    let rows = list(raises.iter().map(|(want, fence)| {
+    let rows = list(new_fences.iter().map(|(want, fence)| {
         json!([
             &*want.place.topic,
             want.place.partition,
@@ -164,5 +164,5 @@ async fn raise(
         .bind(&*identity.cluster_id)
         .execute(control.sql())
         .await?;
-    claim_rules::all_raised(raises.len(), done.rows_affected())
+    claim_rules::all_raised(new_fences.len(), done.rows_affected())
 }

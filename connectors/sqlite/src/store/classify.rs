@@ -9,21 +9,21 @@ use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
 /// Classifies an error if it comes from the SQLite driver.
-pub(super) fn translated(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
-    error.try_downcast_ref::<SqliteError>().map(answered)
+pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {
+    error.try_downcast_ref::<SqliteError>().map(classify_server_error)
 }
 
 /// Classifies an error that SQLite returned.
-fn answered(error: &SqliteError) -> Failure {
+fn classify_server_error(error: &SqliteError) -> Failure {
     let code = error.code().and_then(|code| code.parse().ok()).unwrap_or(native::SQLITE_ERROR);
-    judged(code, error.message())
+    classify_error(code, error.message())
 }
 
-fn judged(code: i32, words: &str) -> Failure {
-    let class = class(code, words);
-    let mut failure = Failure::new(class, message(code, words));
+fn classify_error(code: i32, text: &str) -> Failure {
+    let class = class(code, text);
+    let mut failure = Failure::new(class, message(code, text));
     failure.sql_state = Some(name(code));
-    if code == native::SQLITE_ERROR && words.starts_with("no such table") {
+    if code == native::SQLITE_ERROR && text.starts_with("no such table") {
         failure = failure.with_source(oncesink_engine::FailureCause::MissingTable);
     }
     failure.session_alive = matches!(
@@ -37,24 +37,24 @@ fn judged(code: i32, words: &str) -> Failure {
             | native::SQLITE_SCHEMA
     );
     if class == Class::BadRecord {
-        let Place { table, column } = Place::of(words);
+        let ErrorLocation { table, column } = ErrorLocation::parse(text);
         failure.data = Some(Box::new(DataError { reason: reason(code), table, column }));
     }
-    if is_unexplained(code, words) {
+    if is_unexplained(code, text) {
         return failure.suspecting(Suspicion::Unexplained, &name(code), None);
     }
     failure
 }
 
 /// Whether an error is not known to be about data, a lock, a missing object or the file.
-fn is_unexplained(code: i32, words: &str) -> bool {
+fn is_unexplained(code: i32, text: &str) -> bool {
     /// The beginnings of the messages with which built-in functions reject a value.
     const OF_DATA: [&str; 5] =
         ["malformed JSON", "bad JSON path", "JSON path error", "JSON cannot hold", "integer overflow"];
     match primary(code) {
         // This code covers a value that a function rejects as well as a statement that can never run.
         native::SQLITE_ERROR => {
-            class(code, words) == Class::BadRecord && !OF_DATA.iter().any(|begin| words.starts_with(begin))
+            class(code, text) == Class::BadRecord && !OF_DATA.iter().any(|begin| text.starts_with(begin))
         }
         native::SQLITE_NOMEM | native::SQLITE_INTERNAL => true,
         _ => false,
@@ -71,11 +71,11 @@ fn primary(code: i32) -> i32 {
 }
 
 /// Returns the failure class for a result code, which decides how the failure is handled.
-fn class(code: i32, words: &str) -> Class {
+fn class(code: i32, text: &str) -> Class {
     match code {
         // The commit hook rejects only a COMMIT that did not come from us.
         native::SQLITE_CONSTRAINT_COMMITHOOK => return Class::Fatal,
-        native::SQLITE_ERROR if about_catalog(words) => return Class::StaleCatalog,
+        native::SQLITE_ERROR if about_catalog(text) => return Class::StaleCatalog,
         _ => {}
     }
     match primary(code) {
@@ -100,15 +100,15 @@ fn class(code: i32, words: &str) -> Class {
 }
 
 /// Returns whether the message of a SQLITE_ERROR is about tables, columns or syntax.
-fn about_catalog(words: &str) -> bool {
+fn about_catalog(text: &str) -> bool {
     const BEGIN: [&str; 6] =
         ["no such ", "near \"", "foreign key mismatch", "ON CONFLICT clause", "ambiguous column", "table "];
-    BEGIN.iter().any(|begin| words.starts_with(begin))
+    BEGIN.iter().any(|begin| text.starts_with(begin))
 }
 
 /// Returns the message to show. SQLite's messages about constraints quote no values. Those from triggers and
 /// functions might, so they are replaced.
-fn message(code: i32, words: &str) -> String {
+fn message(code: i32, text: &str) -> String {
     match code {
         native::SQLITE_CONSTRAINT_TRIGGER => return RAISED.to_owned(),
         native::SQLITE_CONSTRAINT_FUNCTION | native::SQLITE_CONSTRAINT_VTAB => {
@@ -119,14 +119,14 @@ fn message(code: i32, words: &str) -> String {
                 .to_owned();
         }
         native::SQLITE_ERROR
-            if !about_catalog(words) && !words.starts_with("cannot ") && !words.starts_with("too many ") =>
+            if !about_catalog(text) && !text.starts_with("cannot ") && !text.starts_with("too many ") =>
         {
             return "the statement failed (SQLite's message may quote a value, so it is not shown)"
                 .to_owned();
         }
         _ => {}
     }
-    let remedy = match primary(code) {
+    let fix = match primary(code) {
         native::SQLITE_FULL => ". Make room on the disk, or raise PRAGMA max_page_count",
         native::SQLITE_CORRUPT => {
             ". Stop the sink, make a copy of the file and run PRAGMA integrity_check. If you restore a backup, restore the offsets with it"
@@ -134,7 +134,7 @@ fn message(code: i32, words: &str) -> String {
         native::SQLITE_READONLY => ". The file, its directory or its log is not writable",
         _ => "",
     };
-    format!("{words}{remedy}")
+    format!("{text}{fix}")
 }
 
 /// The message that replaces the text of a RAISE.
@@ -213,21 +213,21 @@ fn name(code: i32) -> String {
 
 /// The table and column that a SQLite error refers to.
 #[derive(Debug, PartialEq, Eq)]
-struct Place {
+struct ErrorLocation {
     table: Option<String>,
     column: Option<String>,
 }
 
-impl Place {
+impl ErrorLocation {
     /// Parses a message such as `UNIQUE constraint failed: orders.id, orders.line` or `cannot store TEXT
     /// value in INTEGER column orders.id`.
-    fn of(words: &str) -> Self {
+    fn parse(text: &str) -> Self {
         let nowhere = Self { table: None, column: None };
         let list = ["UNIQUE constraint failed: ", "NOT NULL constraint failed: "]
             .iter()
-            .find_map(|begin| words.strip_prefix(begin))
+            .find_map(|begin| text.strip_prefix(begin))
             .or_else(|| {
-                words.starts_with("cannot store ").then(|| words.rsplit_once(" column "))?.map(|(_, at)| at)
+                text.starts_with("cannot store ").then(|| text.rsplit_once(" column "))?.map(|(_, at)| at)
             });
         let Some((first, more)) = list.map(|list| match list.split_once(", ") {
             Some((first, _)) => (first, true),
@@ -273,10 +273,10 @@ mod tests {
             (native::SQLITE_TOOBIG, "string or blob too big", Class::BadRecord, "SQLITE_TOOBIG"),
             (native::SQLITE_MISMATCH, "datatype mismatch", Class::BadRecord, "SQLITE_MISMATCH"),
         ];
-        for (code, words, class, state) in cases {
-            let failure = judged(code, words);
-            assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{words}");
-            assert_eq!(failure.data.is_some(), class == Class::BadRecord, "{words}");
+        for (code, text, class, state) in cases {
+            let failure = classify_error(code, text);
+            assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{text}");
+            assert_eq!(failure.data.is_some(), class == Class::BadRecord, "{text}");
         }
     }
 
@@ -285,38 +285,44 @@ mod tests {
         assert!(is_unexplained(native::SQLITE_ERROR, "too many levels of trigger recursion"));
         assert!(is_unexplained(native::SQLITE_ERROR, "fts5: syntax error near \"x\""));
         assert!(is_unexplained(native::SQLITE_NOMEM, "out of memory"));
-        for (code, words) in [
+        for (code, text) in [
             (native::SQLITE_ERROR, "malformed JSON"),
             (native::SQLITE_ERROR, "no such table: x"),
             (native::SQLITE_FULL, "database or disk is full"),
             (native::SQLITE_BUSY, "database is locked"),
             (native::SQLITE_CONSTRAINT_CHECK, "CHECK constraint failed: n > 0"),
         ] {
-            assert!(!is_unexplained(code, words), "{words}");
+            assert!(!is_unexplained(code, text), "{text}");
         }
     }
 
     #[test]
     fn places_are_read_and_values_are_not_kept() {
-        let place = |table: &str, column: Option<&str>| Place {
+        let location = |table: &str, column: Option<&str>| ErrorLocation {
             table: Some(table.to_owned()),
             column: column.map(str::to_owned),
         };
-        assert_eq!(Place::of("NOT NULL constraint failed: items.name"), place("items", Some("name")));
-        assert_eq!(Place::of("UNIQUE constraint failed: a.b.id"), place("a.b", Some("id")));
-        assert_eq!(Place::of("UNIQUE constraint failed: t.a, t.b"), place("t", None));
-        assert_eq!(Place::of("cannot store TEXT value in INTEGER column t.n"), place("t", Some("n")));
-        for words in
+        assert_eq!(
+            ErrorLocation::parse("NOT NULL constraint failed: items.name"),
+            location("items", Some("name"))
+        );
+        assert_eq!(ErrorLocation::parse("UNIQUE constraint failed: a.b.id"), location("a.b", Some("id")));
+        assert_eq!(ErrorLocation::parse("UNIQUE constraint failed: t.a, t.b"), location("t", None));
+        assert_eq!(
+            ErrorLocation::parse("cannot store TEXT value in INTEGER column t.n"),
+            location("t", Some("n"))
+        );
+        for text in
             ["UNIQUE constraint failed: index 'x'", "CHECK constraint failed: n > 0", "no such table: a.b"]
         {
-            assert_eq!(Place::of(words), Place { table: None, column: None }, "{words}");
+            assert_eq!(ErrorLocation::parse(text), ErrorLocation { table: None, column: None }, "{text}");
         }
-        for (code, words) in [
+        for (code, text) in [
             (native::SQLITE_CONSTRAINT_TRIGGER, "secret"),
             (native::SQLITE_CONSTRAINT_VTAB, "secret"),
             (native::SQLITE_ERROR, "fts5: syntax error near \"secret\""),
         ] {
-            assert!(!format!("{:?}", judged(code, words)).contains("secret"), "{words}");
+            assert!(!format!("{:?}", classify_error(code, text)).contains("secret"), "{text}");
         }
     }
 }

@@ -22,20 +22,25 @@ pub struct SqliteConfig {
     #[serde(skip)]
     pub durability: Durability,
     /// The maximum wait for the file's write lock.
-    #[serde(skip, default = "lock_patience")]
+    #[serde(skip, default = "default_lock_timeout")]
     pub lock: Duration,
 }
 
 /// Returns the default lock timeout. It is below every timeout of the framework, so that a locked file can be
 /// distinguished from an unresponsive one.
-fn lock_patience() -> Duration {
+fn default_lock_timeout() -> Duration {
     Duration::from_secs(1)
 }
 
 impl SqliteConfig {
     /// Creates a configuration with this URL and defaults for everything else.
     pub fn new(url: impl Into<String>) -> Self {
-        Self { url: url.into(), offsets: None, durability: Durability::default(), lock: lock_patience() }
+        Self {
+            url: url.into(),
+            offsets: None,
+            durability: Durability::default(),
+            lock: default_lock_timeout(),
+        }
     }
 
     /// Sets the name of the offsets table.

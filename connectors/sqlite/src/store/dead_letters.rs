@@ -17,7 +17,7 @@ pub(super) const ROOM: DeadLetterLimit = DeadLetterLimit {
 };
 
 /// Stores dead letters with one statement each, which takes only microseconds in process.
-pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let table = tx.names.dead_letters.clone();
     let statement = format!(
         "INSERT INTO {table} AS d (consumer_group, topic, partition_id, record_offset, record_timestamp, record_key, record_value,
@@ -54,18 +54,18 @@ pub(super) async fn keep(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -
             .bind(letter.column())
             .execute(tx.sql())
             .await
-            .map_err(|error| of_the_table(error.into()))?;
+            .map_err(|error| blame_table(error.into()))?;
         if kept.rows_affected() != 1 {
-            let told =
+            let message =
                 "oncesink_dead_letters did not store a dead letter; check whether a trigger on it drops rows";
-            return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, told) });
+            return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, message) });
         }
     }
     Ok(())
 }
 
 /// Reclassifies an error of the dead letter table, so that no record is blamed for it.
-fn of_the_table(failure: Failure) -> Failure {
+fn blame_table(failure: Failure) -> Failure {
     let class = match failure.class {
         Class::BadRecord => Class::SickObject,
         class => class,

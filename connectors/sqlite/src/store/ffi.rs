@@ -18,11 +18,11 @@ use sqlx::sqlite::LockedSqliteHandle;
 pub(crate) const HASH_FUNCTION: &str = "oncesink_hash";
 
 /// Exclusive access to a raw SQLite connection, while the driver's worker thread waits.
-pub(super) struct Quiet<'a>(LockedSqliteHandle<'a>);
+pub(super) struct LockedConnection<'a>(LockedSqliteHandle<'a>);
 
-impl<'a> Quiet<'a> {
+impl<'a> LockedConnection<'a> {
     /// Locks the connection, after waiting for any running statement.
-    pub(super) async fn of(connection: &'a mut SqliteConnection) -> Result<Self, Failure> {
+    pub(super) async fn lock(connection: &'a mut SqliteConnection) -> Result<Self, Failure> {
         Ok(Self(connection.lock_handle().await?))
     }
 
@@ -86,7 +86,7 @@ impl<'a> Quiet<'a> {
     ///
     /// # Errors
     /// Fails if the SQLite library cannot report this.
-    pub(super) fn owes_foreign_keys(&mut self) -> Result<bool, Failure> {
+    pub(super) fn violates_foreign_keys(&mut self) -> Result<bool, Failure> {
         let (mut owed, mut most) = (0, 0);
         // SAFETY: The handle is open and locked. Both output variables outlive the call.
         let status = unsafe {

@@ -25,7 +25,7 @@ use oncesink_engine::{Class, Failure};
 static HELD: Mutex<BTreeMap<PathBuf, Weak<ProcessLock>>> = Mutex::new(BTreeMap::new());
 
 /// How long to wait for another store in this process that may be about to release the lock.
-const OWN_PATIENCE: Duration = Duration::from_secs(1);
+const OWN_LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// The exclusive right of this process to run sinks on a database file. Dropping it releases the lock.
@@ -34,26 +34,26 @@ pub(super) struct ProcessLock {
     file: Mutex<File>,
     name: String,
     /// Whether the lock file currently contains a write error.
-    speaks: AtomicBool,
+    has_error: AtomicBool,
 }
 
 impl ProcessLock {
     /// Records in the lock file why the database is not writable.
-    pub(super) fn say(&self, word: &str) {
-        self.speaks.store(true, Ordering::SeqCst);
-        self.write(&word.replace('\n', " "));
+    pub(super) fn record_error(&self, reason: &str) {
+        self.has_error.store(true, Ordering::SeqCst);
+        self.write(&reason.replace('\n', " "));
     }
 
     /// Clears the recorded error after a successful write.
-    pub(super) fn unsay(&self) {
-        if self.speaks.swap(false, Ordering::SeqCst) {
+    pub(super) fn clear_error(&self) {
+        if self.has_error.swap(false, Ordering::SeqCst) {
             self.write("");
         }
     }
 
-    fn write(&self, word: &str) {
+    fn write(&self, reason: &str) {
         let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Err(error) = write_lines(&mut file, &self.name, word) {
+        if let Err(error) = write_lines(&mut file, &self.name, reason) {
             tracing::debug!(
                 "the reason why the database is not writable could not be written to the lock file: {error}"
             );
@@ -77,7 +77,7 @@ pub(super) fn holder(database: &Path) -> Option<String> {
 }
 
 /// Returns the reason why the lock holder's last write to the database failed, or `None` if it succeeded.
-pub(super) fn word(database: &Path) -> Option<String> {
+pub(super) fn recorded_error(database: &Path) -> Option<String> {
     let path = std::fs::canonicalize(database).ok()?;
     let text = std::fs::read_to_string(side_file(&path)).ok()?;
     let line = text.lines().nth(1)?.trim();
@@ -85,7 +85,7 @@ pub(super) fn word(database: &Path) -> Option<String> {
 }
 
 /// Returns the description of this process for the lock file.
-fn myself() -> String {
+fn process_description() -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
     let host = host.as_deref().map_or("unknown", str::trim);
     format!("process {} on {host}", std::process::id())
@@ -113,8 +113,8 @@ pub(super) fn acquire(database: &Path) -> Result<Arc<ProcessLock>, Failure> {
         }
         drop(held);
         let holder = holder(&path);
-        let mine = holder.as_deref().is_some_and(|holder| holder.starts_with(&myself()));
-        if !mine || began.elapsed() > OWN_PATIENCE {
+        let mine = holder.as_deref().is_some_and(|holder| holder.starts_with(&process_description()));
+        if !mine || began.elapsed() > OWN_LOCK_TIMEOUT {
             let holder = holder.as_deref().unwrap_or("a process that has not written its name yet");
             return Err(Failure::fatal(format!(
                 "{}: {holder} runs sinks on this file, and only one process may do so at a time. Stop that \
@@ -143,14 +143,15 @@ fn attempt(database: &Path) -> Result<Option<ProcessLock>, Failure> {
         Err(TryLockError::WouldBlock) => return Ok(None),
         Err(TryLockError::Error(error)) => return Err(failed(error)),
     }
-    let name = format!("{}, since {}", myself(), jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"));
+    let name =
+        format!("{}, since {}", process_description(), jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"));
     write_lines(&mut file, &name, "").map_err(failed)?;
-    Ok(Some(ProcessLock { file: Mutex::new(file), name, speaks: AtomicBool::new(false) }))
+    Ok(Some(ProcessLock { file: Mutex::new(file), name, has_error: AtomicBool::new(false) }))
 }
 
 /// Overwrites the lock file in place, so that this also works on a full disk.
-fn write_lines(file: &mut File, name: &str, word: &str) -> std::io::Result<()> {
-    let text = format!("{name}\n{word}\n");
+fn write_lines(file: &mut File, name: &str, reason: &str) -> std::io::Result<()> {
+    let text = format!("{name}\n{reason}\n");
     file.seek(SeekFrom::Start(0))?;
     file.write_all(text.as_bytes())?;
     file.set_len(text.len() as u64)

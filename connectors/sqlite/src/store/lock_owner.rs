@@ -9,7 +9,7 @@ use std::path::Path;
 /// The offset of the byte in the WAL index that SQLite locks for writing.
 const WRITE_LOCK: u64 = 120;
 /// How many times the kernel's list of locks is read before giving up.
-const LOOKS: u32 = 4;
+const READ_ATTEMPTS: u32 = 4;
 
 /// Describes the process that currently holds the write lock, according to `/proc/locks`.
 pub(super) fn write_lock_holder(database: &Path) -> Option<String> {
@@ -20,7 +20,7 @@ pub(super) fn write_lock_holder(database: &Path) -> Option<String> {
     let look =
         || std::fs::read_to_string("/proc/locks").ok()?.lines().find_map(|line| holder_in(line, inode));
     // The kernel returns a long list in pieces, and can skip entries if locks are released in between.
-    let pid = (0..LOOKS).find_map(|_| look())?;
+    let pid = (0..READ_ATTEMPTS).find_map(|_| look())?;
     if pid == u64::from(std::process::id()) {
         return Some("this process itself".to_owned());
     }

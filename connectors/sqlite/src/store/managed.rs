@@ -4,13 +4,13 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::tables::Alteration;
-use oncesink_sql::offsets::managed::Alters;
+use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::table_id;
 
-use super::own_transaction::OwnTransaction;
+use super::control_transaction::ControlTransaction;
 
 #[async_trait]
-impl Alters for OwnTransaction {
+impl DdlTransaction for ControlTransaction {
     async fn lock_name(&mut self, _: &str) -> Result<(), Failure> {
         Ok(())
     }

@@ -18,10 +18,10 @@ pub use session::{Session, SessionId};
 
 mod write_queue;
 
+mod control_transaction;
 mod dead_letters;
 mod lock;
-mod own_transaction;
-mod places;
+mod partition_lists;
 
 mod claim;
 mod lock_owner;
@@ -54,33 +54,33 @@ use oncesink_engine::store::{
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
+use self::control_transaction::ControlTransaction;
 use self::lock::ProcessLock;
-use self::own_transaction::OwnTransaction;
-use self::session::Opening;
-use self::write_queue::Queue;
+use self::session::SessionOptions;
+use self::write_queue::WriteQueue;
 
 /// An expression for the current time in the form that time columns store: UTC with milliseconds.
 const NOW: &str = "strftime('%Y-%m-%dT%H:%M:%fZ', 'now')";
 /// The minimum interval between warnings about the holder of the write lock.
-const NAME_AGAIN: Duration = Duration::from_secs(30);
+const HOLDER_WARNING_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Stores the offsets of one consumer group in a SQLite file.
 pub struct Sqlite {
     path: PathBuf,
-    patience: Duration,
+    timeout: Duration,
     /// The durability of the transactions that write a sink's rows.
     durability: Durability,
-    names: Arc<Names>,
+    names: Arc<OwnTableNames>,
     group: Arc<str>,
     who: Arc<str>,
     /// The lock that excludes other processes. It is taken by the first claim at the latest, and held until
     /// the store is dropped.
     process: OnceLock<Arc<ProcessLock>>,
-    queue: OnceLock<Queue>,
+    queue: OnceLock<WriteQueue>,
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
     /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
@@ -90,8 +90,8 @@ pub struct Sqlite {
 
 /// Registers the SQLite error classifier. Call it before running a query without a store.
 #[doc(hidden)]
-pub fn know_errors() {
-    translate_errors_of("sqlite", classify::translated);
+pub fn register_error_classifier() {
+    translate_errors_of("sqlite", classify::classify_driver_error);
 }
 
 impl Sqlite {
@@ -100,12 +100,12 @@ impl Sqlite {
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: SqliteConfig, group: &str) -> Result<Self, Failure> {
-        know_errors();
+        register_error_classifier();
         let names = Arc::new(names::parse(config.offsets.as_deref())?);
         bookkeeping::check_group(group)?;
         Ok(Self {
             path: config.path()?,
-            patience: config.lock,
+            timeout: config.lock,
             durability: config.durability,
             names,
             group: group.into(),
@@ -138,7 +138,7 @@ impl Sqlite {
     }
 
     /// Checks that `group` is this store's consumer group, and takes the lock that excludes other processes.
-    fn enter(&self, group: &str) -> Result<(), Failure> {
+    fn take_process_lock(&self, group: &str) -> Result<(), Failure> {
         bookkeeping::same_group(&self.group, group)?;
         if self.process.get().is_none() {
             // Concurrent calls get the same lock, so it does not matter which one stores it.
@@ -147,57 +147,58 @@ impl Sqlite {
         Ok(())
     }
 
-    async fn open(&self, lock: Duration, patience: Duration, create: bool) -> Result<Session, Failure> {
+    async fn open(&self, lock: Duration, timeout: Duration, create: bool) -> Result<Session, Failure> {
         let (durability, read_only) = (Durability::Synchronous, self.read_only);
-        session::open(&Opening { path: &self.path, lock, patience, create, read_only, durability }).await
+        session::open(&SessionOptions { path: &self.path, lock, timeout, create, read_only, durability })
+            .await
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
     pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
-        let session = self.open(self.patience, self.patience, false).await?;
+        let session = self.open(self.timeout, self.timeout, false).await?;
         tx::begin_snapshot(session, Arc::clone(&self.names)).await
     }
 
     /// Begins a control transaction for writing, on a new session.
-    async fn control(&self) -> Result<OwnTransaction, Failure> {
-        self.write(self.patience, false).await
+    async fn begin_control(&self) -> Result<ControlTransaction, Failure> {
+        self.write(self.timeout, false).await
     }
 
     /// Begins a control transaction for writing, with this lock timeout. With `create`, a missing file is
     /// created.
-    async fn write(&self, patience: Duration, create: bool) -> Result<OwnTransaction, Failure> {
-        let session = self.open(write_queue::ATTEMPT, patience, create).await?;
+    async fn write(&self, timeout: Duration, create: bool) -> Result<ControlTransaction, Failure> {
+        let session = self.open(write_queue::ATTEMPT, timeout, create).await?;
         let waiting = async {
-            let turn = write_queue::wait(self.queue(), Some(patience)).await?;
-            OwnTransaction::writing(session, Arc::clone(&self.names), turn, patience).await
+            let turn = write_queue::wait(self.queue(), Some(timeout)).await?;
+            ControlTransaction::writing(session, Arc::clone(&self.names), turn, timeout).await
         };
-        waiting.await.map_err(|failure| self.held(failure))
+        waiting.await.map_err(|failure| self.with_lock_holder(failure))
     }
 
     /// Returns the queue for the write lock. It must be called only once the file exists.
-    fn queue(&self) -> &Queue {
+    fn queue(&self) -> &WriteQueue {
         self.queue.get_or_init(|| write_queue::queue(&self.path))
     }
 
     /// Begins a control transaction for reading, on the spare session if that still works.
-    async fn look(&self) -> Result<OwnTransaction, Failure> {
+    async fn begin_on_spare(&self) -> Result<ControlTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(session) = spare
-            && let Ok(control) = OwnTransaction::reading(session, Arc::clone(&self.names)).await
+            && let Ok(control) = ControlTransaction::reading(session, Arc::clone(&self.names)).await
         {
             return Ok(control);
         }
-        let session = self.open(self.patience, self.patience, false).await?;
-        OwnTransaction::reading(session, Arc::clone(&self.names)).await
+        let session = self.open(self.timeout, self.timeout, false).await?;
+        ControlTransaction::reading(session, Arc::clone(&self.names)).await
     }
 
     /// Keeps a session as the spare for the next short query.
-    fn keep(&self, session: Session) {
+    fn keep_spare(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 
     /// Adds the holder of the write lock to a SQLITE_BUSY failure.
-    fn held(&self, mut failure: Failure) -> Failure {
+    fn with_lock_holder(&self, mut failure: Failure) -> Failure {
         if is_busy(&failure) {
             failure.message = format!("{}: held by {}", failure.message, self.holder());
         }
@@ -212,19 +213,19 @@ impl Sqlite {
 
     /// Records a failed write in the lock file, where `status` finds it, or clears it after a successful
     /// write.
-    fn noted(&self, noted: Result<(), Failure>) -> Result<(), Failure> {
-        match (&noted, self.process.get()) {
-            (Err(failure), Some(process)) => process.say(&failure.to_string()),
-            (Ok(()), Some(process)) => process.unsay(),
+    fn record_write_result(&self, result: Result<(), Failure>) -> Result<(), Failure> {
+        match (&result, self.process.get()) {
+            (Err(failure), Some(process)) => process.record_error(&failure.to_string()),
+            (Ok(()), Some(process)) => process.clear_error(),
             _ => {}
         }
-        noted
+        result
     }
 
     /// Logs a rate-limited warning that names the holder of the write lock.
-    fn name_holder(&self) {
+    fn warn_about_holder(&self) {
         let mut named = self.named.lock().unwrap_or_else(PoisonError::into_inner);
-        if named.is_some_and(|named| named.elapsed() < NAME_AGAIN) {
+        if named.is_some_and(|named| named.elapsed() < HOLDER_WARNING_INTERVAL) {
             return;
         }
         *named = Some(Instant::now());
@@ -245,9 +246,16 @@ impl Store for Sqlite {
 
     async fn connect(&self) -> Result<Session, Failure> {
         let (path, durability) = (&*self.path, self.durability);
-        let (lock, patience) = (write_queue::ATTEMPT, self.patience);
-        session::open(&Opening { path, lock, patience, create: false, read_only: self.read_only, durability })
-            .await
+        let (lock, timeout) = (write_queue::ATTEMPT, self.timeout);
+        session::open(&SessionOptions {
+            path,
+            lock,
+            timeout,
+            create: false,
+            read_only: self.read_only,
+            durability,
+        })
+        .await
     }
 
     async fn verify(&self) -> Result<String, Failure> {
@@ -259,7 +267,7 @@ impl Store for Sqlite {
     }
 
     async fn take_possession(&self) -> Result<(), Failure> {
-        self.enter(&self.group)
+        self.take_process_lock(&self.group)
     }
 
     fn session_id(session: &Session) -> SessionId {
@@ -279,7 +287,7 @@ impl Store for Sqlite {
     }
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
-        self.enter(&identity.group)?;
+        self.take_process_lock(&identity.group)?;
         offsets::register(self, &identity.cluster_id, starts).await
     }
 
@@ -298,8 +306,8 @@ impl Store for Sqlite {
 
     async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
         let turn = write_queue::wait(self.queue(), None).await?;
-        let begun = tx::begin(session, Arc::clone(&self.names), turn, self.patience).await;
-        begun.map_err(|failure| self.held(failure))
+        let begun = tx::begin(session, Arc::clone(&self.names), turn, self.timeout).await;
+        begun.map_err(|failure| self.with_lock_holder(failure))
     }
 
     async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
@@ -307,7 +315,7 @@ impl Store for Sqlite {
     }
 
     async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        dead_letters::keep(tx, &self.group, letters).await
+        dead_letters::store(tx, &self.group, letters).await
     }
 
     fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
@@ -315,7 +323,7 @@ impl Store for Sqlite {
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::seen::SqlSeen(self)))
+        Some(Box::new(offsets::seen::SqlInbox(self)))
     }
 
     fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
@@ -329,7 +337,7 @@ impl Store for Sqlite {
     async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
         let committed = tx::commit(tx).await;
         if let (Ok(_), Some(process)) = (&committed, self.process.get()) {
-            process.unsay();
+            process.clear_error();
         }
         committed
     }
@@ -362,7 +370,7 @@ impl Store for Sqlite {
     }
 
     async fn record(&self, event: &EventRow) -> Result<(), Failure> {
-        self.noted(offsets::record(self, event).await)
+        self.record_write_result(offsets::record(self, event).await)
     }
 
     async fn note_state(
@@ -373,7 +381,7 @@ impl Store for Sqlite {
         reason: Option<&str>,
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure> {
-        self.noted(offsets::note_state(self, place, fence, state, reason, leader_epoch).await)
+        self.record_write_result(offsets::note_state(self, place, fence, state, reason, leader_epoch).await)
     }
 
     async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {

@@ -4,7 +4,7 @@
 //! cannot hide it.
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 
 use super::tables::DIALECT;
 
@@ -17,7 +17,7 @@ pub(super) fn quote(identifier: &str) -> String {
 }
 
 /// Parses `table` or `main.table`.
-pub(super) fn parse(offsets: Option<&str>) -> Result<Names, Failure> {
+pub(super) fn parse(offsets: Option<&str>) -> Result<OwnTableNames, Failure> {
     let text = offsets.unwrap_or(DEFAULT_OFFSETS);
     let table = text.strip_prefix("main.").unwrap_or(text);
     if table.is_empty() || table.contains(['.', '\0']) {
@@ -31,7 +31,7 @@ pub(super) fn parse(offsets: Option<&str>) -> Result<Names, Failure> {
             "offsets = {text:?}: SQLite reserves names that begin with sqlite_"
         )));
     }
-    Ok(Names::new(&DIALECT, "main", table))
+    Ok(OwnTableNames::new(&DIALECT, "main", table))
 }
 
 #[cfg(test)]

@@ -3,11 +3,11 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_sql::offsets::extra::Extra;
-use oncesink_sql::offsets::seen::{COLUMNS, SeenTable, TABLE};
+use oncesink_sql::offsets::optional_table::OptionalTable;
+use oncesink_sql::offsets::seen::{COLUMNS, InboxTable, TABLE};
 
 use super::Sqlite;
-use super::own_transaction::OwnTransaction;
+use super::control_transaction::ControlTransaction;
 use super::tables::DIALECT;
 use super::tx::Tx;
 
@@ -15,8 +15,9 @@ use super::tx::Tx;
 const CHUNK: usize = 199;
 
 #[async_trait]
-impl SeenTable for Sqlite {
-    const SEEN: Extra = Extra { table: TABLE, template: include_str!("../../migrations/seen.sql") };
+impl InboxTable for Sqlite {
+    const SEEN: OptionalTable =
+        OptionalTable { table: TABLE, template: include_str!("../../migrations/seen.sql") };
     const HEX: &'static str = "hex(seen)";
     const LITERAL: &'static str = "X";
     const KEY: &'static str = "SELECT lower(name) FROM pragma_table_info($2, $1) WHERE pk > 0";
@@ -43,7 +44,7 @@ impl SeenTable for Sqlite {
     }
 
     /// Finds no problems, because SQLite has no privileges and only one storage engine.
-    async fn unfit(_: &mut OwnTransaction) -> Result<Option<String>, Failure> {
+    async fn unfit(_: &mut ControlTransaction) -> Result<Option<String>, Failure> {
         Ok(None)
     }
 

@@ -2,8 +2,8 @@
 //! replaced file is detected, and no statement outlives its caller.
 //!
 //! Invariant: a transaction can commit only while its gate is open, and only [`super::tx::commit`] and
-//! [`super::own_transaction::OwnTransaction`] open it. Dropping a session closes its connection. The driver's
-//! thread then interrupts any running statement, and the transaction is rolled back.
+//! [`super::control_transaction::ControlTransaction`] open it. Dropping a session closes its connection. The
+//! driver's thread then interrupts any running statement, and the transaction is rolled back.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;
@@ -17,12 +17,12 @@ use oncesink_engine::{Class, Failure};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
 use sqlx::{ConnectOptions, Connection, Executor, Row, SqliteConnection};
 
-use super::ffi::Quiet;
+use super::ffi::LockedConnection;
 use super::is_busy;
 
 /// The number of virtual machine steps between checks for cancellation, which is a few tenths of a
 /// millisecond.
-const STEPS_BETWEEN_LOOKS: i32 = 10_000;
+const PROGRESS_HANDLER_STEPS: i32 = 10_000;
 /// The number of WAL pages that triggers a checkpoint. This gives fewer and larger checkpoints than SQLite's
 /// default of 1,000.
 const CHECKPOINT_PAGES: &str = "10000";
@@ -35,7 +35,7 @@ const MODE_PAUSE: Duration = Duration::from_millis(10);
 /// The flags by which SQLite's callbacks decide whether a session may commit and whether its statement may
 /// continue.
 #[derive(Debug, Default)]
-pub(super) struct Gate {
+pub(super) struct SessionGate {
     /// Whether COMMIT is allowed. It is false for a connector's own COMMIT, and for an autocommit after
     /// SQLite has rolled the transaction back.
     open: AtomicBool,
@@ -43,7 +43,7 @@ pub(super) struct Gate {
     abandoned: AtomicBool,
 }
 
-impl Gate {
+impl SessionGate {
     pub(super) fn open(&self) {
         self.open.store(true, Ordering::SeqCst);
     }
@@ -54,9 +54,9 @@ impl Gate {
 }
 
 /// Interrupts a session's running statement when the session is dropped.
-struct Ending(Arc<Gate>);
+struct InterruptOnDrop(Arc<SessionGate>);
 
-impl Drop for Ending {
+impl Drop for InterruptOnDrop {
     fn drop(&mut self) {
         self.0.abandoned.store(true, Ordering::SeqCst);
     }
@@ -66,7 +66,7 @@ impl Drop for Ending {
 #[derive(Clone)]
 pub struct SessionId {
     number: u64,
-    gate: Weak<Gate>,
+    gate: Weak<SessionGate>,
 }
 
 impl SessionId {
@@ -114,7 +114,7 @@ impl FileId {
 
 /// A SQLite connection that has no open transaction.
 pub struct Session {
-    ending: Ending,
+    ending: InterruptOnDrop,
     number: u64,
     path: PathBuf,
     file: Option<FileId>,
@@ -127,14 +127,14 @@ impl Session {
         SessionId { number: self.number, gate: Arc::downgrade(&self.ending.0) }
     }
 
-    pub(super) fn gate(&self) -> &Gate {
+    pub(super) fn gate(&self) -> &SessionGate {
         &self.ending.0
     }
 
     /// Fails if the open file is no longer the one at its path. SQLite does not check this. It would keep
     /// committing to a file that was deleted, or replaced by a backup or a vacuumed copy, and nobody would
     /// ever read those rows.
-    pub(super) fn stays_in_place(&self) -> Result<(), Failure> {
+    pub(super) fn check_not_replaced(&self) -> Result<(), Failure> {
         if FileId::at(&self.path) == self.file {
             return Ok(());
         }
@@ -156,12 +156,12 @@ impl Session {
 }
 
 /// The options for opening a session on a database file.
-pub(super) struct Opening<'a> {
+pub(super) struct SessionOptions<'a> {
     pub(super) path: &'a Path,
     /// SQLite's own busy timeout for each lock.
     pub(super) lock: Duration,
     /// How long to keep retrying while other connections open, recover or close the file.
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
     /// Whether to create the file if it is missing.
     pub(super) create: bool,
     /// Whether to open the file read-only. Its journal mode then stays unchanged.
@@ -173,7 +173,7 @@ pub(super) struct Opening<'a> {
 
 /// Opens a session and applies our settings. Unless it is read-only, the file must be in WAL mode, on which
 /// the protocol depends.
-pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
+pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failure> {
     static NUMBER: AtomicU64 = AtomicU64::new(1);
     let path = opening.path;
     if !opening.create && !path.exists() {
@@ -205,32 +205,39 @@ pub(super) async fn open(opening: &Opening<'_>) -> Result<Session, Failure> {
     let connection = loop {
         match options.connect().await.map_err(Failure::from) {
             Ok(connection) => break connection,
-            Err(failure) if is_busy(&failure) && began.elapsed() < opening.patience => {
+            Err(failure) if is_busy(&failure) && began.elapsed() < opening.timeout => {
                 tokio::time::sleep(MODE_PAUSE).await;
             }
-            Err(failure) => return Err(refused(failure, path)),
+            Err(failure) => return Err(open_failure(failure, path)),
         }
     };
-    let gate = Arc::new(Gate::default());
+    let gate = Arc::new(SessionGate::default());
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
     let file = found.or_else(|| FileId::at(path));
-    let mut session =
-        Session { ending: Ending(Arc::clone(&gate)), number, path: path.to_owned(), file, connection };
+    let mut session = Session {
+        ending: InterruptOnDrop(Arc::clone(&gate)),
+        number,
+        path: path.to_owned(),
+        file,
+        connection,
+    };
     if !opening.read_only {
-        log_ahead(&mut session.connection, opening).await?;
+        enable_wal(&mut session.connection, opening).await?;
     }
-    let mut quiet = Quiet::of(&mut session.connection).await?;
-    quiet.refuse_attach();
+    let mut locked = LockedConnection::lock(&mut session.connection).await?;
+    locked.refuse_attach();
     let commits = Arc::clone(&gate);
-    quiet.handle().set_commit_hook(move || commits.open.load(Ordering::SeqCst));
-    quiet.handle().set_progress_handler(STEPS_BETWEEN_LOOKS, move || !gate.abandoned.load(Ordering::SeqCst));
-    drop(quiet);
+    locked.handle().set_commit_hook(move || commits.open.load(Ordering::SeqCst));
+    locked
+        .handle()
+        .set_progress_handler(PROGRESS_HANDLER_STEPS, move || !gate.abandoned.load(Ordering::SeqCst));
+    drop(locked);
     Ok(session)
 }
 
 /// Enables write-ahead logging, in which readers never make a COMMIT fail with SQLITE_BUSY. The mode is
 /// stored in the file, but is set each time in case somebody has changed it.
-async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> Result<(), Failure> {
+async fn enable_wal(connection: &mut SqliteConnection, opening: &SessionOptions<'_>) -> Result<(), Failure> {
     let path = opening.path;
     let began = Instant::now();
     let mode: String = loop {
@@ -238,8 +245,8 @@ async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> 
             Ok(row) => break row.try_get(0)?,
             Err(error) => {
                 let failure = Failure::from(error);
-                if !is_busy(&failure) || began.elapsed() >= opening.patience {
-                    return Err(refused(failure, path));
+                if !is_busy(&failure) || began.elapsed() >= opening.timeout {
+                    return Err(open_failure(failure, path));
                 }
                 tokio::time::sleep(MODE_PAUSE).await;
             }
@@ -257,8 +264,8 @@ async fn log_ahead(connection: &mut SqliteConnection, opening: &Opening<'_>) -> 
 
 /// Adds the path and the fix to an error from opening the file. The known causes are fatal, because retrying
 /// cannot fix them.
-fn refused(mut failure: Failure, path: &Path) -> Failure {
-    let remedy = match failure.sql_state.as_deref() {
+fn open_failure(mut failure: Failure, path: &Path) -> Failure {
+    let fix = match failure.sql_state.as_deref() {
         Some(state) if state.starts_with("SQLITE_CANTOPEN") || state.starts_with("SQLITE_PERM") => {
             "Check that its directory exists, and that this user can read and write both the file and the \
              directory"
@@ -271,6 +278,6 @@ fn refused(mut failure: Failure, path: &Path) -> Failure {
         _ => return failure.context(&path.display().to_string()),
     };
     failure.class = Class::Fatal;
-    failure.message = format!("{}: {}. {remedy}", path.display(), failure.message);
+    failure.message = format!("{}: {}. {fix}", path.display(), failure.message);
     failure
 }

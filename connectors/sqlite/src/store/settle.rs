@@ -13,13 +13,13 @@ use serde_json::json;
 use sqlx::Row;
 use uuid::Uuid;
 
-use super::places::{PLACES, in_order, list, places, token as token_of};
+use super::partition_lists::{PLACES, by_partition, list, places, token as token_of};
 use super::{NOW, Sqlite, is_busy};
 
 /// See [`oncesink_engine::store::Store::settle`]. It waits for the old connection up to the lock timeout,
 /// after which the framework calls it again.
 pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
-    let mut control = store.control().await.map_err(|failure| failure.context("settle"))?;
+    let mut control = store.begin_control().await.map_err(|failure| failure.context("settle"))?;
     let names = control.names();
     let find = format!(
         "SELECT o.topic, o.partition_id, o.owner_epoch, o.owner_token, o.last_offset
@@ -34,7 +34,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
         .fetch_all(control.sql())
         .await
         .map_err(|error| Failure::from(error).context("settle"))?;
-    let found = in_order(&rows, |row| {
+    let found = by_partition(&rows, |row| {
         let fence = Fence { epoch: row.try_get(2)?, token: token_of(row, 3)? };
         let offset: i64 = row.try_get(4)?;
         Ok((fence, offset))
@@ -68,7 +68,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
 /// Returns the partitions that another transaction has locked. That is all or none, because SQLite has a
 /// single write lock.
 pub(super) async fn locked(store: &Sqlite, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
-    match store.control().await {
+    match store.begin_control().await {
         Ok(control) => {
             control.rollback().await?.close().await;
             Ok(Vec::new())

@@ -8,13 +8,16 @@ use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::{Preflight, StatusRow};
 use oncesink_sql::bookkeeping::{self, Migrations};
-use oncesink_sql::offsets::{self, BesideRows, Cell, Dialect, Names, Row, SqlStore, SqlTransaction, Value};
+use oncesink_sql::offsets::{
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
+    SqlTransaction,
+};
 use sqlx::query::Query;
 use sqlx::sqlite::{SqliteArguments, SqliteRow};
 use sqlx::{Executor, Row as _, TypeInfo, ValueRef};
 
+use super::control_transaction::ControlTransaction;
 use super::names::quote;
-use super::own_transaction::OwnTransaction;
 use super::tx::Tx;
 use super::{NOW, Sqlite, lock};
 
@@ -27,10 +30,10 @@ pub(super) const DIALECT: Dialect = Dialect {
     now: NOW,
     // No row locks are needed, because a write transaction locks the whole file.
     lock: "",
-    or_keep: |_| "ON CONFLICT DO NOTHING".to_owned(),
+    on_conflict_keep: |_| "ON CONFLICT DO NOTHING".to_owned(),
     milliseconds: |column| format!("CAST(round(unixepoch({column}, 'subsec') * 1000) AS INTEGER)"),
     same_table: "offsets_table = $1 COLLATE NOCASE",
-    recipe: "topic, partition_id, last_offset",
+    plain_columns: "topic, partition_id, last_offset",
     lost_race: |_| false,
     may_not_create: |_| false,
 };
@@ -50,7 +53,7 @@ impl Sqlite {
     pub fn print(&self) -> String {
         format!(
             "PRAGMA journal_mode = WAL;\n\nBEGIN IMMEDIATE;\n\n{}\nCOMMIT;\n",
-            offsets::migration_text::<OwnTransaction>(&self.names, MIGRATIONS)
+            offsets::migration_text::<ControlTransaction>(&self.names, MIGRATIONS)
         )
     }
 
@@ -60,7 +63,7 @@ impl Sqlite {
     /// Fails if opening the file or a query fails. Problems that an operator must fix are listed in the
     /// result instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
-        let mut control = self.look().await?;
+        let mut control = self.begin_on_spare().await?;
         let version: String = sqlx::query_scalar("SELECT sqlite_version()").fetch_one(control.sql()).await?;
         let offsets = self.names.display();
         let applied = offsets::versions(&mut control).await?;
@@ -86,7 +89,7 @@ impl Sqlite {
 
 #[async_trait]
 impl SqlStore for Sqlite {
-    type Transaction = OwnTransaction;
+    type Transaction = ControlTransaction;
 
     fn group(&self) -> &str {
         &self.group
@@ -96,56 +99,60 @@ impl SqlStore for Sqlite {
         &self.who
     }
 
-    async fn reading(&self) -> Result<OwnTransaction, Failure> {
-        self.look().await
+    async fn begin_read(&self) -> Result<ControlTransaction, Failure> {
+        self.begin_on_spare().await
     }
 
-    async fn writing(&self) -> Result<OwnTransaction, Failure> {
-        self.control().await
+    async fn begin_write(&self) -> Result<ControlTransaction, Failure> {
+        self.begin_control().await
     }
 
-    async fn patient(&self, lock: Duration) -> Result<OwnTransaction, Failure> {
+    async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
         self.write(lock, false).await
     }
 
-    async fn migrating(&self, lock: Duration) -> Result<OwnTransaction, Failure> {
+    async fn begin_migration(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
         self.write(lock, true).await
     }
 
-    async fn finish(&self, control: OwnTransaction) -> Result<(), Failure> {
+    async fn finish(&self, control: ControlTransaction) -> Result<(), Failure> {
         let writes = control.writes();
         let session = control.commit().await?;
         // A reader that kept its connection would not notice that the file has been replaced.
         if writes || self.read_only {
             session.close().await;
         } else {
-            self.keep(session);
+            self.keep_spare(session);
         }
         Ok(())
     }
 
     /// Shows a running partition as blocked if the lock file says that the database is not writable.
-    fn seen(&self, row: StatusRow) -> StatusRow {
+    fn complete_status(&self, row: StatusRow) -> StatusRow {
         let runs = matches!(row.state.as_deref(), Some("running" | "blocked"));
-        let why = if runs { lock::word(&self.path) } else { None };
+        let why = if runs { lock::recorded_error(&self.path) } else { None };
         row.unclaimed(why)
     }
 }
 
 #[async_trait]
-impl SqlTransaction for OwnTransaction {
+impl SqlTransaction for ControlTransaction {
     const DIALECT: Dialect = DIALECT;
 
-    fn names(&self) -> Arc<Names> {
+    fn names(&self) -> Arc<OwnTableNames> {
         Self::names(self)
     }
 
-    async fn execute(&mut self, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&Self::names(self), statement);
         Ok(query(&sql, values).execute(self.sql()).await?.rows_affected())
     }
 
-    async fn fetch(&mut self, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn fetch(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&Self::names(self), statement);
         let rows = query(&sql, values).fetch_all(self.sql()).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
@@ -169,42 +176,46 @@ impl SqlTransaction for OwnTransaction {
 }
 
 #[async_trait]
-impl BesideRows for Sqlite {
-    async fn execute(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<u64, Failure> {
+impl SinkTransactionSql for Sqlite {
+    async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&tx.names, statement);
         Ok(query(&sql, values).execute(tx.sql()).await?.rows_affected())
     }
 
-    async fn fetch(tx: &mut Tx, statement: &str, values: &[Value<'_>]) -> Result<Vec<Row>, Failure> {
+    async fn fetch(
+        tx: &mut Tx,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&tx.names, statement);
         let rows = query(&sql, values).fetch_all(tx.sql()).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
 }
 
-fn filled(names: &Names, statement: &str) -> String {
+fn filled(names: &OwnTableNames, statement: &str) -> String {
     offsets::fill(statement, names, &DIALECT, |number| format!("?{number}"))
 }
 
-fn query<'q>(sql: &'q str, values: &[Value<'q>]) -> Query<'q, sqlx::Sqlite, SqliteArguments<'q>> {
+fn query<'q>(sql: &'q str, values: &[QueryParameter<'q>]) -> Query<'q, sqlx::Sqlite, SqliteArguments<'q>> {
     values.iter().fold(sqlx::query(sql).persistent(false), |query, value| match *value {
-        Value::Text(text) => query.bind(text),
-        Value::Int(number) => query.bind(number),
-        Value::Token(token) => query.bind(token.to_string()),
+        QueryParameter::Text(text) => query.bind(text),
+        QueryParameter::Int(number) => query.bind(number),
+        QueryParameter::Token(token) => query.bind(token.to_string()),
     })
 }
 
-fn row(row: &SqliteRow) -> Result<Row, sqlx::Error> {
+fn row(row: &SqliteRow) -> Result<ResultRow, sqlx::Error> {
     let cell = |nth| {
         let raw = row.try_get_raw(nth)?;
         if raw.is_null() {
-            return Ok(Cell::Null);
+            return Ok(ResultValue::Null);
         }
         Ok(match raw.type_info().name() {
-            "INTEGER" => Cell::Int(row.try_get(nth)?),
-            "BLOB" => Cell::Bytes(row.try_get(nth)?),
-            _ => Cell::Text(row.try_get(nth)?),
+            "INTEGER" => ResultValue::Int(row.try_get(nth)?),
+            "BLOB" => ResultValue::Bytes(row.try_get(nth)?),
+            _ => ResultValue::Text(row.try_get(nth)?),
         })
     };
-    Ok(Row((0..row.len()).map(cell).collect::<Result<_, sqlx::Error>>()?))
+    Ok(ResultRow((0..row.len()).map(cell).collect::<Result<_, sqlx::Error>>()?))
 }

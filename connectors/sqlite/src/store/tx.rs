@@ -10,15 +10,15 @@ use std::time::Duration;
 
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, DataError, Failure, Reason};
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use serde_json::json;
 use sqlx::{Connection, Database, Executor, SqliteConnection, TransactionManager};
 use uuid::Uuid;
 
-use super::ffi::Quiet;
-use super::places::{in_order, list};
+use super::ffi::LockedConnection;
+use super::partition_lists::{by_partition, list};
 use super::session::{Session, SessionId};
-use super::write_queue::{self, Turn};
+use super::write_queue::{self, WritePermit};
 use super::{NOW, is_busy};
 
 type Manager = <sqlx::Sqlite as Database>::TransactionManager;
@@ -27,10 +27,10 @@ type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 /// the connection, which rolls it back.
 pub struct Tx {
     session: Session,
-    pub(crate) names: Arc<Names>,
+    pub(crate) names: Arc<OwnTableNames>,
     savepoint: String,
     /// The permit from the write queue. A snapshot has none, because it does not take the write lock.
-    _turn: Option<Turn>,
+    _turn: Option<WritePermit>,
 }
 
 impl Tx {
@@ -50,7 +50,7 @@ impl Tx {
     /// # Errors
     /// Fails if the connection is closed.
     pub async fn variable_limit(&mut self) -> Result<usize, Failure> {
-        Ok(Quiet::of(self.sql()).await?.variable_limit())
+        Ok(LockedConnection::lock(self.sql()).await?.variable_limit())
     }
 
     /// Returns whether the connector has no nested transaction open. It first waits for the driver's thread,
@@ -65,22 +65,22 @@ impl Tx {
 /// recognizes this transaction.
 pub(super) async fn begin(
     mut session: Session,
-    names: Arc<Names>,
-    turn: Turn,
-    patience: Duration,
+    names: Arc<OwnTableNames>,
+    turn: WritePermit,
+    timeout: Duration,
 ) -> Result<Tx, Failure> {
     let savepoint = format!("oncesink_{}", Uuid::new_v4().simple());
     session.gate().shut();
-    session.stays_in_place()?;
+    session.check_not_replaced()?;
     let begin = format!("BEGIN IMMEDIATE; SAVEPOINT {savepoint}");
-    write_queue::begin(&mut session.connection, &begin, patience).await?;
+    write_queue::begin(&mut session.connection, &begin, timeout).await?;
     Ok(Tx { session, names, savepoint, _turn: Some(turn) })
 }
 
 /// Begins a transaction that reads from one snapshot and keeps its temporary tables on disk. It cannot be
 /// committed, because its gate stays shut.
-pub(super) async fn begin_snapshot(mut session: Session, names: Arc<Names>) -> Result<Tx, Failure> {
-    Quiet::of(&mut session.connection).await?.add_hash_function()?;
+pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableNames>) -> Result<Tx, Failure> {
+    LockedConnection::lock(&mut session.connection).await?.add_hash_function()?;
     let settings =
         "PRAGMA temp_store = FILE; PRAGMA main.cache_size = -8192; PRAGMA temp.cache_size = -32768";
     session.connection.execute(settings).await?;
@@ -131,26 +131,26 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
             }
             failure
         })?;
-    let mut matched = in_order(&moved, |_| Ok(()))?;
+    let mut matched = by_partition(&moved, |_| Ok(()))?;
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }
 
 /// Checks that this is still the transaction that [`begin`] opened, that the file was not replaced, and that
 /// no deferred foreign key is violated.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
-    tx.session.stays_in_place()?;
+    tx.session.check_not_replaced()?;
     if !tx.is_outermost().await {
         return Err(left_open());
     }
     let release = format!("RELEASE SAVEPOINT {}", tx.savepoint);
     let released = tx.sql().execute(&*release).await;
-    let mut quiet = Quiet::of(tx.sql()).await?;
-    if released.is_err() || !quiet.in_transaction() {
+    let mut locked = LockedConnection::lock(tx.sql()).await?;
+    if released.is_err() || !locked.in_transaction() {
         return Err(Failure::fatal(
             "guard: the connector ended the transaction by itself (COMMIT or ROLLBACK), or swallowed an error by which SQLite rolled it back",
         ));
     }
-    if quiet.owes_foreign_keys()? {
+    if locked.violates_foreign_keys()? {
         let mut failure =
             Failure::new(Class::BadRecord, "guard: foreign key without its row, deferred until COMMIT");
         failure.sql_state = Some("SQLITE_CONSTRAINT_FOREIGNKEY".to_owned());
@@ -174,7 +174,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
         Ok(()) => Ok(tx.session),
         Err(error) => {
             let failure = Failure::from(error).context("commit");
-            Err(if undone(&mut tx).await {
+            Err(if roll_back_if_open(&mut tx).await {
                 CommitFailure::RolledBack(failure)
             } else {
                 CommitFailure::InDoubt(failure)
@@ -185,9 +185,9 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
 
 /// Rolls back after a failed COMMIT. Returns whether the transaction was still open, which proves that it did
 /// not commit.
-async fn undone(tx: &mut Tx) -> bool {
-    let open = match Quiet::of(tx.sql()).await {
-        Ok(mut quiet) => quiet.in_transaction(),
+async fn roll_back_if_open(tx: &mut Tx) -> bool {
+    let open = match LockedConnection::lock(tx.sql()).await {
+        Ok(mut locked) => locked.in_transaction(),
         Err(_) => return false,
     };
     open && Manager::rollback(tx.sql()).await.is_ok()
@@ -195,7 +195,7 @@ async fn undone(tx: &mut Tx) -> bool {
 
 /// Rolls back. The session is returned only if the transaction was still the one that we opened.
 pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
-    if !tx.is_outermost().await || !Quiet::of(tx.sql()).await.ok()?.in_transaction() {
+    if !tx.is_outermost().await || !LockedConnection::lock(tx.sql()).await.ok()?.in_transaction() {
         return None;
     }
     Manager::rollback(tx.sql()).await.ok()?;
@@ -211,24 +211,30 @@ mod tests {
     use oncesink_test_support::sqlite::File;
 
     use super::*;
-    use crate::store::session::{Opening, open};
+    use crate::store::session::{SessionOptions, open};
 
     #[tokio::test]
     async fn a_commit_answered_busy_is_still_open_and_its_rollback_is_a_verdict() {
         let file = File::new("commit_busy");
         file.execute("CREATE TABLE rows (n bigint)").await;
         let path = file.path();
-        let patience = Duration::from_millis(100);
+        let timeout = Duration::from_millis(100);
         let durability = oncesink_engine::config::Durability::default();
-        let opening =
-            Opening { path: &path, lock: patience, patience, create: false, read_only: false, durability };
+        let opening = SessionOptions {
+            path: &path,
+            lock: timeout,
+            timeout,
+            create: false,
+            read_only: false,
+            durability,
+        };
         let mut session = open(&opening).await.unwrap();
         // A reader never blocks a COMMIT in WAL mode, so switch to a rollback journal.
         session.gate().open();
         session.connection.execute("PRAGMA journal_mode = DELETE").await.unwrap();
         let names = Arc::new(crate::store::names::parse(None).unwrap());
         let turn = write_queue::wait(&write_queue::queue(&path), None).await.unwrap();
-        let mut tx = begin(session, names, turn, patience).await.unwrap();
+        let mut tx = begin(session, names, turn, timeout).await.unwrap();
         tx.sql().execute("INSERT INTO rows VALUES (1)").await.unwrap();
         let mut reader = file.connection().await;
         reader.execute("BEGIN; SELECT * FROM rows").await.unwrap();

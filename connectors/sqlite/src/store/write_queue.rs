@@ -22,15 +22,15 @@ type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 pub(super) const ATTEMPT: Duration = Duration::from_millis(5);
 
 /// The queue of this process's writers for one database file.
-pub(super) type Queue = Arc<Semaphore>;
+pub(super) type WriteQueue = Arc<Semaphore>;
 
 /// The right to take the write lock next. Dropping it admits the next writer.
-pub(super) struct Turn {
+pub(super) struct WritePermit {
     _permit: OwnedSemaphorePermit,
 }
 
 /// Returns the queue for this file.
-pub(super) fn queue(database: &Path) -> Queue {
+pub(super) fn queue(database: &Path) -> WriteQueue {
     static QUEUES: Mutex<BTreeMap<PathBuf, Weak<Semaphore>>> = Mutex::new(BTreeMap::new());
     // Canonicalize the path, so that all names of an existing file share one queue.
     let path = std::fs::canonicalize(database).unwrap_or_else(|_| database.to_owned());
@@ -44,16 +44,16 @@ pub(super) fn queue(database: &Path) -> Queue {
     queue
 }
 
-/// Waits for a permit, for at most `patience` if that is given. The framework's timeouts limit how long
+/// Waits for a permit, for at most `timeout` if that is given. The framework's timeouts limit how long
 /// another writer can hold it.
-pub(super) async fn wait(queue: &Queue, patience: Option<Duration>) -> Result<Turn, Failure> {
+pub(super) async fn wait(queue: &WriteQueue, timeout: Option<Duration>) -> Result<WritePermit, Failure> {
     let permit = Arc::clone(queue).acquire_owned();
-    let permit = match patience {
+    let permit = match timeout {
         None => permit.await,
-        Some(patience) => tokio::time::timeout(patience, permit).await.map_err(|_| busy())?,
+        Some(timeout) => tokio::time::timeout(timeout, permit).await.map_err(|_| busy())?,
     };
     // The semaphore is never closed, so this cannot fail.
-    permit.map(|permit| Turn { _permit: permit }).map_err(|_| busy())
+    permit.map(|permit| WritePermit { _permit: permit }).map_err(|_| busy())
 }
 
 /// Returns the failure that SQLite itself would report for a locked file.
@@ -63,18 +63,18 @@ fn busy() -> Failure {
     failure
 }
 
-/// Runs the BEGIN statement `begin`, and retries until the lock is free or `patience` has elapsed.
+/// Runs the BEGIN statement `begin`, and retries until the lock is free or `timeout` has elapsed.
 pub(super) async fn begin(
     connection: &mut SqliteConnection,
     begin: &str,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<(), Failure> {
     let began = Instant::now();
     loop {
         let answer = Manager::begin(connection, Some(begin.to_owned().into())).await;
         let Err(error) = answer else { return Ok(()) };
         let failure = Failure::from(error).context("begin");
-        if !is_busy(&failure) || began.elapsed() >= patience {
+        if !is_busy(&failure) || began.elapsed() >= timeout {
             return Err(failure);
         }
     }

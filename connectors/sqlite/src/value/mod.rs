@@ -18,7 +18,7 @@ use sqlx::error::BoxDynError;
 use sqlx::sqlite::{SqliteArgumentValue, SqliteTypeInfo};
 use sqlx::{Encode, Sqlite, Type};
 
-use crate::catalog::Kind;
+use crate::catalog::ColumnType;
 
 /// The first byte of an encoded value is its storage class. It is followed by a sortable 8-byte integer, the
 /// bits of a float, text or bytes.
@@ -28,26 +28,26 @@ const TEXT: u8 = b't';
 const BLOB: u8 = b'b';
 
 /// Appends an encoded value. After an error, the caller must remove any partial output.
-pub(crate) fn encode(kind: Kind, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(crate) fn encode(kind: ColumnType, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
-        (Kind::Blob(limit), Cell::Bytes(bytes)) => return blob(bytes, limit, out),
+        (ColumnType::Blob(limit), Cell::Bytes(bytes)) => return blob(bytes, limit, out),
         _ => return Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
     };
     match kind {
-        Kind::Integer(bits) => integer(number::within(raw, bits)?, out),
-        Kind::Real => real(value::double(&value::number(raw)?)?, out),
-        Kind::Numeric(bounds) => number::exact(raw, bounds, out)?,
-        Kind::Text(limit) => text(raw, limit, form.reading, out)?,
-        Kind::Blob(limit) => blob(&value::bytes(raw, form)?, limit, out)?,
-        Kind::Boolean => integer(i64::from(value::boolean(raw)?), out),
-        Kind::Date => time::date(value::date(raw, form)?, out)?,
-        Kind::Time(digits) => time::time_of_day(value::time_of_day(raw, digits, form)?, digits, out),
-        Kind::Timestamp(digits) => time::wall(value::wall(raw, digits, form)?, digits, out)?,
-        Kind::TimestampTz(digits) => time::instant(value::instant(raw, digits, form)?, digits, out)?,
-        Kind::Uuid => uuid(value::uuid(raw)?, out),
-        Kind::Json => json(raw, out)?,
-        Kind::Any => any(raw, form.reading, out)?,
+        ColumnType::Integer(bits) => integer(number::within(raw, bits)?, out),
+        ColumnType::Real => real(value::double(&value::number(raw)?)?, out),
+        ColumnType::Numeric(bounds) => number::exact(raw, bounds, out)?,
+        ColumnType::Text(limit) => text(raw, limit, form.reading, out)?,
+        ColumnType::Blob(limit) => blob(&value::bytes(raw, form)?, limit, out)?,
+        ColumnType::Boolean => integer(i64::from(value::boolean(raw)?), out),
+        ColumnType::Date => time::date(value::date(raw, form)?, out)?,
+        ColumnType::Time(digits) => time::time_of_day(value::time_of_day(raw, digits, form)?, digits, out),
+        ColumnType::Timestamp(digits) => time::wall(value::wall(raw, digits, form)?, digits, out)?,
+        ColumnType::TimestampTz(digits) => time::instant(value::instant(raw, digits, form)?, digits, out)?,
+        ColumnType::Uuid => uuid(value::uuid(raw)?, out),
+        ColumnType::Json => json(raw, out)?,
+        ColumnType::Any => any(raw, form.reading, out)?,
     }
     Ok(())
 }
@@ -125,9 +125,9 @@ fn any(raw: &str, reading: Option<Reading>, out: &mut Vec<u8>) -> Result<(), Fau
 
 /// An encoded value that can be bound to a statement. `None` means NULL.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bound<'c>(pub(crate) Option<&'c [u8]>);
+pub(crate) struct EncodedParameter<'c>(pub(crate) Option<&'c [u8]>);
 
-impl<'c> Bound<'c> {
+impl<'c> EncodedParameter<'c> {
     fn argument(self) -> Option<Result<SqliteArgumentValue<'c>, BoxDynError>> {
         let (class, rest) = self.0?.split_first()?;
         let number = || Ok::<[u8; 8], BoxDynError>(rest.try_into()?);
@@ -143,13 +143,13 @@ impl<'c> Bound<'c> {
     }
 }
 
-impl Type<Sqlite> for Bound<'_> {
+impl Type<Sqlite> for EncodedParameter<'_> {
     fn type_info() -> SqliteTypeInfo {
         <[u8] as Type<Sqlite>>::type_info()
     }
 }
 
-impl<'c> Encode<'c, Sqlite> for Bound<'c> {
+impl<'c> Encode<'c, Sqlite> for EncodedParameter<'c> {
     fn encode_by_ref(&self, arguments: &mut Vec<SqliteArgumentValue<'c>>) -> Result<IsNull, BoxDynError> {
         match self.argument().transpose()? {
             Some(argument) => {

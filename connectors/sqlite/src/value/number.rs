@@ -6,7 +6,7 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Decimal, Fault};
 
-use crate::catalog::Bounds;
+use crate::catalog::DecimalBounds;
 
 /// The number of significant decimal digits that a 64-bit float always preserves.
 const REAL_DIGITS: i64 = 15;
@@ -20,10 +20,10 @@ pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
 }
 
 /// Appends a number as an integer or a real, provided that it reads back as the same number.
-pub(super) fn exact(raw: &str, bounds: Option<Bounds>, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn exact(raw: &str, bounds: Option<DecimalBounds>, out: &mut Vec<u8>) -> Result<(), Fault> {
     let text = value::number(raw)?;
     let decimal = value::decimal(&text)?;
-    if let Some(Bounds { precision, scale }) = bounds {
+    if let Some(DecimalBounds { precision, scale }) = bounds {
         decimal.within(i64::from(precision) - i64::from(scale), i64::from(scale))?;
     }
     let Some((high, low)) = fraction(&decimal) else {

@@ -1,10 +1,10 @@
 //! Tests how values are bound.
 
 use super::*;
-use crate::catalog::Bounds;
+use crate::catalog::DecimalBounds;
 
 /// Returns the bound value as a SQL literal, or the reason code of its error.
-fn bound(kind: Kind, raw: &str, form: &Form) -> String {
+fn bound(kind: ColumnType, raw: &str, form: &Form) -> String {
     let mut out = Vec::new();
     match encode(kind, Cell::Json(raw), form, &mut out) {
         Ok(()) => written(&out),
@@ -13,7 +13,7 @@ fn bound(kind: Kind, raw: &str, form: &Form) -> String {
 }
 
 fn written(cell: &[u8]) -> String {
-    match Bound(Some(cell)).argument().unwrap().unwrap() {
+    match EncodedParameter(Some(cell)).argument().unwrap().unwrap() {
         SqliteArgumentValue::Int64(value) => value.to_string(),
         SqliteArgumentValue::Double(value) => format!("{value:?}"),
         SqliteArgumentValue::Text(text) => format!("'{text}'"),
@@ -22,7 +22,7 @@ fn written(cell: &[u8]) -> String {
     }
 }
 
-fn check(kind: Kind, cases: &[(&str, &str)]) {
+fn check(kind: ColumnType, cases: &[(&str, &str)]) {
     for (raw, expected) in cases {
         assert_eq!(bound(kind, raw, &Form::default()), *expected, "{kind:?} {raw}");
     }
@@ -31,7 +31,7 @@ fn check(kind: Kind, cases: &[(&str, &str)]) {
 #[test]
 fn integers_keep_to_their_width() {
     check(
-        Kind::Integer(64),
+        ColumnType::Integer(64),
         &[
             ("1.0", "1"),
             ("\"12\"", "12"),
@@ -47,18 +47,18 @@ fn integers_keep_to_their_width() {
         ],
     );
     check(
-        Kind::Integer(8),
+        ColumnType::Integer(8),
         &[("127", "127"), ("-128", "-128"), ("128", "out_of_range"), ("-129", "out_of_range")],
     );
-    check(Kind::Integer(16), &[("-32768", "-32768"), ("32768", "out_of_range")]);
-    check(Kind::Integer(24), &[("8388607", "8388607"), ("8388608", "out_of_range")]);
-    check(Kind::Integer(32), &[("2147483647", "2147483647"), ("2147483648", "out_of_range")]);
+    check(ColumnType::Integer(16), &[("-32768", "-32768"), ("32768", "out_of_range")]);
+    check(ColumnType::Integer(24), &[("8388607", "8388607"), ("8388608", "out_of_range")]);
+    check(ColumnType::Integer(32), &[("2147483647", "2147483647"), ("2147483648", "out_of_range")]);
 }
 
 #[test]
 fn decimals_come_back_as_the_same_number_or_are_bad() {
     check(
-        Kind::Numeric(None),
+        ColumnType::Numeric(None),
         &[
             ("1.10", "1.1"),
             ("\"1.10\"", "1.1"),
@@ -77,7 +77,7 @@ fn decimals_come_back_as_the_same_number_or_are_bad() {
             ("\"NaN\"", "not_a_number"),
         ],
     );
-    let bounds = Kind::Numeric(Some(Bounds { precision: 5, scale: 2 }));
+    let bounds = ColumnType::Numeric(Some(DecimalBounds { precision: 5, scale: 2 }));
     check(
         bounds,
         &[("999.99", "999.99"), ("1000", "out_of_range"), ("1.234", "inexact"), ("1.2300", "1.23")],
@@ -87,7 +87,7 @@ fn decimals_come_back_as_the_same_number_or_are_bad() {
 #[test]
 fn reals_are_the_nearest() {
     check(
-        Kind::Real,
+        ColumnType::Real,
         &[
             ("1", "1.0"),
             ("0.1", "0.1"),
@@ -103,7 +103,7 @@ fn reals_are_the_nearest() {
 #[test]
 fn text_is_kept_to_the_last_character() {
     check(
-        Kind::Text(Some(3)),
+        ColumnType::Text(Some(3)),
         &[
             ("\"äöü\"", "'äöü'"),
             ("\"äöü \"", "too_long"),
@@ -115,14 +115,14 @@ fn text_is_kept_to_the_last_character() {
         ],
     );
     let form = Form { reading: Some(Reading::JsonText), zone: None };
-    assert_eq!(bound(Kind::Text(None), "{\"a\": 1}", &form), "'{\"a\": 1}'");
-    assert_eq!(bound(Kind::Any, "12", &form), "'12'");
+    assert_eq!(bound(ColumnType::Text(None), "{\"a\": 1}", &form), "'{\"a\": 1}'");
+    assert_eq!(bound(ColumnType::Any, "12", &form), "'12'");
 }
 
 #[test]
 fn times_have_one_form() {
     check(
-        Kind::Date,
+        ColumnType::Date,
         &[
             ("\"2024-12-31\"", "'2024-12-31'"),
             ("\"0001-01-01\"", "'0001-01-01'"),
@@ -131,11 +131,11 @@ fn times_have_one_form() {
             ("1", "wrong_type"),
         ],
     );
-    check(Kind::Time(6), &[("\"23:59:59.5\"", "'23:59:59.500000'"), ("\"24:00:01\"", "not_a_time")]);
-    check(Kind::Time(2), &[("\"01:02:03.456\"", "'01:02:03.45'")]);
-    check(Kind::Time(0), &[("\"01:02:03.456\"", "'01:02:03'")]);
+    check(ColumnType::Time(6), &[("\"23:59:59.5\"", "'23:59:59.500000'"), ("\"24:00:01\"", "not_a_time")]);
+    check(ColumnType::Time(2), &[("\"01:02:03.456\"", "'01:02:03.45'")]);
+    check(ColumnType::Time(0), &[("\"01:02:03.456\"", "'01:02:03'")]);
     check(
-        Kind::Timestamp(6),
+        ColumnType::Timestamp(6),
         &[
             ("\"2026-11-30 23:59:59\"", "'2026-11-30T23:59:59.000000'"),
             ("\"2026-11-30T23:59:59+01:00\"", "'2026-11-30T22:59:59.000000'"),
@@ -143,7 +143,7 @@ fn times_have_one_form() {
         ],
     );
     check(
-        Kind::TimestampTz(3),
+        ColumnType::TimestampTz(3),
         &[
             ("\"2026-11-30T23:59:59.1239+01:00\"", "'2026-11-30T22:59:59.123Z'"),
             ("\"2026-11-30T23:59:59\"", "not_a_time"),
@@ -151,22 +151,25 @@ fn times_have_one_form() {
         ],
     );
     let days = Form { reading: Some(Reading::Epoch(value::Unit::Days)), zone: None };
-    assert_eq!(bound(Kind::Date, "-1", &days), "'1969-12-31'");
-    assert_eq!(bound(Kind::Date, "99999999999999", &days), "out_of_range");
+    assert_eq!(bound(ColumnType::Date, "-1", &days), "'1969-12-31'");
+    assert_eq!(bound(ColumnType::Date, "99999999999999", &days), "out_of_range");
 }
 
 #[test]
 fn the_rest() {
-    check(Kind::Boolean, &[("true", "1"), ("false", "0"), ("1", "wrong_type"), ("\"true\"", "wrong_type")]);
     check(
-        Kind::Uuid,
+        ColumnType::Boolean,
+        &[("true", "1"), ("false", "0"), ("1", "wrong_type"), ("\"true\"", "wrong_type")],
+    );
+    check(
+        ColumnType::Uuid,
         &[
             ("\"{0E37DF36-F698-11E6-8DD4-CB9CED3DF976}\"", "'0e37df36-f698-11e6-8dd4-cb9ced3df976'"),
             ("\"x\"", "wrong_type"),
         ],
     );
     check(
-        Kind::Json,
+        ColumnType::Json,
         &[
             ("{\"a\": 1.10}", "'{\"a\": 1.10}'"),
             ("\"12\"", "'\"12\"'"),
@@ -178,7 +181,7 @@ fn the_rest() {
         ],
     );
     check(
-        Kind::Any,
+        ColumnType::Any,
         &[
             ("12", "12"),
             ("\"12\"", "'12'"),
@@ -189,8 +192,8 @@ fn the_rest() {
         ],
     );
     let hex = Form { reading: Some(Reading::Hex), zone: None };
-    assert_eq!(bound(Kind::Blob(Some(2)), "\"00ff\"", &hex), "x'[00, ff]'");
-    assert_eq!(bound(Kind::Blob(Some(1)), "\"00ff\"", &hex), "too_long");
+    assert_eq!(bound(ColumnType::Blob(Some(2)), "\"00ff\"", &hex), "x'[00, ff]'");
+    assert_eq!(bound(ColumnType::Blob(Some(1)), "\"00ff\"", &hex), "too_long");
 }
 
 #[test]
@@ -214,7 +217,7 @@ mod reports {
     #[test]
     fn half_of_a_surrogate_pair_in_a_document_is_bad() {
         check(
-            Kind::Json,
+            ColumnType::Json,
             &[
                 (r#"{"emoji":"\ud83c"}"#, "invalid_json"),
                 (r#"["\udf89"]"#, "invalid_json"),

@@ -5,36 +5,38 @@ use oncesink_sql::plan::Typed;
 use oncesink_sql::value::{self, Scaled, TextRule};
 
 use super::{TEXT, blob, integer, real, time, uuid};
-use crate::catalog::{Bounds, Kind};
+use crate::catalog::{ColumnType, DecimalBounds};
 
 /// The smallest number with more digits than a real preserves.
 const REAL_BEYOND: u64 = 10_u64.pow(15);
 
-pub(crate) fn encode(kind: Kind, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
+pub(crate) fn encode(kind: ColumnType, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
     match (value, kind) {
-        (Typed::Text(text), Kind::Text(limit)) => {
+        (Typed::Text(text), ColumnType::Text(limit)) => {
             out.push(TEXT);
             TextRule { limit, null_character: true }.append_text(text, out)?;
         }
-        (Typed::Text(text), Kind::Uuid) => uuid(value::uuid_of(text)?, out),
-        (Typed::Int(whole), Kind::Integer(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
+        (Typed::Text(text), ColumnType::Uuid) => uuid(value::uuid_of(text)?, out),
+        (Typed::Int(whole), ColumnType::Integer(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
             integer(whole, out)
         }
-        (Typed::Int(whole), Kind::Numeric(bounds)) => exact(whole.into(), bounds, out)?,
-        (Typed::Decimal(number), Kind::Numeric(bounds)) => exact(number.trimmed(), bounds, out)?,
-        (Typed::Double(number), Kind::Real) => real(number, out),
-        (Typed::Bool(truth), Kind::Boolean) => integer(truth.into(), out),
-        (Typed::Bytes(bytes), Kind::Blob(limit)) => blob(bytes, limit, out).ok()?,
-        (Typed::Day(days), Kind::Date) => time::date(days, out).ok()?,
-        (Typed::TimeOfDay(micros), Kind::Time(digits)) => time::time_of_day(micros, digits, out),
-        (Typed::Wall(micros), Kind::Timestamp(digits)) => time::wall(micros, digits, out).ok()?,
-        (Typed::Instant(micros), Kind::TimestampTz(digits)) => time::instant(micros, digits, out).ok()?,
+        (Typed::Int(whole), ColumnType::Numeric(bounds)) => exact(whole.into(), bounds, out)?,
+        (Typed::Decimal(number), ColumnType::Numeric(bounds)) => exact(number.trimmed(), bounds, out)?,
+        (Typed::Double(number), ColumnType::Real) => real(number, out),
+        (Typed::Bool(truth), ColumnType::Boolean) => integer(truth.into(), out),
+        (Typed::Bytes(bytes), ColumnType::Blob(limit)) => blob(bytes, limit, out).ok()?,
+        (Typed::Day(days), ColumnType::Date) => time::date(days, out).ok()?,
+        (Typed::TimeOfDay(micros), ColumnType::Time(digits)) => time::time_of_day(micros, digits, out),
+        (Typed::Wall(micros), ColumnType::Timestamp(digits)) => time::wall(micros, digits, out).ok()?,
+        (Typed::Instant(micros), ColumnType::TimestampTz(digits)) => {
+            time::instant(micros, digits, out).ok()?
+        }
         _ => return None,
     }
     Some(())
 }
 
-fn exact(number: Scaled, bounds: Option<Bounds>, out: &mut Vec<u8>) -> Option<()> {
+fn exact(number: Scaled, bounds: Option<DecimalBounds>, out: &mut Vec<u8>) -> Option<()> {
     match number.unscaled() {
         _ if bounds.is_some_and(|bounds| !number.fits(bounds.precision.into(), bounds.scale.into())) => {
             return None;

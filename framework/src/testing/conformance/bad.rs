@@ -6,9 +6,9 @@ use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Sink};
 
 use super::super::message::Message;
-use super::super::owner::told;
-use super::super::probe::{Point, Probe, When};
+use super::super::owner::describe_outcome;
 use super::super::report::{Finding, ensure};
+use super::super::scripted::{CallSide, ProtocolCall, ScriptedStore};
 use super::super::subject::{GROUP, Subject, same_rows};
 use super::super::target::Target;
 
@@ -16,10 +16,10 @@ use super::super::target::Target;
 const GARBAGE: &[u8] = b"\xff\xfe no record \x00";
 
 /// The message for a record that should have been rejected but was committed.
-const TAKEN: &str = "committed: the record was counted as written. Is it bad at all? If the connector takes any record, declare it; else give one: .bad(make)";
+const BAD_RECORD_COMMITTED: &str = "committed: the record was counted as written. Is it bad at all? If the connector takes any record, declare it; else give one: .bad(make)";
 
 fn bad_message<T: Target, K: Sink<T::Store>>(subject: &Subject<T, K>, n: u64) -> Message {
-    match &subject.material.bad {
+    match &subject.inputs.bad {
         Some(make) => make(n),
         None => Message { value: Some(GARBAGE.to_vec()), ..subject.message(n) },
     }
@@ -50,7 +50,7 @@ pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
         let parts = || vec![subject.part(&log, 0, 0, RECORDS), subject.part(&log, 1, 0, RECORDS)];
 
         owner.policy = OnBadRecord::Stop;
-        let outcome = owner.fly(parts()).await;
+        let outcome = owner.run_attempt(parts()).await;
         let found = match &outcome {
             TransactionOutcome::Bad(bad) => {
                 bad.iter().all(|bad| bad.place == subject.place(0) && bad.offset == at)
@@ -60,8 +60,8 @@ pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
         };
         let expected = format!("a batch with a bad record at offset {at} to be refused because of it");
         ensure(found, expected, || match &outcome {
-            TransactionOutcome::Committed(_) => TAKEN.to_owned(),
-            other => told(other),
+            TransactionOutcome::Committed(_) => BAD_RECORD_COMMITTED.to_owned(),
+            other => describe_outcome(other),
         })?;
         for partition in [0, 1] {
             let offset = subject.offset(partition).await?;
@@ -93,7 +93,7 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     let mut tx = owner.store.begin(session, K::STATEMENTS).await?;
     let steps = owner.steps(&[subject.part(&log, 0, 0, 2)]);
     owner.store.advance(&mut tx, &steps).await?;
-    let id = <Probe<T::Store> as Store>::tx_session_id(&tx);
+    let id = <ScriptedStore<T::Store> as Store>::tx_session_id(&tx);
     owner.store.end_session(id.clone()).await?;
     if let Err(failure) = owner.store.guard(&mut tx).await {
         let right = matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer);
@@ -108,13 +108,20 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     owner.write(vec![subject.part(&log, 0, 0, 2)]).await?;
 
     // While another transaction locks the offset row, no record may be blamed and no owner fenced.
-    let holds = match owner.fly_to(vec![subject.part(&log, 0, 2, 4)], (When::After, Point::Write)).await {
-        Ok(flying) => flying,
-        Err(outcome) => return Err(Finding::new("a transaction up to its guard", told(&outcome))),
+    let holds = match owner
+        .run_until(vec![subject.part(&log, 0, 2, 4)], (CallSide::After, ProtocolCall::Write))
+        .await
+    {
+        Ok(running) => running,
+        Err(outcome) => {
+            return Err(Finding::new("a transaction up to its guard", describe_outcome(&outcome)));
+        }
     };
     let script = std::sync::Arc::clone(&owner.script);
-    let second =
-        tokio::time::timeout(std::time::Duration::from_secs(3), owner.fly(vec![subject.part(&log, 0, 2, 4)]));
+    let second = tokio::time::timeout(
+        std::time::Duration::from_secs(3),
+        owner.run_attempt(vec![subject.part(&log, 0, 2, 4)]),
+    );
     let second = second.await;
     let (right, overtaken) = match &second {
         // The attempt was still waiting for the lock and was dropped, as after a timeout in the framework.
@@ -131,45 +138,43 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     ensure(
         right,
         "a row that another transaction holds to be waited for, told as contended, or won",
-        || second.as_ref().map_or_else(|_| "no answer".to_owned(), told),
+        || second.as_ref().map_or_else(|_| "no answer".to_owned(), describe_outcome),
     )?;
-    script.go_on();
-    let landed = holds.await;
-    let outcome = owner.landed(landed);
+    script.resume();
+    let finished = holds.await;
+    let outcome = owner.finish_attempt(finished);
     let expected = if overtaken { "not to commit: another came first" } else { "to commit" };
     ensure(
         matches!(outcome, TransactionOutcome::Committed(_)) != overtaken,
         format!("the transaction that began first {expected}"),
-        || told(&outcome),
+        || describe_outcome(&outcome),
     )?;
 
     // Advancing the offset of an unregistered topic must report a mismatch, not a failure.
-    let mut stranger = steps;
-    for step in &mut stranger {
+    let mut unregistered = steps;
+    for step in &mut unregistered {
         step.place = crate::TopicPartition::new("oncesink_kit_unknown", 0);
     }
     let session = owner.store.connect().await?;
     let mut tx = owner.store.begin(session, K::STATEMENTS).await?;
-    let matched = owner.store.advance(&mut tx, &stranger).await?;
+    let matched = owner.store.advance(&mut tx, &unregistered).await?;
     owner.store.rollback(tx).await;
     ensure(matched == [false], "an offset that is not there not to match", || format!("{matched:?}"))?;
     owner.write(vec![subject.part(&log, 0, 4, 8)]).await?;
     subject.expect(&log, &oracle, "after every failure").await?;
     drop(owner);
-    nothing_to_write_to(subject).await
+    missing_tables(subject).await
 }
 
 /// Checks that a connector fails to open when its tables are missing. An operator must fix this, so the
 /// failure must not be transient or blame a record.
-async fn nothing_to_write_to<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+async fn missing_tables<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     if !subject.target.without_tables().await? {
         return Ok(());
     }
     let store = std::sync::Arc::new(subject.target.store(GROUP).await?);
     let session = store.connect().await?;
-    let topics = [subject.material.topic.to_string()].into();
+    let topics = [subject.inputs.topic.to_string()].into();
     let opened = open_on::<T::Store, K>(&store, session, subject.config()?, &topics).await;
     match opened {
         Ok(_) => Err(Finding::new("a connector whose tables are missing not to open", "it opened")),

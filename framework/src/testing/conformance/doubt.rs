@@ -5,9 +5,9 @@ use oncesink_engine::Sink;
 use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
-use super::super::owner::told;
-use super::super::probe::Doubt;
+use super::super::owner::describe_outcome;
 use super::super::report::{Finding, ensure};
+use super::super::scripted::CommitFault;
 use super::super::subject::Subject;
 use super::super::target::Target;
 
@@ -21,18 +21,22 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
     let oracle = subject.oracle(&log, 1).await?;
     subject.fresh(2).await?;
     let mut owner = subject.claimed("a", &[0, 1]).await?;
-    for (doubt, from, to) in [(Doubt::Done, 0, 2), (Doubt::NotDone, 2, 4)] {
+    for (doubt, from, to) in [(CommitFault::Committed, 0, 2), (CommitFault::NotCommitted, 2, 4)] {
         let parts = vec![subject.part(&log, 0, from, to), subject.part(&log, 1, from, to)];
-        owner.script.doubt_next(doubt);
-        let outcome = owner.fly(parts.clone()).await;
+        owner.script.fail_next_commit(doubt);
+        let outcome = owner.run_attempt(parts.clone()).await;
         ensure(
             matches!(outcome, TransactionOutcome::InDoubt(..)),
             "a COMMIT whose answer is lost to be in doubt",
-            || told(&outcome),
+            || describe_outcome(&outcome),
         )?;
         let fences = [owner.fence(0), owner.fence(1)];
-        let stands = if doubt == Doubt::Done { to } else { from };
-        let said = if doubt == Doubt::Done { "a COMMIT that was done" } else { "a COMMIT that was not done" };
+        let stored = if doubt == CommitFault::Committed { to } else { from };
+        let said = if doubt == CommitFault::Committed {
+            "a COMMIT that was done"
+        } else {
+            "a COMMIT that was not done"
+        };
 
         // Repeating the call with the same token, as a retry does, must give the same result.
         let (steps, token) = (owner.steps(&parts), uuid::Uuid::new_v4());
@@ -44,8 +48,8 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
                 Err(_) => owner.settled(&steps).await?,
             };
             let right = settled.len() == 2
-                && settled.iter().all(|s| matches!(s, Settled::Mine { offset, .. } if *offset == stands));
-            ensure(right, format!("settle{again} to find {said}: both at {stands}, and mine"), || {
+                && settled.iter().all(|s| matches!(s, Settled::Mine { offset, .. } if *offset == stored));
+            ensure(right, format!("settle{again} to find {said}: both at {stored}, and mine"), || {
                 format!("{settled:?}")
             })?;
         }
@@ -53,13 +57,13 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
         owner.claim(1).await?;
         let raised = [owner.fence(0), owner.fence(1)];
         ensure(raised != fences, "a settle to raise the fence", || format!("{raised:?}"))?;
-        if doubt == Doubt::NotDone {
+        if doubt == CommitFault::NotCommitted {
             owner.write(parts).await?;
         }
     }
     // Now let the writer's own retry logic handle both cases.
-    for (doubt, from, to) in [(Doubt::NotDone, 4, 5), (Doubt::Done, 5, 6)] {
-        owner.script.doubt_next(doubt);
+    for (doubt, from, to) in [(CommitFault::NotCommitted, 4, 5), (CommitFault::Committed, 5, 6)] {
+        owner.script.fail_next_commit(doubt);
         owner.write(vec![subject.part(&log, 0, from, to), subject.part(&log, 1, from, to)]).await?;
     }
     subject.expect(&log, &oracle, "after COMMITs in doubt on both sides").await

@@ -5,28 +5,28 @@ use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::{Claim, Settled, Store};
 use uuid::Uuid;
 
-use super::super::owner::{Owner, told};
-use super::super::probe::{Point, When};
+use super::super::owner::{SimulatedOwner, describe_outcome};
 use super::super::report::{Finding, ensure};
-use super::super::subject::{GROUP, Log, Subject};
+use super::super::scripted::{CallSide, ProtocolCall};
+use super::super::subject::{GROUP, Subject, TestTopic};
 use super::super::target::Target;
 
 /// Runs a transaction over these offsets, and checks that `Store::advance` rejects it.
 async fn refused<T: Target, K: Sink<T::Store>>(
     subject: &Subject<T, K>,
-    owner: &mut Owner<T::Store, K>,
-    (log, from, to): (&Log, i64, i64),
+    owner: &mut SimulatedOwner<T::Store, K>,
+    (log, from, to): (&TestTopic, i64, i64),
     why: &str,
 ) -> Result<(), Finding> {
     let stood = subject.offset(0).await?;
-    let outcome = owner.fly(vec![subject.part(log, 0, from, to)]).await;
+    let outcome = owner.run_attempt(vec![subject.part(log, 0, from, to)]).await;
     ensure(
         matches!(&outcome, TransactionOutcome::NotMine(matched) if *matched == [false]),
         format!("{why}: the step {from}..{to} to be refused by the advance"),
-        || told(&outcome),
+        || describe_outcome(&outcome),
     )?;
-    let stands = subject.offset(0).await?;
-    ensure(stands == stood, format!("{why}: the stored offset still at {stood}"), || stands.to_string())
+    let stored = subject.offset(0).await?;
+    ensure(stored == stood, format!("{why}: the stored offset still at {stood}"), || stored.to_string())
 }
 
 /// Runs [`Scenario::SameStepTwice`](crate::testing::Scenario::SameStepTwice). A batch that does not begin at
@@ -91,25 +91,31 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
 
     // Claim the partition while the previous owner has an open transaction.
     old.claim(0).await?;
-    let within = match old.fly_to(vec![subject.part(&log, 0, 6, 8)], (When::Before, Point::Commit)).await {
-        Ok(flying) => flying,
-        Err(outcome) => return Err(Finding::new("a transaction up to COMMIT", told(&outcome))),
+    let within = match old
+        .run_until(vec![subject.part(&log, 0, 6, 8)], (CallSide::Before, ProtocolCall::Commit))
+        .await
+    {
+        Ok(running) => running,
+        Err(outcome) => return Err(Finding::new("a transaction up to COMMIT", describe_outcome(&outcome))),
     };
     let early = new.try_claim(0, false).await;
-    old.script.go_on();
-    let landed = within.await;
-    let outcome = old.landed(landed);
+    old.script.resume();
+    let finished = within.await;
+    let outcome = old.finish_attempt(finished);
     let committed = matches!(outcome, TransactionOutcome::Committed(_));
     let stood = new.claim(0).await?;
     match early {
         Ok(Claim::Claimed(claimed)) if claimed.offset == 6 => {
             ensure(!committed, "a claim that did not wait for an open transaction to shut it out", || {
-                format!("claimed at 6, and the older owner's transaction 6..8 was {}", told(&outcome))
+                format!(
+                    "claimed at 6, and the older owner's transaction 6..8 was {}",
+                    describe_outcome(&outcome)
+                )
             })?;
         }
         Ok(Claim::Busy) | Err(_) => {
             ensure(committed, "the owner of an open transaction to commit while a claim waits", || {
-                told(&outcome)
+                describe_outcome(&outcome)
             })?;
         }
         Ok(other) => {
@@ -130,17 +136,20 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         old.claim(0).await?;
         new.claim(0).await?;
         let part = || vec![subject.part(&log, 0, from, from + 2)];
-        let (one, other) = (old.flight(part()), new.flight(part()));
+        let (one, other) = (old.build_attempt(part()), new.build_attempt(part()));
         let (one, other) = tokio::join!(one, other);
-        let (one, other) = (old.landed(one), new.landed(other));
+        let (one, other) = (old.finish_attempt(one), new.finish_attempt(other));
         ensure(
             !matches!(one, TransactionOutcome::Committed(_)),
             "the older claim's transaction not to commit",
-            || told(&one),
+            || describe_outcome(&one),
         )?;
         if !matches!(other, TransactionOutcome::Committed(_)) {
             new.write(part()).await.map_err(|finding| {
-                Finding::new(finding.expected, format!("{}; before that: {}", finding.seen, told(&other)))
+                Finding::new(
+                    finding.expected,
+                    format!("{}; before that: {}", finding.seen, describe_outcome(&other)),
+                )
             })?;
         }
     }
@@ -156,27 +165,29 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
 pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     let log = subject.log(1, 8);
     let oracle = subject.oracle(&log, 1).await?;
-    for moment in [(When::After, Point::Write), (When::Before, Point::Commit)] {
+    for breakpoint in [(CallSide::After, ProtocolCall::Write), (CallSide::Before, ProtocolCall::Commit)] {
         subject.fresh(1).await?;
         let mut old = subject.claimed("a", &[0]).await?;
         old.write(vec![subject.part(&log, 0, 0, 2)]).await?;
-        let frozen = match old.fly_to(vec![subject.part(&log, 0, 2, 6)], moment).await {
-            Ok(flying) => flying,
-            Err(outcome) => return Err(Finding::new("a transaction that can freeze", told(&outcome))),
+        let frozen = match old.run_until(vec![subject.part(&log, 0, 2, 6)], breakpoint).await {
+            Ok(running) => running,
+            Err(outcome) => {
+                return Err(Finding::new("a transaction that can freeze", describe_outcome(&outcome)));
+            }
         };
         let mut new = subject.owner("b").await?;
-        let offset = new.claim_within(0, subject.material.taken_over).await.map_err(|finding| {
+        let offset = new.claim_within(0, subject.inputs.takeover_timeout).await.map_err(|finding| {
             Finding::new("the partition of a frozen owner to be taken over", finding.seen)
         })?;
         ensure(offset == 2, "the new owner's claim at 2", || offset.to_string())?;
         new.write(vec![subject.part(&log, 0, 2, 5)]).await?;
-        old.script.go_on();
-        let landed = frozen.await;
-        let outcome = old.landed(landed);
+        old.script.resume();
+        let finished = frozen.await;
+        let outcome = old.finish_attempt(finished);
         ensure(
             !matches!(outcome, TransactionOutcome::Committed(_)),
             "the frozen owner's transaction not to commit after the takeover",
-            || told(&outcome),
+            || describe_outcome(&outcome),
         )?;
         let settled = old.settled(&old.steps(&[subject.part(&log, 0, 2, 6)])).await?;
         ensure(settled == [Settled::Fenced], "settle to tell the frozen owner that it is fenced", || {
@@ -203,8 +214,8 @@ pub async fn offset_goes_back<T: Target, K: Sink<T::Store>>(
     owner.write(vec![subject.part(&log, 0, 0, 6)]).await?;
     let before = subject.rows().await?;
     subject.target.tamper(GROUP, &subject.place(0), Some(3)).await?;
-    let stands = subject.offset(0).await?;
-    ensure(stands == 3, "Target::tamper to set the stored offset to 3", || stands.to_string())?;
+    let stored = subject.offset(0).await?;
+    ensure(stored == 3, "Target::tamper to set the stored offset to 3", || stored.to_string())?;
     refused(subject, &mut owner, (&log, 6, 8), "the offset went back from 6 to 3").await?;
     let rows = subject.rows().await?;
     ensure(rows == before, "no row on top of an offset that went back", || {
@@ -213,12 +224,12 @@ pub async fn offset_goes_back<T: Target, K: Sink<T::Store>>(
 
     let steps = owner.steps(&[subject.part(&log, 0, 6, 8)]);
     let settled = owner.store.settle(&steps, Uuid::new_v4()).await?;
-    let told = match settled.as_slice() {
+    let is_reported = match settled.as_slice() {
         [Settled::Mine { offset, .. }] => *offset == 3,
         [Settled::Fenced] => true,
         _ => false,
     };
-    ensure(told, "settle to tell 3, or that the row is not mine any more", || format!("{settled:?}"))?;
+    ensure(is_reported, "settle to tell 3, or that the row is not mine any more", || format!("{settled:?}"))?;
     let offset = owner.claim(0).await?;
     ensure(offset == 3, "the next claim where the offset stands", || offset.to_string())
 }

@@ -5,16 +5,16 @@ use oncesink_engine::Sink;
 
 use super::super::message::Message;
 use super::super::report::{Finding, ensure};
-use super::super::subject::{GROUP, Log, Subject, same_rows};
+use super::super::subject::{GROUP, Subject, TestTopic, same_rows};
 use super::super::target::Target;
 
 /// Writes the records in batches of `each`. Returns the resulting rows and the offsets of the dead letters.
-async fn comes_to<T: Target, K: Sink<T::Store>>(
+async fn write_in_batches<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
     messages: &[Message],
     each: i64,
 ) -> Result<(Vec<String>, Vec<i64>), Finding> {
-    let log = Log { messages: [(0, messages.to_vec())].into(), ..Log::default() };
+    let log = TestTopic { messages: [(0, messages.to_vec())].into(), ..TestTopic::default() };
     let rows = subject.oracle(&log, each).await?;
     let offset = subject.offset(0).await?;
     ensure(offset == log.len(0), "every record passed over", || format!("the offset stands at {offset}"))?;
@@ -26,14 +26,14 @@ async fn comes_to<T: Target, K: Sink<T::Store>>(
 
 /// Checks that writing the records in one batch, or in batches of two or three, gives the same result as
 /// writing them one at a time.
-async fn in_every_cut<T: Target, K: Sink<T::Store>>(
+async fn compare_batch_sizes<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
     messages: &[Message],
     what: &str,
 ) -> Result<(Vec<String>, Vec<i64>), Finding> {
-    let one_by_one = comes_to(subject, messages, 1).await?;
+    let one_by_one = write_in_batches(subject, messages, 1).await?;
     for each in [messages.len() as i64, 2, 3] {
-        let (rows, bad) = comes_to(subject, messages, each).await?;
+        let (rows, bad) = write_in_batches(subject, messages, each).await?;
         let when = format!("{what} in batches of {each}, as one by one");
         same_rows(&one_by_one.0, &rows, &when)?;
         ensure(bad == one_by_one.1, format!("{when}: the bad records at {:?}", one_by_one.1), || {
@@ -51,13 +51,13 @@ async fn in_every_cut<T: Target, K: Sink<T::Store>>(
 pub async fn same_key_twice<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
-    let again = |n: u64| match &subject.material.again {
+    let again = |n: u64| match &subject.inputs.again {
         Some(make) => make(n),
         None => subject.message(n),
     };
     let first = |n: u64| subject.message(n);
     let messages = [first(1), first(2), again(1), first(3), first(4), again(4), again(2), again(1), first(1)];
-    in_every_cut(subject, &messages, "records of the same key").await.map(drop)
+    compare_batch_sizes(subject, &messages, "records of the same key").await.map(drop)
 }
 
 /// Runs [`Scenario::DeleteThenInsert`](crate::testing::Scenario::DeleteThenInsert). Tombstones appear before,
@@ -84,7 +84,7 @@ pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
         insert(4),
         delete(4),
     ];
-    in_every_cut(subject, &messages, "deletes and inserts of the same key").await.map(drop)
+    compare_batch_sizes(subject, &messages, "deletes and inserts of the same key").await.map(drop)
 }
 
 /// Runs [`Scenario::Extremes`](crate::testing::Scenario::Extremes). The records from `Kit::extremes` must
@@ -95,17 +95,17 @@ pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
 /// # Errors
 /// Returns a [`Finding`] that describes the first failed check.
 pub async fn extremes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
-    let given = std::mem::take(&mut subject.material.extremes);
+    let given = std::mem::take(&mut subject.inputs.extremes);
     let checked = given_extremes(subject, &given).await;
-    subject.material.extremes = given;
+    subject.inputs.extremes = given;
     checked?;
-    let made = stretched(&subject.message(1));
+    let made = with_extreme_values(&subject.message(1));
     ensure(
-        !made.is_empty() || !subject.material.extremes.is_empty(),
+        !made.is_empty() || !subject.inputs.extremes.is_empty(),
         "records at the ends of their ranges",
         || "the author's records are no JSON objects: give some, .extremes(..)".to_owned(),
     )?;
-    in_every_cut(subject, &made, "values at the ends of their ranges").await.map(drop)
+    compare_batch_sizes(subject, &made, "values at the ends of their ranges").await.map(drop)
 }
 
 async fn given_extremes<T: Target, K: Sink<T::Store>>(
@@ -116,7 +116,7 @@ async fn given_extremes<T: Target, K: Sink<T::Store>>(
         return Ok(());
     }
     let messages: Vec<Message> = given.iter().map(|(message, _)| message.clone()).collect();
-    let (rows, bad) = in_every_cut(subject, &messages, "the author's extremes").await?;
+    let (rows, bad) = compare_batch_sizes(subject, &messages, "the author's extremes").await?;
     let mut expected: Vec<String> = given.iter().filter_map(|(_, row)| row.clone()).collect();
     expected.sort_unstable();
     same_rows(&expected, &rows, "the author's extremes, as the author expects them")?;
@@ -130,7 +130,7 @@ async fn given_extremes<T: Target, K: Sink<T::Store>>(
 }
 
 /// Returns copies of a JSON object, each with one number or string replaced by an extreme value.
-fn stretched(message: &Message) -> Vec<Message> {
+fn with_extreme_values(message: &Message) -> Vec<Message> {
     let object = message.value.as_deref().and_then(|value| serde_json::from_slice(value).ok());
     let Some(serde_json::Value::Object(object)) = object else { return Vec::new() };
     let long = format!("\"{}\"", "x".repeat(70_000));

@@ -14,7 +14,7 @@ use super::super::target::Target;
 pub async fn batch_at_limit<T: Target, K: Sink<T::Store>>(
     subject: &mut Subject<T, K>,
 ) -> Result<(), Finding> {
-    let records = subject.material.large as i64;
+    let records = subject.inputs.large as i64;
     let log = subject.log(1, records);
     // 997 is prime, so these batches do not line up with the chunks that a connector is likely to use.
     let oracle = subject.oracle(&log, 997).await?;

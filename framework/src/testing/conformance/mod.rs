@@ -4,25 +4,25 @@
 //! the result back through the [`Target`]. On a mismatch it returns what it expected and what it saw.
 //! [`Scenario::reason`] explains why each scenario matters.
 
+mod atomicity;
 mod bad;
-mod cut;
 mod doubt;
 mod fence;
+mod interrupted;
 mod keys;
 mod limit;
 mod many;
 mod start;
-mod together;
 
+pub use atomicity::{dropped_transaction, rows_and_offsets_together};
 pub use bad::{error_classes, one_bad_record};
-pub use cut::{cancelled, killed};
 pub use doubt::in_doubt;
 pub use fence::{frozen_owner, offset_goes_back, same_step_twice, two_owners};
+pub use interrupted::{cancelled, killed};
 pub use keys::{delete_then_insert, extremes, same_key_twice};
 pub use limit::batch_at_limit;
 pub use many::eight_partitions;
 pub use start::{another_identity, first_claim};
-pub use together::{dropped_transaction, rows_and_offsets_together};
 
 use oncesink_engine::Sink;
 

@@ -16,7 +16,7 @@ use super::super::target::Target;
 pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     subject.empty().await?;
     let mut owner = subject.owner("a").await?;
-    let name = &[std::sync::Arc::clone(&subject.material.topic)];
+    let name = &[std::sync::Arc::clone(&subject.inputs.topic)];
     let recorded = owner.store.recorded(name).await?;
     ensure(recorded == [None], "no recorded count before a topic is registered", || format!("{recorded:?}"))?;
     let early = owner.store.claim(&identity("a"), &[subject.wanted(0)]).await;

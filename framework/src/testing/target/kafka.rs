@@ -4,9 +4,9 @@ use async_trait::async_trait;
 use oncesink_engine::kafka::{Kafka, Trial, dead_letter_topic};
 use oncesink_engine::{Failure, Record, TopicPartition};
 
-use super::{Target, unique};
+use super::{Target, unique_name};
 
-const VARIABLE: &str = "ONCESINK_TEST_KAFKA";
+const SERVER_VARIABLE: &str = "ONCESINK_TEST_KAFKA";
 
 /// The target of [`Kit::kafka`](crate::testing::Kit::kafka). A row consists of a record's topic, key, value
 /// and headers, joined with `, `. A null is shown as `NULL`.
@@ -20,8 +20,8 @@ pub struct KafkaTarget {
 
 impl KafkaTarget {
     pub(crate) fn new() -> Self {
-        let brokers = std::env::var(VARIABLE).ok();
-        Self { brokers, outputs: Vec::new(), input: String::new(), sink: unique(), trial: None }
+        let brokers = std::env::var(SERVER_VARIABLE).ok();
+        Self { brokers, outputs: Vec::new(), input: String::new(), sink: unique_name(), trial: None }
     }
 
     fn outputs(&self) -> Vec<String> {
@@ -30,7 +30,9 @@ impl KafkaTarget {
 
     fn begin(&self) -> Result<Trial, Failure> {
         let Some(brokers) = &self.brokers else {
-            return Err(Failure::fatal(format!("no brokers: name them by .brokers(..) or {VARIABLE}")));
+            return Err(Failure::fatal(format!(
+                "no brokers: name them by .brokers(..) or {SERVER_VARIABLE}"
+            )));
         };
         if self.outputs.is_empty() {
             return Err(Failure::fatal("name the topics that the connector writes to: .output(..)"));

@@ -9,17 +9,17 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::mysql::{MySqlConnectOptions, MySqlRow};
 use sqlx::{ConnectOptions, Connection, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
 
-use super::{SqlTarget, Target, unique};
+use super::{SqlTarget, Target, unique_name};
 
 /// The idle timeout of a session. It is above the default, because a debug build on a busy machine needs
 /// longer to encode the largest batch. It must stay below the time allowed for a takeover.
-const IDLE: Duration = Duration::from_secs(25);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(25);
 /// The environment variable that holds the URL of the server.
-const VARIABLE: &str = "ONCESINK_TEST_MYSQL";
+const SERVER_VARIABLE: &str = "ONCESINK_TEST_MYSQL";
 /// The hint that is added to a connection error.
-const NAMED: &str = "which ONCESINK_TEST_MYSQL or .url(..) names";
+const CONNECTION_HINT: &str = "which ONCESINK_TEST_MYSQL or .url(..) names";
 /// The hint that is added if CREATE DATABASE fails.
-const GRANT: &str =
+const GRANT_HINT: &str =
     r"the kit makes databases of its own, for which the account needs GRANT ALL ON `oncesink\_kit\_%`.*";
 
 /// A target of temporary databases on a MySQL or MariaDB server. The URL comes from
@@ -38,31 +38,31 @@ impl MysqlTarget {
         if let Some(url) = &self.url {
             return Ok(url.clone());
         }
-        let named = std::env::var(VARIABLE).ok().filter(|url| !url.is_empty());
+        let named = std::env::var(SERVER_VARIABLE).ok().filter(|url| !url.is_empty());
         named.ok_or_else(|| {
             Failure::fatal(format!(
-                "no MySQL or MariaDB is named: set {VARIABLE}=mysql://user@host, or write Kit::mysql().url(\"mysql://..\")"
+                "no MySQL or MariaDB is named: set {SERVER_VARIABLE}=mysql://user@host, or write Kit::mysql().url(\"mysql://..\")"
             ))
         })
     }
 
     /// Returns the URL of the current temporary database.
     fn url(&self) -> Result<String, Failure> {
-        Ok(within(&self.server()?, self.made.last().map_or("", String::as_str)))
+        Ok(with_database(&self.server()?, self.made.last().map_or("", String::as_str)))
     }
 
     async fn connection(url: &str) -> Result<MySqlConnection, Failure> {
         let options: MySqlConnectOptions = url.parse().map_err(Failure::from)?;
-        let at = format!("no connection to {}:{}, {NAMED}", options.get_host(), options.get_port());
+        let at = format!("no connection to {}:{}, {CONNECTION_HINT}", options.get_host(), options.get_port());
         let connecting = options.disable_statement_logging().connect().await;
         connecting.map_err(|error| Failure::from(error).context(&at))
     }
 
-    async fn make(&mut self, schema: &str) -> Result<(), Failure> {
-        let database = unique();
+    async fn create(&mut self, schema: &str) -> Result<(), Failure> {
+        let database = unique_name();
         let mut connection = Self::connection(&self.server()?).await?;
         let made = connection.execute(&*format!("CREATE DATABASE {database} CHARACTER SET utf8mb4")).await;
-        made.map_err(|error| Failure::from(error).context(GRANT))?;
+        made.map_err(|error| Failure::from(error).context(GRANT_HINT))?;
         self.made.push(database);
         connection.close().await?;
         self.store("kit").await?.apply(None).await?;
@@ -79,7 +79,7 @@ impl MysqlTarget {
 }
 
 /// Returns the URL with its database replaced.
-fn within(url: &str, database: &str) -> String {
+fn with_database(url: &str, database: &str) -> String {
     let (place, parameters) = url.split_once('?').map_or((url, None), |(place, rest)| (place, Some(rest)));
     let begin = place.find("://").map_or(0, |at| at + 3);
     let end = place[begin..].find('/').map_or(place.len(), |at| begin + at);
@@ -93,17 +93,17 @@ impl Target for MysqlTarget {
 
     async fn fresh(&mut self) -> Result<(), Failure> {
         let schema = self.schema.clone();
-        self.make(&schema).await
+        self.create(&schema).await
     }
 
     async fn without_tables(&mut self) -> Result<bool, Failure> {
-        self.make("").await?;
+        self.create("").await?;
         Ok(true)
     }
 
     async fn store(&self, group: &str) -> Result<Mysql, Failure> {
         let mut config = MysqlConfig::new(self.url()?);
-        config.timeouts.idle = IDLE;
+        config.timeouts.idle = IDLE_TIMEOUT;
         Mysql::new(config, group)
     }
 
@@ -217,7 +217,7 @@ mod tests {
             ("mysql://u@h?ssl-mode=REQUIRED", "mysql://u@h/kit?ssl-mode=REQUIRED"),
             ("mysql://u@h/shop?ssl-ca=/etc/ca.pem", "mysql://u@h/kit?ssl-ca=/etc/ca.pem"),
         ] {
-            assert_eq!(within(url, "kit"), expected);
+            assert_eq!(with_database(url, "kit"), expected);
         }
     }
 }

@@ -7,14 +7,14 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, Executor, PgConnection};
 
-use super::{SqlTarget, Target, unique};
+use super::{SqlTarget, Target, unique_name};
 
 /// The environment variable that holds the URL of the server.
-const VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
+const SERVER_VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
 /// The hint that is added to a connection error.
-const NAMED: &str = "which ONCESINK_TEST_POSTGRES or .url(..) names";
+const CONNECTION_HINT: &str = "which ONCESINK_TEST_POSTGRES or .url(..) names";
 /// The hint that is added if CREATE SCHEMA fails.
-const GRANT: &str =
+const GRANT_HINT: &str =
     "the kit makes schemas of its own, for which the role needs GRANT CREATE ON DATABASE for this one";
 
 /// A target of temporary schemas in a Postgres database. The URL comes from
@@ -33,10 +33,10 @@ impl PostgresTarget {
         if let Some(url) = &self.url {
             return Ok(url.clone());
         }
-        let named = std::env::var(VARIABLE).ok().filter(|url| !url.is_empty());
+        let named = std::env::var(SERVER_VARIABLE).ok().filter(|url| !url.is_empty());
         named.ok_or_else(|| {
             Failure::fatal(format!(
-                "no Postgres is named: set {VARIABLE}=postgres://user@host/database, or write Kit::postgres().url(\"postgres://..\")"
+                "no Postgres is named: set {SERVER_VARIABLE}=postgres://user@host/database, or write Kit::postgres().url(\"postgres://..\")"
             ))
         })
     }
@@ -51,16 +51,16 @@ impl PostgresTarget {
 
     async fn connection(url: &str) -> Result<PgConnection, Failure> {
         let options: PgConnectOptions = url.parse().map_err(Failure::from)?;
-        let at = format!("no connection to {}:{}, {NAMED}", options.get_host(), options.get_port());
+        let at = format!("no connection to {}:{}, {CONNECTION_HINT}", options.get_host(), options.get_port());
         let connecting = options.disable_statement_logging().connect().await;
         connecting.map_err(|error| Failure::from(error).context(&at))
     }
 
-    async fn make(&mut self, schema: &str) -> Result<(), Failure> {
-        let name = unique();
+    async fn create(&mut self, schema: &str) -> Result<(), Failure> {
+        let name = unique_name();
         let mut connection = Self::connection(&self.server()?).await?;
         let made = connection.execute(&*format!("CREATE SCHEMA {name}")).await;
-        made.map_err(|error| Failure::from(error).context(GRANT))?;
+        made.map_err(|error| Failure::from(error).context(GRANT_HINT))?;
         self.made.push(name);
         connection.close().await?;
         self.store("kit").await?.apply(None).await?;
@@ -77,11 +77,11 @@ impl Target for PostgresTarget {
 
     async fn fresh(&mut self) -> Result<(), Failure> {
         let schema = self.schema.clone();
-        self.make(&schema).await
+        self.create(&schema).await
     }
 
     async fn without_tables(&mut self) -> Result<bool, Failure> {
-        self.make("").await?;
+        self.create("").await?;
         Ok(true)
     }
 

@@ -9,7 +9,7 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use sqlx::{ConnectOptions, Connection, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
 
-use super::{SqlTarget, Target, unique};
+use super::{SqlTarget, Target, unique_name};
 
 /// A target of temporary SQLite files. They are created under the system's temporary directory, or under the
 /// one that [`Kit::url`](crate::testing::Kit::url) names.
@@ -23,7 +23,7 @@ pub struct SqliteTarget {
 
 impl Default for SqliteTarget {
     fn default() -> Self {
-        let folder = std::env::temp_dir().join(unique());
+        let folder = std::env::temp_dir().join(unique_name());
         Self { file: folder.join("none.db"), folder, schema: String::new(), rows: String::new() }
     }
 }
@@ -38,10 +38,10 @@ impl SqliteTarget {
         Ok(options.busy_timeout(std::time::Duration::from_secs(20)).connect().await?)
     }
 
-    async fn make(&mut self, schema: &str) -> Result<(), Failure> {
+    async fn create(&mut self, schema: &str) -> Result<(), Failure> {
         let made = std::fs::create_dir_all(&self.folder);
         made.map_err(|error| Failure::fatal(format!("{}: {error}", self.folder.display())))?;
-        self.file = self.folder.join(format!("{}.db", unique()));
+        self.file = self.folder.join(format!("{}.db", unique_name()));
         self.store("kit").await?.apply(None).await?;
         let mut connection = self.connection().await?;
         connection.execute(schema).await.map_err(|error| Failure::from(error).context("schema"))?;
@@ -56,11 +56,11 @@ impl Target for SqliteTarget {
 
     async fn fresh(&mut self) -> Result<(), Failure> {
         let schema = self.schema.clone();
-        self.make(&schema).await
+        self.create(&schema).await
     }
 
     async fn without_tables(&mut self) -> Result<bool, Failure> {
-        self.make("").await?;
+        self.create("").await?;
         Ok(true)
     }
 
@@ -125,7 +125,7 @@ impl SqlTarget for SqliteTarget {
 
     fn set_url(&mut self, url: &str) {
         let folder = url.strip_prefix("sqlite:").unwrap_or(url);
-        self.folder = PathBuf::from(folder.strip_prefix("//").unwrap_or(folder)).join(unique());
+        self.folder = PathBuf::from(folder.strip_prefix("//").unwrap_or(folder)).join(unique_name());
     }
 }
 

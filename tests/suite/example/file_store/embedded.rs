@@ -8,7 +8,7 @@ use oncesink::{SinkSettings, SinkTask};
 
 use super::disk::Disk;
 use super::lines::offsets;
-use super::sink::{Config, Lines};
+use super::sink::{Config, LineSink};
 use super::store::FileStore;
 use crate::harness::PATIENCE;
 
@@ -24,13 +24,13 @@ async fn a_run_that_is_cut_is_gone_on_with_in_this_process() {
     let folder = tempfile::tempdir().unwrap();
     let directory = folder.path().join("archive");
     let store = Arc::new(FileStore::new(&directory, "g", "test", Disk::default()));
-    store.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+    store.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
     for (until_end, cut) in [(false, Duration::from_millis(300)), (true, PATIENCE)] {
         let mut settings = SinkSettings::of("archive", kafka.brokers(), &["t"]);
         (settings.group, settings.until_end) = ("g".into(), until_end);
         settings.batch.rows = 50;
         let config = Arc::new(|| Ok(Config { largest_line: 1_000 }));
-        let task = SinkTask::new::<FileStore, Lines>(settings, Arc::clone(&store), config);
+        let task = SinkTask::new::<FileStore, LineSink>(settings, Arc::clone(&store), config);
         let ended = oncesink::run(vec![task], tokio::time::sleep(cut)).await;
         println!("{ended:?}");
     }
@@ -45,7 +45,7 @@ async fn dedupe_is_refused_over_a_store_that_keeps_no_ids() {
     let store = Arc::new(FileStore::new(folder.path(), "g", "test", Disk::default()));
     let settings = SinkSettings::of("archive", kafka.brokers(), &["t"]);
     let task =
-        SinkTask::new::<FileStore, Lines>(settings, store, Arc::new(|| Ok(Config { largest_line: 1 })));
+        SinkTask::new::<FileStore, LineSink>(settings, store, Arc::new(|| Ok(Config { largest_line: 1 })));
     let task = task.dedupe(oncesink::inbox::Dedupe::by("key").unwrap());
     let ended = oncesink::run(vec![task], tokio::time::sleep(PATIENCE)).await;
     let [(_, oncesink::Ended::Refused(why))] = &ended[..] else { panic!("{ended:?}") };

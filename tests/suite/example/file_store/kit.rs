@@ -9,7 +9,7 @@ use oncesink::{Failure, TopicPartition, async_trait};
 use super::directory::Directory;
 use super::disk::Disk;
 use super::lines::{lines, manifests};
-use super::sink::Lines;
+use super::sink::LineSink;
 use super::store::FileStore;
 
 /// A folder of its own for every fresh directory.
@@ -34,7 +34,7 @@ impl Target for Folder {
 
     async fn fresh(&mut self) -> Result<(), Failure> {
         self.made += 1;
-        self.store("made").await?.on_disk(|directory, _| directory.make()).await?.map(drop)
+        self.store("made").await?.on_disk(|directory, _| directory.initialize()).await?.map(drop)
     }
 
     async fn store(&self, group: &str) -> Result<FileStore, Failure> {
@@ -61,7 +61,7 @@ impl Target for Folder {
     }
 
     async fn tamper(&self, group: &str, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure> {
-        let step = Directory::new(self.path(), Disk::default()).step(|next| {
+        let step = Directory::new(self.path(), Disk::default()).update_manifest(|next| {
             match (offset, next.row_mut(group, place)) {
                 (Some(offset), Some(row)) => row.offset = offset,
                 (None, Some(_)) => {
@@ -77,7 +77,7 @@ impl Target for Folder {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_directory_keeps_the_promise() {
-    let report = Kit::of(Folder::new()).large(20_000).run::<_, Lines>().await;
+    let report = Kit::of(Folder::new()).large(20_000).run::<_, LineSink>().await;
     println!("{report}");
     report.assert_all_passed();
     // As a process of its own would find it.

@@ -1,5 +1,7 @@
 //! `examples/file_store`: its parts, killed and frozen before each call to the file system; and the program it is, on a real cluster.
 
+#[path = "../../../../examples/file_store/commands.rs"]
+mod commands;
 #[path = "../../../../examples/file_store/directory.rs"]
 mod directory;
 #[path = "../../../../examples/file_store/disk.rs"]
@@ -12,8 +14,6 @@ mod sink;
 mod store;
 #[path = "../../../../examples/file_store/transaction.rs"]
 mod transaction;
-#[path = "../../../../examples/file_store/verbs.rs"]
-mod verbs;
 
 mod lines;
 

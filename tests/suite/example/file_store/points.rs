@@ -86,7 +86,7 @@ async fn write(store: &FileStore, step: &Step) -> Result<Session, CommitFailure>
 
 /// From an empty directory, or whatever is there, to all records written.
 async fn all(store: &FileStore, owner: &str) -> Result<(), Failure> {
-    store.on_disk(|directory, _| directory.make()).await??;
+    store.on_disk(|directory, _| directory.initialize()).await??;
     store.verify().await?;
     store.take_possession().await?;
     register(store).await?;
@@ -144,7 +144,7 @@ async fn frozen_before_any_call_of_its_commit_an_owner_writes_nothing_after_a_ta
             })
         };
         let frozen = watched(folder.path(), before);
-        frozen.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+        frozen.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
         register(&frozen).await.unwrap();
         let row = claimed(&frozen, "first").await.unwrap();
         calls.store(0, Ordering::SeqCst);
@@ -182,7 +182,7 @@ async fn a_commit_syncs_what_it_names_before_it_names_it() {
             Ok(())
         }),
     );
-    store.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+    store.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
     register(&store).await.unwrap();
     let row = claimed(&store, "first").await.unwrap();
     calls.lock().unwrap().clear();
@@ -204,7 +204,7 @@ async fn in_doubt_is_settled_by_the_next_manifest() {
             _ => Ok(()),
         });
         let store = watched(folder.path(), before);
-        store.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+        store.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
         register(&store).await.unwrap();
         let row = claimed(&store, "first").await.unwrap();
         let step = step(&row, 0);
@@ -231,7 +231,7 @@ async fn in_doubt_is_settled_by_the_next_manifest() {
 async fn a_collector_leaves_what_a_living_owner_has_not_named_yet() {
     let folder = tempfile::tempdir().unwrap();
     let owner = store(folder.path());
-    owner.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+    owner.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
     register(&owner).await.unwrap();
     let row = claimed(&owner, "first").await.unwrap();
     let open = prepared(&owner, &step(&row, 0)).await.unwrap().unwrap();
@@ -253,7 +253,7 @@ async fn a_collector_leaves_what_a_living_owner_has_not_named_yet() {
 async fn a_dropped_transaction_leaves_nothing_and_dead_letters_come_with_their_offsets() {
     let folder = tempfile::tempdir().unwrap();
     let store = store(folder.path());
-    store.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+    store.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
     register(&store).await.unwrap();
     let row = claimed(&store, "first").await.unwrap();
     drop(prepared(&store, &step(&row, 0)).await.unwrap());
@@ -289,7 +289,7 @@ async fn a_dropped_transaction_leaves_nothing_and_dead_letters_come_with_their_o
 async fn eight_stores_at_once_make_every_step_once() {
     let folder = tempfile::tempdir().unwrap();
     let first = store(folder.path());
-    first.on_disk(|directory, _| directory.make()).await.unwrap().unwrap();
+    first.on_disk(|directory, _| directory.initialize()).await.unwrap().unwrap();
     let starts =
         Starts { topic: topic(), policy: StartPolicy::Earliest, first: vec![0; 8], beginning: vec![0; 8] };
     first.register(&identity("test"), &starts).await.unwrap();

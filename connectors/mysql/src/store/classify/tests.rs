@@ -75,15 +75,18 @@ fn every_number_has_its_class() {
     ];
     for (expected, answers) in table {
         for (number, state) in answers {
-            let failure = judged(*number, state, "words");
+            let failure = classify_error(*number, state, "words");
             assert_eq!(failure.class, expected, "{number} {state}");
             assert_eq!(failure.data.is_some(), expected == Class::BadRecord, "{number}");
         }
     }
     let read_only =
         "The MariaDB server is running with the --read-only option so it cannot execute this statement";
-    assert_eq!(judged(1290, "HY000", read_only).class, Class::WrongServer);
-    assert_eq!(judged(1290, "HY000", "running with the --secure-file-priv option").class, Class::SickObject);
+    assert_eq!(classify_error(1290, "HY000", read_only).class, Class::WrongServer);
+    assert_eq!(
+        classify_error(1290, "HY000", "running with the --secure-file-priv option").class,
+        Class::SickObject
+    );
 }
 
 #[test]
@@ -100,41 +103,41 @@ fn only_errors_without_a_known_cause_are_suspicious() {
 
 #[test]
 fn places_are_read_and_values_are_not_kept() {
-    let place = |table: Option<&str>, column: Option<&str>, constraint: Option<&str>| Place {
+    let location = |table: Option<&str>, column: Option<&str>, constraint: Option<&str>| ErrorLocation {
         table: table.map(str::to_owned),
         column: column.map(str::to_owned),
         constraint: constraint.map(str::to_owned),
     };
-    for (words, expected) in [
-        ("Data too long for column 'c' at row 1", place(None, Some("c"), None)),
+    for (text, expected) in [
+        ("Data too long for column 'c' at row 1", location(None, Some("c"), None)),
         (
             "Incorrect integer value: 'secret' for column `d`.`t`.`c` at row 1",
-            place(Some("d.t"), Some("c"), None),
+            location(Some("d.t"), Some("c"), None),
         ),
         (
             "Incorrect string value: ' for column 'x' at row 9' for column `d`.`t`.`c` at row 2",
-            place(Some("d.t"), Some("c"), None),
+            location(Some("d.t"), Some("c"), None),
         ),
-        ("Column 'c' cannot be null", place(None, Some("c"), None)),
-        ("Field 'c' doesn't have a default value", place(None, Some("c"), None)),
-        ("Duplicate entry 'secret' for key 'PRIMARY'", place(None, None, Some("PRIMARY"))),
-        ("Duplicate entry 'secret' for key 'rows.PRIMARY'", place(Some("rows"), None, Some("PRIMARY"))),
+        ("Column 'c' cannot be null", location(None, Some("c"), None)),
+        ("Field 'c' doesn't have a default value", location(None, Some("c"), None)),
+        ("Duplicate entry 'secret' for key 'PRIMARY'", location(None, None, Some("PRIMARY"))),
+        ("Duplicate entry 'secret' for key 'rows.PRIMARY'", location(Some("rows"), None, Some("PRIMARY"))),
         (
             "Cannot add or update a child row: a foreign key constraint fails (`d`.`t`, CONSTRAINT `fk` FOREIGN KEY (`p`) REFERENCES `q` (`id`))",
-            place(Some("d.t"), None, Some("fk")),
+            location(Some("d.t"), None, Some("fk")),
         ),
-        ("CONSTRAINT `chk` failed for `d`.`t`", place(Some("d.t"), None, Some("chk"))),
-        ("Check constraint 'chk' is violated.", place(None, None, Some("chk"))),
+        ("CONSTRAINT `chk` failed for `d`.`t`", location(Some("d.t"), None, Some("chk"))),
+        ("Check constraint 'chk' is violated.", location(None, None, Some("chk"))),
         (
             "Exceeded max number of values per record for multi-valued index 'by_tag' by 1 value(s).",
-            place(None, None, Some("by_tag")),
+            location(None, None, Some("by_tag")),
         ),
-        ("Truncated incorrect value: 'an index 'secret''", Place::default()),
-        ("Lock wait timeout exceeded; try restarting transaction", Place::default()),
+        ("Truncated incorrect value: 'an index 'secret''", ErrorLocation::default()),
+        ("Lock wait timeout exceeded; try restarting transaction", ErrorLocation::default()),
     ] {
-        assert_eq!(Place::of(words), expected, "{words}");
+        assert_eq!(ErrorLocation::parse(text), expected, "{text}");
     }
-    for (number, state, words) in [
+    for (number, state, text) in [
         (1062, "23000", "Duplicate entry 'secret' for key 'PRIMARY'"),
         (1366, "22007", "Incorrect integer value: 'secret' for column `d`.`t`.`c` at row 1"),
         (1292, "22007", "Truncated incorrect DOUBLE value: 'secret'"),
@@ -143,21 +146,21 @@ fn places_are_read_and_values_are_not_kept() {
         (9999, "HY000", "A new fault of 'secret'"),
         (1525, "HY000", "Incorrect XML value: 'secret'"),
     ] {
-        let failure = judged(number, state, words);
+        let failure = classify_error(number, state, text);
         assert!(!format!("{failure:?}").contains("secret"), "{failure:?}");
     }
-    assert!(judged(1146, "42S02", "Table 'd.t' doesn't exist").message.contains("'d.t'"));
+    assert!(classify_error(1146, "42S02", "Table 'd.t' doesn't exist").message.contains("'d.t'"));
 }
 
 #[test]
 fn who_may_not_come_in_is_told_why() {
     let blocked = "Access denied for user 'app'@'h'. Account is blocked for 1 day(s) (1 day(s) remaining) due to 3 consecutive failed logins.";
-    for (number, words, says) in [
+    for (number, text, says) in [
         (3118, "Access denied for user 'app'@'h'. Account is locked.", "Account is locked"),
         (3955, blocked, "consecutive failed logins"),
         (1862, "Your password has expired. To log in you must change it", "expired"),
     ] {
-        let failure = judged(number, "HY000", words);
+        let failure = classify_error(number, "HY000", text);
         assert_eq!((failure.class, failure.session_alive), (Class::Fatal, false), "{failure}");
         assert!(failure.message.contains(says) && failure.message.contains("ALTER USER"), "{failure}");
     }
@@ -165,19 +168,19 @@ fn who_may_not_come_in_is_told_why() {
 
 #[test]
 fn a_broken_constraint_is_told_where_a_column_would_be() {
-    for (number, state, words, expected) in [
+    for (number, state, text, expected) in [
         (1062, "23000", "Duplicate entry 'x' for key 'rows.by_name'", "by_name"),
         (3819, "HY000", "Check constraint 'positive' is violated.", "positive"),
         (1406, "22001", "Data too long for column 'c' at row 1", "c"),
     ] {
-        assert_eq!(judged(number, state, words).data.unwrap().column.as_deref(), Some(expected));
+        assert_eq!(classify_error(number, state, text).data.unwrap().column.as_deref(), Some(expected));
     }
 }
 
 #[test]
 fn errors_without_an_answer_are_transient() {
     let reset = sqlx::Error::from(std::io::Error::from(std::io::ErrorKind::ConnectionReset));
-    let failure = of_reference(&reset);
+    let failure = classify_borrowed(&reset);
     assert_eq!((failure.class, failure.session_alive), (Class::Transient, false));
     assert_eq!(number(&reset), None);
 }

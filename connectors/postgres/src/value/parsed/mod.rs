@@ -15,16 +15,21 @@ use oncesink_sql::value::{self, Decimal, Fault, Form, Reading, wrong_type};
 use serde_json::value::RawValue;
 
 use super::storable;
-use crate::catalog::{Currency, Parsed, Syntax};
+use crate::catalog::{MoneyFormat, ServerParsedType, TextSyntax};
 
 /// The maximum number of dimensions of a Postgres array (`MAXDIM`).
 const DIMENSIONS_MAX: usize = 6;
 
 /// The members of a JSON object, with their values unparsed.
-type Members<'r> = BTreeMap<String, &'r RawValue>;
+type JsonMembers<'r> = BTreeMap<String, &'r RawValue>;
 
 /// Appends the text of a value.
-pub(super) fn encode(parsed: Parsed, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn encode(
+    parsed: ServerParsedType,
+    raw: &str,
+    form: &Form,
+    out: &mut Vec<u8>,
+) -> Result<(), Fault> {
     let text = match parsed.delimiter {
         None => scalar(parsed.syntax, raw, form)?,
         Some(delimiter) if raw.starts_with('[') => array(parsed.syntax, delimiter, raw, form, 1)?.into(),
@@ -35,18 +40,20 @@ pub(super) fn encode(parsed: Parsed, raw: &str, form: &Form, out: &mut Vec<u8>) 
 }
 
 /// Returns the text of one value, or of one element of an array.
-fn scalar<'r>(syntax: Syntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
+fn scalar<'r>(syntax: TextSyntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
     Ok(match (syntax, raw.as_bytes().first()) {
-        (Syntax::Spatial, Some(b'"')) if form.reading.is_some() => {
+        (TextSyntax::Spatial, Some(b'"')) if form.reading.is_some() => {
             spatial::from_bytes(value::bytes(raw, form)?)?.into()
         }
         (_, Some(b'"')) => {
             let text = string(raw, form)?;
             match syntax {
-                Syntax::Money(currency) if Decimal::parse(&text).is_some() => money(&text, currency)?.into(),
-                Syntax::Money(currency) => require_exact_amount(&text, currency).map(|()| text)?,
+                TextSyntax::Money(currency) if Decimal::parse(&text).is_some() => {
+                    money(&text, currency)?.into()
+                }
+                TextSyntax::Money(currency) => require_exact_amount(&text, currency).map(|()| text)?,
                 // Debezium sends an hstore as JSON inside a string, and GeoJSON often arrives that way too.
-                Syntax::Hstore | Syntax::Spatial => match members(&text) {
+                TextSyntax::Hstore | TextSyntax::Spatial => match members(&text) {
                     Ok(members) => object(syntax, &members)?.into(),
                     Err(_) => text,
                 },
@@ -54,20 +61,20 @@ fn scalar<'r>(syntax: Syntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>,
             }
         }
         (_, Some(b'{')) => object(syntax, &members(raw)?)?.into(),
-        (Syntax::Vector, Some(b'[')) => vector::dense(raw)?.into(),
-        (Syntax::SparseVector, Some(b'[')) => vector::sparse_from_array(raw)?.into(),
-        (Syntax::Money(currency), Some(b'-' | b'0'..=b'9')) => money(raw, currency)?.into(),
-        (Syntax::Other | Syntax::Ltree, Some(b'-' | b'0'..=b'9')) => raw.into(),
+        (TextSyntax::Vector, Some(b'[')) => vector::dense(raw)?.into(),
+        (TextSyntax::SparseVector, Some(b'[')) => vector::sparse_from_array(raw)?.into(),
+        (TextSyntax::Money(currency), Some(b'-' | b'0'..=b'9')) => money(raw, currency)?.into(),
+        (TextSyntax::Other | TextSyntax::Ltree, Some(b'-' | b'0'..=b'9')) => raw.into(),
         _ => return Err(expected_string(value::shape(raw))),
     })
 }
 
-fn object(syntax: Syntax, members: &Members<'_>) -> Result<String, Fault> {
+fn object(syntax: TextSyntax, members: &JsonMembers<'_>) -> Result<String, Fault> {
     match syntax {
-        Syntax::Hstore => hstore(members),
-        Syntax::Shape(shape) => shape::from_object(shape, members),
-        Syntax::SparseVector => vector::sparse(members),
-        Syntax::Spatial => spatial::from_object(members),
+        TextSyntax::Hstore => hstore(members),
+        TextSyntax::Shape(shape) => shape::from_object(shape, members),
+        TextSyntax::SparseVector => vector::sparse(members),
+        TextSyntax::Spatial => spatial::from_object(members),
         _ => Err(expected_string("an object")),
     }
 }
@@ -90,12 +97,12 @@ fn utf8(bytes: Vec<u8>) -> Result<String, Fault> {
         .map_err(|_| Fault::new(Reason::InvalidUtf8, "binary data that is not UTF-8 text"))
 }
 
-fn members(raw: &str) -> Result<Members<'_>, Fault> {
+fn members(raw: &str) -> Result<JsonMembers<'_>, Fault> {
     serde_json::from_str(raw).map_err(|_| wrong_type(raw))
 }
 
 /// Returns a member unless it is missing or null.
-fn member<'r>(members: &Members<'r>, name: &str) -> Option<&'r str> {
+fn member<'r>(members: &JsonMembers<'r>, name: &str) -> Option<&'r str> {
     members.get(name).copied().map(RawValue::get).filter(|raw| !value::is_null(raw))
 }
 
@@ -117,11 +124,11 @@ fn quoted(text: &str) -> String {
 }
 
 /// Returns an array literal. The server checks that it is rectangular.
-fn array(syntax: Syntax, delimiter: char, raw: &str, form: &Form, depth: usize) -> Result<String, Fault> {
+fn array(syntax: TextSyntax, delimiter: char, raw: &str, form: &Form, depth: usize) -> Result<String, Fault> {
     if depth > DIMENSIONS_MAX {
         return Err(Fault::new(Reason::WrongType, "an array of more than 6 dimensions"));
     }
-    let takes_arrays = matches!(syntax, Syntax::Vector | Syntax::SparseVector);
+    let takes_arrays = matches!(syntax, TextSyntax::Vector | TextSyntax::SparseVector);
     let element = |raw: &str| match raw {
         "null" => Ok("NULL".to_owned()),
         _ if raw.starts_with('[') && !takes_arrays => array(syntax, delimiter, raw, form, depth + 1),
@@ -135,7 +142,7 @@ fn array(syntax: Syntax, delimiter: char, raw: &str, form: &Form, depth: usize) 
 }
 
 /// Writes a number with the server's decimal point. Under a German locale, `12.50` would be read as 1250.
-fn money(number: &str, currency: Currency) -> Result<String, Fault> {
+fn money(number: &str, currency: MoneyFormat) -> Result<String, Fault> {
     const INTEGER_DIGITS_MAX: i64 = 19;
     let (amount, scale) = (value::decimal(number)?, i64::from(currency.scale));
     amount.within(INTEGER_DIGITS_MAX, scale)?;
@@ -149,7 +156,7 @@ fn money(number: &str, currency: Currency) -> Result<String, Fault> {
 
 /// Rejects a formatted amount that the server would change. The server reads a text without digits as 0,
 /// ignores thousands separators wherever they are, and rounds the fraction.
-fn require_exact_amount(text: &str, currency: Currency) -> Result<(), Fault> {
+fn require_exact_amount(text: &str, currency: MoneyFormat) -> Result<(), Fault> {
     let is_digit = |c: char| c.is_ascii_digit();
     let parts = text.rsplit_once(currency.decimal_point).filter(|(_, rest)| rest.starts_with(is_digit));
     let (whole, fraction) = parts.unwrap_or((text, ""));
@@ -163,7 +170,7 @@ fn require_exact_amount(text: &str, currency: Currency) -> Result<(), Fault> {
     Ok(())
 }
 
-fn hstore(members: &Members<'_>) -> Result<String, Fault> {
+fn hstore(members: &JsonMembers<'_>) -> Result<String, Fault> {
     let pair = |(key, raw): (&String, &&RawValue)| {
         let raw = raw.get();
         let text = match raw.as_bytes().first() {
@@ -185,7 +192,7 @@ mod tests {
 
     #[test]
     fn a_formatted_amount_that_the_server_would_change_is_rejected() {
-        let (dollar, euro) = (Currency::DEFAULT, Currency { scale: 2, decimal_point: ',' });
+        let (dollar, euro) = (MoneyFormat::DEFAULT, MoneyFormat { scale: 2, decimal_point: ',' });
         for (text, currency, expected) in [
             ("-$1,234.50", dollar, Ok(())),
             ("($12,34,567.500)", dollar, Ok(())),
@@ -207,7 +214,7 @@ mod tests {
     #[test]
     fn an_amount_is_written_with_the_decimal_point_of_the_server() {
         let (euro, yen) =
-            (Currency { scale: 2, decimal_point: ',' }, Currency { scale: 0, decimal_point: '.' });
+            (MoneyFormat { scale: 2, decimal_point: ',' }, MoneyFormat { scale: 0, decimal_point: '.' });
         for (number, currency, expected) in [
             ("12.5", euro, Ok("12,50")),
             ("-0.01", euro, Ok("-0,01")),

@@ -5,44 +5,48 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::Fault;
 
-use super::{Members, base64, member, members, number};
-use crate::catalog::Shape;
+use super::{JsonMembers, base64, member, members, number};
+use crate::catalog::GeometricShape;
 
 /// The WKB geometry type codes.
 const LINE_STRING: u32 = 2;
 const POLYGON: u32 = 3;
 
-pub(super) fn from_object(shape: Shape, object: &Members<'_>) -> Result<String, Fault> {
+pub(super) fn from_object(shape: GeometricShape, object: &JsonMembers<'_>) -> Result<String, Fault> {
     let part = |name| member(object, name).ok_or_else(misfit);
     let has_only = |names: &[&str]| object.keys().all(|name| names.contains(&name.as_str()));
     Ok(match shape {
-        Shape::Point if has_only(&["x", "y", "wkb", "srid", "extensions"]) => {
+        GeometricShape::Point if has_only(&["x", "y", "wkb", "srid", "extensions"]) => {
             format!("({},{})", number(part("x")?)?, number(part("y")?)?)
         }
-        Shape::Line if has_only(&["a", "b", "c"]) => {
+        GeometricShape::Line if has_only(&["a", "b", "c"]) => {
             format!("{{{},{},{}}}", number(part("a")?)?, number(part("b")?)?, number(part("c")?)?)
         }
-        Shape::Circle if has_only(&["center", "radius"]) => {
-            let center = from_object(Shape::Point, &members(part("center")?)?)?;
+        GeometricShape::Circle if has_only(&["center", "radius"]) => {
+            let center = from_object(GeometricShape::Point, &members(part("center")?)?)?;
             format!("<{center},{}>", number(part("radius")?)?)
         }
-        Shape::Point | Shape::Line | Shape::Circle => return Err(misfit()),
-        Shape::Segment | Shape::Path | Shape::Box | Shape::Polygon => {
+        GeometricShape::Point | GeometricShape::Line | GeometricShape::Circle => return Err(misfit()),
+        GeometricShape::Segment | GeometricShape::Path | GeometricShape::Box | GeometricShape::Polygon => {
             let (kind, points) = points(&base64(part("wkb")?)?).ok_or_else(misfit)?;
             let extensions = member(object, "extensions").map(members).transpose()?.unwrap_or_default();
             match (shape, kind, points.as_slice()) {
-                (Shape::Path, LINE_STRING, _) if member(&extensions, "closed") == Some("\"true\"") => {
+                (GeometricShape::Path, LINE_STRING, _)
+                    if member(&extensions, "closed") == Some("\"true\"") =>
+                {
                     format!("({})", list(&points))
                 }
-                (Shape::Path, LINE_STRING, _) | (Shape::Segment, LINE_STRING, [_, _]) => {
+                (GeometricShape::Path, LINE_STRING, _) | (GeometricShape::Segment, LINE_STRING, [_, _]) => {
                     format!("[{}]", list(&points))
                 }
-                (Shape::Box, POLYGON, [a, b, c, d, _]) if is_rectangle([*a, *b, *c, *d]) => list(&[*a, *c]),
+                (GeometricShape::Box, POLYGON, [a, b, c, d, _]) if is_rectangle([*a, *b, *c, *d]) => {
+                    list(&[*a, *c])
+                }
                 // A ring of WKB repeats its first point, and a polygon of Postgres does not.
-                (Shape::Polygon, POLYGON, [open @ .., last]) if open.first() == Some(last) => {
+                (GeometricShape::Polygon, POLYGON, [open @ .., last]) if open.first() == Some(last) => {
                     format!("({})", list(open))
                 }
-                (Shape::Polygon, POLYGON, _) => format!("({})", list(&points)),
+                (GeometricShape::Polygon, POLYGON, _) => format!("({})", list(&points)),
                 _ => return Err(misfit()),
             }
         }

@@ -5,7 +5,7 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Fault};
 
-use super::{Members, base64, elements, member, members, number, utf8};
+use super::{JsonMembers, base64, elements, member, members, number, utf8};
 
 /// The SRID of GeoJSON that names no other (RFC 7946, section 4).
 const WGS_84: i32 = 4326;
@@ -20,7 +20,7 @@ pub(super) fn from_bytes(bytes: Vec<u8>) -> Result<String, Fault> {
 }
 
 /// Converts Debezium's struct or a GeoJSON geometry.
-pub(super) fn from_object(object: &Members<'_>) -> Result<String, Fault> {
+pub(super) fn from_object(object: &JsonMembers<'_>) -> Result<String, Fault> {
     let Some(wkb) = member(object, "wkb") else {
         let srid = member(object, "crs").map_or(Ok(WGS_84), srid_of_crs)?;
         return Ok(format!("SRID={srid};{}", wkt(object, 0)?));
@@ -63,7 +63,7 @@ fn srid_of_crs(crs: &str) -> Result<i32, Fault> {
     read().ok_or(Fault::new(Reason::WrongType, "GeoJSON whose crs does not name an EPSG code"))
 }
 
-fn wkt(geometry: &Members<'_>, depth: usize) -> Result<String, Fault> {
+fn wkt(geometry: &JsonMembers<'_>, depth: usize) -> Result<String, Fault> {
     let name = value::text(member(geometry, "type").ok_or_else(not_geometry)?)?;
     let part = |name| member(geometry, name).ok_or_else(not_geometry);
     let body = match &*name {

@@ -3,7 +3,7 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, Fault};
 
-use super::{Members, elements, member, members, number};
+use super::{JsonMembers, elements, member, members, number};
 
 /// Checks a JSON array of numbers, which is also the text of a `vector`.
 pub(super) fn dense(raw: &str) -> Result<&str, Fault> {
@@ -29,7 +29,7 @@ pub(super) fn sparse_from_array(raw: &str) -> Result<String, Fault> {
 
 /// Returns the text of a `sparsevec` for Debezium's struct. Its `vector` maps indexes from 1 to numbers, as
 /// an object or as a list of pairs.
-pub(super) fn sparse(object: &Members<'_>) -> Result<String, Fault> {
+pub(super) fn sparse(object: &JsonMembers<'_>) -> Result<String, Fault> {
     let malformed = || Fault::new(Reason::WrongType, "an object whose members are not dimensions and vector");
     let (Some(dimensions), Some(vector), 2) =
         (member(object, "dimensions"), member(object, "vector"), object.len())

@@ -10,14 +10,18 @@ use oncesink_engine::store::{EventRow, Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::write_event;
-use super::{SqlStore, SqlTransaction, Value};
+use super::{QueryParameter, SqlStore, SqlTransaction};
 
 /// The condition that selects a partition's row only if it still has the given fence.
-const MINE: &str =
+const FENCED_ROW: &str =
     "consumer_group = $1 AND topic = $2 AND partition_id = $3 AND owner_epoch = $4 AND owner_token = $5";
 
-/// Returns the parameters of [`MINE`].
-fn mine<'v>(store: &'v impl SqlStore, place: &'v TopicPartition, fence: Fence) -> [Value<'v>; 5] {
+/// Returns the parameters of [`FENCED_ROW`].
+fn fenced_row_values<'v>(
+    store: &'v impl SqlStore,
+    place: &'v TopicPartition,
+    fence: Fence,
+) -> [QueryParameter<'v>; 5] {
     [
         store.group().into(),
         (&*place.topic).into(),
@@ -36,13 +40,13 @@ pub async fn forward(
     to: i64,
     reason: &str,
 ) -> Result<bool, Failure> {
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     let statement = format!(
         "UPDATE @offsets@
          SET last_offset = $7, leader_epoch = NULL, updated_at = @now@
-         WHERE {MINE} AND last_offset = $6"
+         WHERE {FENCED_ROW} AND last_offset = $6"
     );
-    let values = [&mine(store, place, fence)[..], &[from.into(), to.into()]].concat();
+    let values = [&fenced_row_values(store, place, fence)[..], &[from.into(), to.into()]].concat();
     let moved = transaction.execute(&statement, &values).await? == 1;
     if moved {
         let event = EventRow {
@@ -60,7 +64,7 @@ pub async fn forward(
 
 /// See [`oncesink_engine::store::Store::record`].
 pub async fn record(store: &impl SqlStore, event: &EventRow) -> Result<(), Failure> {
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     write_event(store, &mut transaction, event).await?;
     store.finish(transaction).await
 }
@@ -74,7 +78,7 @@ pub async fn note_state(
     reason: Option<&str>,
     leader_epoch: Option<i32>,
 ) -> Result<(), Failure> {
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     let statement = format!(
         "UPDATE @offsets@
          SET state_reason = $7,
@@ -82,23 +86,25 @@ pub async fn note_state(
              leader_epoch = COALESCE($8, leader_epoch),
              updated_at = CASE WHEN state = $6 THEN updated_at ELSE @now@ END,
              state = $6
-         WHERE {MINE} AND COALESCE(state, '') <> 'paused'"
+         WHERE {FENCED_ROW} AND COALESCE(state, '') <> 'paused'"
     );
-    let noted = [state.into(), Value::Text(reason), Value::Int(leader_epoch.map(i64::from))];
-    transaction.execute(&statement, &[&mine(store, place, fence)[..], &noted].concat()).await?;
+    let noted =
+        [state.into(), QueryParameter::Text(reason), QueryParameter::Int(leader_epoch.map(i64::from))];
+    transaction.execute(&statement, &[&fenced_row_values(store, place, fence)[..], &noted].concat()).await?;
     store.finish(transaction).await
 }
 
 /// See [`oncesink_engine::store::Store::note_epoch`].
 pub async fn note_epoch(store: &impl SqlStore, seen: &Stored, leader_epoch: i32) -> Result<(), Failure> {
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     let statement = format!(
         "UPDATE @offsets@
          SET leader_epoch = $7
-         WHERE {MINE} AND last_offset = $6 AND leader_epoch IS NULL"
+         WHERE {FENCED_ROW} AND last_offset = $6 AND leader_epoch IS NULL"
     );
     let values =
-        [&mine(store, &seen.place, seen.fence)[..], &[seen.offset.into(), leader_epoch.into()]].concat();
+        [&fenced_row_values(store, &seen.place, seen.fence)[..], &[seen.offset.into(), leader_epoch.into()]]
+            .concat();
     transaction.execute(&statement, &values).await?;
     store.finish(transaction).await
 }
@@ -110,17 +116,17 @@ pub async fn let_go(
     held: &[(TopicPartition, Fence)],
     why: Option<&str>,
 ) -> Result<(), Failure> {
-    let mut transaction = store.writing().await?;
+    let mut transaction = store.begin_write().await?;
     let statement = format!(
         "UPDATE @offsets@
          SET state = 'ended',
              state_reason = COALESCE($6, state_reason),
              state_since = @now@,
              updated_at = @now@
-         WHERE {MINE} AND state IN ('running', 'blocked')"
+         WHERE {FENCED_ROW} AND state IN ('running', 'blocked')"
     );
     for (place, fence) in held {
-        let values = [&mine(store, place, *fence)[..], &[Value::Text(why)]].concat();
+        let values = [&fenced_row_values(store, place, *fence)[..], &[QueryParameter::Text(why)]].concat();
         transaction.execute(&statement, &values).await?;
     }
     store.finish(transaction).await

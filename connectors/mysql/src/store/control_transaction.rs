@@ -8,30 +8,30 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use sqlx::{Executor, MySqlConnection};
 
 use super::session::Session;
 
 /// An open transaction on oncesink's own tables, which writes no rows of a sink.
-pub struct OwnTransaction {
+pub struct ControlTransaction {
     session: Session,
-    names: Arc<Names>,
+    names: Arc<OwnTableNames>,
     /// Whether the session has a custom lock timeout, so that it must not be kept for reuse.
-    is_patient: bool,
+    has_custom_timeout: bool,
 }
 
-impl OwnTransaction {
-    pub(super) async fn begin(mut session: Session, names: Arc<Names>) -> Result<Self, Failure> {
+impl ControlTransaction {
+    pub(super) async fn begin(mut session: Session, names: Arc<OwnTableNames>) -> Result<Self, Failure> {
         let begun = session.connection.execute("START TRANSACTION").await;
         begun.map_err(|error| Failure::from(error).context("begin"))?;
-        Ok(Self { session, names, is_patient: false })
+        Ok(Self { session, names, has_custom_timeout: false })
     }
 
     /// Begins a transaction with a custom lock timeout. The session must be closed afterwards.
-    pub(super) async fn patient(
+    pub(super) async fn begin_with_lock_timeout(
         mut session: Session,
-        names: Arc<Names>,
+        names: Arc<OwnTableNames>,
         lock: Duration,
     ) -> Result<Self, Failure> {
         let seconds = lock.as_secs().max(1);
@@ -40,19 +40,19 @@ impl OwnTransaction {
         );
         let begun = session.connection.execute(&*text).await;
         begun.map_err(|error| Failure::from(error).context("begin"))?;
-        Ok(Self { session, names, is_patient: true })
+        Ok(Self { session, names, has_custom_timeout: true })
     }
 
     pub(super) fn sql(&mut self) -> &mut MySqlConnection {
         &mut self.session.connection
     }
 
-    pub(super) fn names(&self) -> Arc<Names> {
+    pub(super) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.names)
     }
 
-    pub(super) fn is_patient(&self) -> bool {
-        self.is_patient
+    pub(super) fn has_custom_timeout(&self) -> bool {
+        self.has_custom_timeout
     }
 
     pub(super) fn session(&self) -> &Session {

@@ -4,9 +4,9 @@ use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, Sink};
 
-use super::super::owner::told;
-use super::super::probe::{MOMENTS, Point, When, named};
+use super::super::owner::describe_outcome;
 use super::super::report::{Finding, ensure};
+use super::super::scripted::{BREAKPOINTS, CallSide, ProtocolCall, describe_breakpoint};
 use super::super::subject::{Subject, same_rows};
 use super::super::target::Target;
 
@@ -25,16 +25,18 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     let before = subject.rows().await?;
     ensure(before.is_empty(), "a fresh target without rows", || format!("{} rows", before.len()))?;
 
-    owner.script.stop_at(MOMENTS.into_iter().filter(|moment| *moment != (When::After, Point::Commit)));
+    owner.script.stop_at(
+        BREAKPOINTS.into_iter().filter(|breakpoint| *breakpoint != (CallSide::After, ProtocolCall::Commit)),
+    );
     let script = std::sync::Arc::clone(&owner.script);
-    let mut flying = owner.flight(vec![subject.part(&log, 0, 0, 3), subject.part(&log, 1, 0, 2)]);
-    let landed = loop {
-        let moment = tokio::select! {
+    let mut running = owner.build_attempt(vec![subject.part(&log, 0, 0, 3), subject.part(&log, 1, 0, 2)]);
+    let finished = loop {
+        let breakpoint = tokio::select! {
             biased;
-            landed = &mut flying => break landed,
-            moment = script.reached() => moment,
+            finished = &mut running => break finished,
+            breakpoint = script.reached() => breakpoint,
         };
-        let when = named(moment);
+        let when = describe_breakpoint(breakpoint);
         for partition in [0, 1] {
             let offset = subject.offset(partition).await?;
             ensure(
@@ -46,15 +48,15 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
             )?;
         }
         same_rows(&before, &subject.rows().await?, &format!("{when}, before COMMIT, seen from outside"))?;
-        script.go_on();
+        script.resume();
     };
     owner.script.stop_at([]);
-    drop(flying);
-    let outcome = owner.landed(landed);
+    drop(running);
+    let outcome = owner.finish_attempt(finished);
     ensure(
         matches!(outcome, TransactionOutcome::Committed(_)),
         "a batch of five records to be committed",
-        || told(&outcome),
+        || describe_outcome(&outcome),
     )?;
     for (partition, to) in [(0, 3), (1, 2)] {
         let offset = subject.offset(partition).await?;
@@ -97,14 +99,19 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
     let mut owner = subject.claimed("a", &[0]).await?;
     owner.write(vec![subject.part(&log, 0, 0, 2)]).await?;
     let before = subject.rows().await?;
-    let before_commit = |(_, point): &_| *point < Point::Commit && *point != Point::DeadLetters;
-    for moment in MOMENTS.into_iter().filter(before_commit).chain([(When::Before, Point::Commit)]) {
-        let when = format!("dropped {}", named(moment));
+    let before_commit = |(_, point): &_| *point < ProtocolCall::Commit && *point != ProtocolCall::DeadLetters;
+    for breakpoint in
+        BREAKPOINTS.into_iter().filter(before_commit).chain([(CallSide::Before, ProtocolCall::Commit)])
+    {
+        let when = format!("dropped {}", describe_breakpoint(breakpoint));
         let part = subject.part(&log, 0, 2, 6);
-        match owner.fly_to(vec![part], moment).await {
-            Ok(flying) => drop(flying),
+        match owner.run_until(vec![part], breakpoint).await {
+            Ok(running) => drop(running),
             Err(outcome) => {
-                return Err(Finding::new(format!("a transaction up to {}", named(moment)), told(&outcome)));
+                return Err(Finding::new(
+                    format!("a transaction up to {}", describe_breakpoint(breakpoint)),
+                    describe_outcome(&outcome),
+                ));
             }
         }
         // The claim waits for any locks that the dropped session still holds.

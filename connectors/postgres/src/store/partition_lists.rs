@@ -6,20 +6,20 @@ use oncesink_engine::{Failure, TopicPartition};
 use sqlx::postgres::PgRow;
 
 /// Topics and partition numbers as two parallel arrays for `UNNEST`.
-pub(super) struct Places<'a> {
+pub(super) struct PartitionArrays<'a> {
     pub(super) topics: Vec<&'a str>,
     pub(super) partitions: Vec<i32>,
 }
 
-impl<'a> Places<'a> {
-    pub(super) fn of(places: impl Iterator<Item = &'a TopicPartition>) -> Self {
+impl<'a> PartitionArrays<'a> {
+    pub(super) fn new(places: impl Iterator<Item = &'a TopicPartition>) -> Self {
         let (topics, partitions) = places.map(|place| (&*place.topic, place.partition)).unzip();
         Self { topics, partitions }
     }
 }
 
 /// Collects result rows into a map by partition.
-pub(super) fn in_order<T>(
+pub(super) fn by_partition<T>(
     rows: &[PgRow],
     read: impl Fn(&PgRow) -> Result<(String, i32, T), sqlx::Error>,
 ) -> Result<HashMap<TopicPartition, T>, Failure> {

@@ -4,12 +4,12 @@
 
 use oncesink_engine::relay::OutboxKeys;
 
-use super::tables::Tables;
-use super::{Column, Described, OutboxStore, TriggerCopy, dialect};
+use super::tables::RelayTableNames;
+use super::{OutboxColumn, OutboxDescription, OutboxStore, TriggerCopy, dialect};
 
 /// An outbox table that has passed the checks, with the SQL expressions for reading it.
 #[derive(Clone, Debug)]
-pub struct Table {
+pub struct OutboxTable {
     /// The name of the table, qualified and quoted.
     pub name: String,
     /// The quoted name of the position column, which orders the events.
@@ -24,14 +24,14 @@ pub struct Table {
     pub(super) from_dead: Vec<(String, String)>,
     pub(super) age: Option<String>,
     /// The columns that are not published.
-    pub(super) others: Vec<Column>,
+    pub(super) others: Vec<OutboxColumn>,
 }
 
-impl Table {
+impl OutboxTable {
     /// Returns the query for the next events above `floor`, with the index hint `hint`. The writer of an
     /// aggregate's later event has waited for the earlier event to commit. A snapshot that contains the later
     /// event therefore contains the earlier one, at a lower position.
-    pub fn look(&self, hint: &str, floor: i64, limit: usize) -> String {
+    pub fn poll_query(&self, hint: &str, floor: i64, limit: usize) -> String {
         let Self { name, position, fields, .. } = self;
         format!(
             "SELECT {fields} FROM {name} AS o {hint} WHERE o.{position} > {floor} ORDER BY o.{position} LIMIT {limit}"
@@ -40,26 +40,29 @@ impl Table {
 
     /// # Errors
     /// Returns a message that lists every problem with the table.
-    pub(super) fn of<S: OutboxStore>(
+    pub(super) fn validate<S: OutboxStore>(
         keys: &OutboxKeys,
-        tables: &Tables,
-        described: &Described,
+        tables: &RelayTableNames,
+        described: &OutboxDescription,
     ) -> Result<Self, String> {
         let (named, quote, all) = (&keys.columns, dialect::<S>().quote, described.columns.as_slice());
-        let mut fit = Fit { all, relay: &keys.relay, used: Vec::new(), problems: Vec::new() };
-        let aggregate_type = fit.column("aggregate_type", &named.aggregate_type, &["aggregatetype"]);
-        let aggregate_id = fit.column("aggregate_id", &named.aggregate_id, &["aggregateid", "key"]);
-        let event_type = fit.column("event_type", &named.event_type, &["type"]);
-        let payload = fit.column("payload", &named.payload, &["body", "data"]);
-        let headers = fit.optional("headers", &named.headers);
-        let created_at = fit.optional("created_at", &named.created_at);
-        let id = fit.event_id::<S>(&named.event_id, tables);
-        let position = fit.position::<S>(&named.position, tables, created_at, described.is_partitioned, id);
-        let (Some(id), Some((position, index)), []) = (id, position, fit.problems.as_slice()) else {
-            return Err(format!("{} {}", tables.shown(), fit.problems.join(". It also ")));
+        let mut resolver = ColumnResolver { all, relay: &keys.relay, used: Vec::new(), problems: Vec::new() };
+        let aggregate_type = resolver.column("aggregate_type", &named.aggregate_type, &["aggregatetype"]);
+        let aggregate_id = resolver.column("aggregate_id", &named.aggregate_id, &["aggregateid", "key"]);
+        let event_type = resolver.column("event_type", &named.event_type, &["type"]);
+        let payload = resolver.column("payload", &named.payload, &["body", "data"]);
+        let headers = resolver.optional("headers", &named.headers);
+        let created_at = resolver.optional("created_at", &named.created_at);
+        let id = resolver.event_id::<S>(&named.event_id, tables);
+        let position =
+            resolver.position::<S>(&named.position, tables, created_at, described.is_partitioned, id);
+        let (Some(id), Some((position, index)), []) = (id, position, resolver.problems.as_slice()) else {
+            return Err(format!("{} {}", tables.shown(), resolver.problems.join(". It also ")));
         };
-        let text = |column: Option<&Column>| column.map_or("NULL".to_owned(), |column| column.text.clone());
-        let bytes = |column: Option<&Column>| column.map_or("NULL".to_owned(), |column| column.bytes.clone());
+        let text =
+            |column: Option<&OutboxColumn>| column.map_or("NULL".to_owned(), |column| column.text.clone());
+        let bytes =
+            |column: Option<&OutboxColumn>| column.map_or("NULL".to_owned(), |column| column.bytes.clone());
         let position = quote(&position.name);
         let fields = [
             position.clone(),
@@ -89,25 +92,30 @@ impl Table {
             id: id.text.clone(),
             fields: fields.join(", "),
             age: created_at.and_then(|column| column.age.clone()),
-            others: all.iter().filter(|column| !fit.used.contains(&column.name.as_str())).cloned().collect(),
+            others: all
+                .iter()
+                .filter(|column| !resolver.used.contains(&column.name.as_str()))
+                .cloned()
+                .collect(),
             position,
         })
     }
 }
 
-struct Fit<'c> {
-    all: &'c [Column],
+struct ColumnResolver<'c> {
+    all: &'c [OutboxColumn],
     relay: &'c str,
     used: Vec<&'c str>,
     /// The problems found so far. Each continues a sentence that starts with the name of the table.
     problems: Vec<String>,
 }
 
-impl<'c> Fit<'c> {
-    fn find(&mut self, name: &str) -> Option<&'c Column> {
+impl<'c> ColumnResolver<'c> {
+    fn find(&mut self, name: &str) -> Option<&'c OutboxColumn> {
         let column = self.all.iter().find(|column| column.name == name)?;
         self.used.push(&column.name);
-        self.problems.extend(column.flaw.as_ref().map(|flaw| format!("has a column {name:?} that {flaw}")));
+        self.problems
+            .extend(column.problem.as_ref().map(|problem| format!("has a column {name:?} that {problem}")));
         Some(column)
     }
 
@@ -117,12 +125,12 @@ impl<'c> Fit<'c> {
 
     /// Finds a configured column, or records a problem. `usual` lists common names for it, to suggest
     /// instead.
-    fn column(&mut self, key: &str, name: &str, usual: &[&str]) -> Option<&'c Column> {
+    fn column(&mut self, key: &str, name: &str, usual: &[&str]) -> Option<&'c OutboxColumn> {
         let found = self.find(name);
         if found.is_none() && !name.is_empty() {
             let names: Vec<&str> = self.all.iter().map(|column| column.name.as_str()).collect();
             let meant = usual.iter().copied().find(|usual| names.contains(usual));
-            let cure = match meant {
+            let fix = match meant {
                 Some(meant) => format!("if you meant {meant:?}, {}", self.key(key, meant)),
                 None => format!("{}, using one of {}", self.key(key, "..."), names.join(", ")),
             };
@@ -131,17 +139,17 @@ impl<'c> Fit<'c> {
             } else {
                 " (\"\" if there is no such column)"
             };
-            self.problems.push(format!("has no column {name:?}: {cure}{or_none}"));
+            self.problems.push(format!("has no column {name:?}: {fix}{or_none}"));
         }
         found
     }
 
-    fn optional(&mut self, key: &str, name: &str) -> Option<&'c Column> {
+    fn optional(&mut self, key: &str, name: &str) -> Option<&'c OutboxColumn> {
         if key == name { self.find(name) } else { self.column(key, name, &[]) }
     }
 
-    fn event_id<S: OutboxStore>(&mut self, name: &str, tables: &Tables) -> Option<&'c Column> {
-        let add = S::WORDS.event_id.replace("@table@", &tables.outbox);
+    fn event_id<S: OutboxStore>(&mut self, name: &str, tables: &RelayTableNames) -> Option<&'c OutboxColumn> {
+        let add = S::TEMPLATES.event_id.replace("@table@", &tables.outbox);
         let other =
             self.all.iter().find(|column| ["id", "uuid"].contains(&&*column.name) && !column.is_counter);
         let problem = match (self.find(name), other) {
@@ -169,11 +177,11 @@ impl<'c> Fit<'c> {
     fn position<S: OutboxStore>(
         &mut self,
         name: &str,
-        tables: &Tables,
-        time: Option<&Column>,
+        tables: &RelayTableNames,
+        time: Option<&OutboxColumn>,
         is_partitioned: bool,
-        id: Option<&Column>,
-    ) -> Option<(&'c Column, &'c str)> {
+        id: Option<&OutboxColumn>,
+    ) -> Option<(&'c OutboxColumn, &'c str)> {
         let (table, quoted) = (&tables.outbox, (dialect::<S>().quote)(name));
         let problem = match (self.find(name), self.all.iter().find(|column| column.is_counter)) {
             (Some(column), _) if !column.is_counter || column.is_nullable => format!(
@@ -181,7 +189,7 @@ impl<'c> Fit<'c> {
                  use a new column",
                 self.key("position", "relay_position")
             ),
-            (Some(column @ Column { index: Some(index), .. }), _) => return Some((column, index)),
+            (Some(column @ OutboxColumn { index: Some(index), .. }), _) => return Some((column, index)),
             (Some(_), _) => {
                 format!("has no index that begins with {name:?}. Run: CREATE INDEX ON {table} ({quoted})")
             }
@@ -189,7 +197,8 @@ impl<'c> Fit<'c> {
                 format!("has no column {name:?}: {}", self.key("position", &counter.name))
             }
             (None, None) => {
-                let add = if is_partitioned { S::WORDS.partitioned_position } else { S::WORDS.position };
+                let add =
+                    if is_partitioned { S::TEMPLATES.partitioned_position } else { S::TEMPLATES.position };
                 // The trigger needs the right names of all other columns.
                 let id = id.filter(|_| self.problems.is_empty());
                 format!(
@@ -206,7 +215,12 @@ impl<'c> Fit<'c> {
 
     /// Returns the advice to let a trigger copy the events into a second table. The copy has the column types
     /// of the original, so that the trigger can neither fail nor change a value.
-    fn trigger_advice<S: OutboxStore>(&self, tables: &Tables, position: &str, id: &Column) -> String {
+    fn trigger_advice<S: OutboxStore>(
+        &self,
+        tables: &RelayTableNames,
+        position: &str,
+        id: &OutboxColumn,
+    ) -> String {
         let ([schema, original], dialect) = (&tables.place, dialect::<S>());
         let name = format!("{original}_for_relay");
         let table = dialect.qualified(schema, &name);
@@ -236,15 +250,15 @@ impl<'c> Fit<'c> {
 /// Returns the advice to renumber existing rows by time. The new positions are negative, so they cannot
 /// collide with the counter. The statement does nothing once a relay uses the table, because its ledger may
 /// refer to the old positions.
-fn renumber<S: OutboxStore>(tables: &Tables, position: &str, time: &Column) -> String {
-    let (Tables { outbox, relays, .. }, dialect) = (tables, dialect::<S>());
+fn renumber<S: OutboxStore>(tables: &RelayTableNames, position: &str, time: &OutboxColumn) -> String {
+    let (RelayTableNames { outbox, relays, .. }, dialect) = (tables, dialect::<S>());
     let numbers = format!(
         "(SELECT {position} AS old, -row_number() OVER (ORDER BY {} DESC, {position} DESC) AS new FROM {outbox} \
          WHERE NOT EXISTS (SELECT 1 FROM {relays} WHERE outbox = {}))",
         (dialect.quote)(&time.name),
         (dialect.text)(&tables.shown())
     );
-    let update = S::WORDS
+    let update = S::TEMPLATES
         .renumber
         .replace("@table@", outbox)
         .replace("@position@", position)

@@ -70,7 +70,7 @@ pub(super) fn place(row: &MySqlRow) -> Result<TopicPartition, sqlx::Error> {
 }
 
 /// Collects result rows into a map by the partition in their first two columns.
-pub(super) fn in_order<T>(
+pub(super) fn by_partition<T>(
     rows: &[MySqlRow],
     read: impl Fn(&MySqlRow) -> Result<T, sqlx::Error>,
 ) -> Result<HashMap<TopicPartition, T>, Failure> {

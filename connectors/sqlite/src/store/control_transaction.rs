@@ -8,36 +8,36 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use sqlx::{Database, SqliteConnection, TransactionManager};
 
 use super::session::Session;
-use super::write_queue::{self, Turn};
+use super::write_queue::{self, WritePermit};
 
 type Manager = <sqlx::Sqlite as Database>::TransactionManager;
 
 /// An open transaction on oncesink's own tables, which writes no rows of a sink.
-pub struct OwnTransaction {
+pub struct ControlTransaction {
     session: Session,
-    names: Arc<Names>,
+    names: Arc<OwnTableNames>,
     /// The permit from the write queue, if the transaction writes.
-    turn: Option<Turn>,
+    turn: Option<WritePermit>,
 }
 
-impl OwnTransaction {
+impl ControlTransaction {
     /// Begins a writing transaction, and waits for the write lock.
     pub(super) async fn writing(
         mut session: Session,
-        names: Arc<Names>,
-        turn: Turn,
-        patience: Duration,
+        names: Arc<OwnTableNames>,
+        turn: WritePermit,
+        timeout: Duration,
     ) -> Result<Self, Failure> {
-        write_queue::begin(&mut session.connection, "BEGIN IMMEDIATE", patience).await?;
+        write_queue::begin(&mut session.connection, "BEGIN IMMEDIATE", timeout).await?;
         Ok(Self { session, names, turn: Some(turn) })
     }
 
     /// Begins a reading transaction, which sees one snapshot and never waits for a lock.
-    pub(super) async fn reading(mut session: Session, names: Arc<Names>) -> Result<Self, Failure> {
+    pub(super) async fn reading(mut session: Session, names: Arc<OwnTableNames>) -> Result<Self, Failure> {
         write_queue::begin(&mut session.connection, "BEGIN DEFERRED", Duration::ZERO).await?;
         Ok(Self { session, names, turn: None })
     }
@@ -51,7 +51,7 @@ impl OwnTransaction {
         self.turn.is_some()
     }
 
-    pub(super) fn names(&self) -> Arc<Names> {
+    pub(super) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.names)
     }
 

@@ -7,16 +7,16 @@ use oncesink_engine::Sink;
 use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
-use super::super::owner::told;
-use super::super::probe::{MOMENTS, named};
+use super::super::owner::describe_outcome;
 use super::super::report::{Finding, ensure};
-use super::super::subject::{Log, Subject, same_rows};
+use super::super::scripted::{BREAKPOINTS, describe_breakpoint};
+use super::super::subject::{Subject, TestTopic, same_rows};
 use super::super::target::Target;
 
 /// The number of polls within which a transaction must complete.
-const POLLS: usize = 2_000;
+const MAX_POLLS: usize = 2_000;
 /// The number of records from each partition in an interrupted transaction.
-const EACH: i64 = 2;
+const RECORDS_PER_PARTITION: i64 = 2;
 
 /// Runs [`Scenario::Cancelled`](crate::testing::Scenario::Cancelled). The first transaction is dropped after
 /// one poll, the next after two, and so on until one completes. Each time, `Store::settle` must report what
@@ -27,35 +27,36 @@ const EACH: i64 = 2;
 pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
     subject.fresh(2).await?;
     let mut owner = subject.claimed("a", &[0, 1]).await?;
-    let (mut from, mut log) = (0, Log::default());
+    let (mut from, mut log) = (0, TestTopic::default());
     for polls in 1.. {
-        ensure(polls < POLLS, format!("a transaction to complete within {POLLS} polls"), || {
+        ensure(polls < MAX_POLLS, format!("a transaction to complete within {MAX_POLLS} polls"), || {
             "none did".to_owned()
         })?;
-        log = subject.log(2, from + EACH);
-        log.aside = (0..from / EACH + 1).map(|n| (1, n * EACH + 1)).collect();
-        let to = from + EACH;
+        log = subject.log(2, from + RECORDS_PER_PARTITION);
+        log.aside =
+            (0..from / RECORDS_PER_PARTITION + 1).map(|n| (1, n * RECORDS_PER_PARTITION + 1)).collect();
+        let to = from + RECORDS_PER_PARTITION;
         let parts = vec![subject.part(&log, 0, from, to), subject.part(&log, 1, from, to)];
         let before = subject.rows().await?;
-        let landed = {
-            let mut flying = pin!(owner.flight(parts.clone()));
+        let finished = {
+            let mut running = pin!(owner.build_attempt(parts.clone()));
             let mut left = polls;
             std::future::poll_fn(|context| {
                 if left == 0 {
                     return Poll::Ready(None);
                 }
                 left -= 1;
-                flying.as_mut().poll(context).map(Some)
+                running.as_mut().poll(context).map(Some)
             })
             .await
         };
-        match landed {
-            Some(landed) => {
-                let outcome = owner.landed(landed);
+        match finished {
+            Some(finished) => {
+                let outcome = owner.finish_attempt(finished);
                 ensure(
                     matches!(outcome, TransactionOutcome::Committed(_)),
                     "an undisturbed transaction to commit",
-                    || told(&outcome),
+                    || describe_outcome(&outcome),
                 )?;
                 break;
             }
@@ -63,7 +64,7 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
                 let when = format!("cancelled at its await point {polls}");
                 let steps = owner.steps(&parts);
                 let settled = owner.settled(&steps).await?;
-                let stands: Vec<i64> = settled
+                let stored: Vec<i64> = settled
                     .iter()
                     .filter_map(|settled| match settled {
                         Settled::Mine { offset, .. } => Some(*offset),
@@ -71,12 +72,12 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
                     })
                     .collect();
                 ensure(
-                    stands == [from, from] || stands == [to, to],
+                    stored == [from, from] || stored == [to, to],
                     format!("{when}: both partitions at {from}, or both at {to}"),
                     || format!("{settled:?}"),
                 )?;
                 let rows = subject.rows().await?;
-                if stands == [from, from] {
+                if stored == [from, from] {
                     ensure(rows == before, format!("{when}, offsets not moved: no row"), || {
                         format!("{} rows, before that {}", rows.len(), before.len())
                     })?;
@@ -88,7 +89,7 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
                 for partition in [0, 1] {
                     owner.claim(partition).await?;
                 }
-                if stands == [from, from] {
+                if stored == [from, from] {
                     owner.write(parts).await?;
                 }
                 from = to;
@@ -113,33 +114,36 @@ pub async fn killed<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -
     let mut log = subject.log(3, 6);
     log.aside.insert((1, 3));
     let oracle = subject.oracle(&log, 1).await?;
-    for moment in MOMENTS {
-        let when = format!("killed {}", named(moment));
+    for breakpoint in BREAKPOINTS {
+        let when = format!("killed {}", describe_breakpoint(breakpoint));
         subject.fresh(3).await?;
         let mut owner = subject.claimed("a", &[0, 1, 2]).await?;
         let parts =
             |from, to| (0..3).map(|partition| subject.part(&log, partition, from, to)).collect::<Vec<_>>();
         owner.write(parts(0, 2)).await?;
-        match owner.fly_to(parts(2, 4), moment).await {
-            Ok(flying) => drop(flying),
+        match owner.run_until(parts(2, 4), breakpoint).await {
+            Ok(running) => drop(running),
             Err(outcome) => {
-                return Err(Finding::new(format!("a transaction up to {}", named(moment)), told(&outcome)));
+                return Err(Finding::new(
+                    format!("a transaction up to {}", describe_breakpoint(breakpoint)),
+                    describe_outcome(&outcome),
+                ));
             }
         }
         drop(owner);
         let mut next = subject.owner("b").await?;
-        let mut stands = Vec::new();
+        let mut stored = Vec::new();
         for partition in 0..3 {
             let offset = next.claim(partition).await?;
-            stands.push(offset);
+            stored.push(offset);
         }
         ensure(
-            stands == [2; 3] || stands == [4; 3],
+            stored == [2; 3] || stored == [4; 3],
             format!("{when}: all partitions claimed at 2, or all at 4"),
-            || format!("{stands:?}"),
+            || format!("{stored:?}"),
         )?;
         for partition in 0..3 {
-            next.write(vec![subject.part(&log, partition, stands[partition as usize], 6)]).await?;
+            next.write(vec![subject.part(&log, partition, stored[partition as usize], 6)]).await?;
         }
         subject.expect(&log, &oracle, &when).await?;
     }

@@ -16,8 +16,8 @@ use oncesink_cli::Operated;
 
 use super::directory::Directory;
 use super::disk::Disk;
-use super::manifest::{Event, Manifest, Row};
-use super::store::{FileStore, path_of};
+use super::manifest::{AuditEvent, Manifest, PartitionRow};
+use super::store::{FileStore, parse_directory_url};
 
 #[async_trait]
 impl Operated for FileStore {
@@ -25,7 +25,7 @@ impl Operated for FileStore {
     const EXAMPLE: &'static str = "lines:///srv/archive";
 
     fn check_url(url: &str) -> Result<(), String> {
-        path_of(url).map(drop)
+        parse_directory_url(url).map(drop)
     }
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
@@ -33,14 +33,14 @@ impl Operated for FileStore {
             return Err(Failure::fatal("a directory takes no password: leave the key out"));
         }
         let url = sink.target.url.current().map_err(Failure::fatal)?;
-        Ok(Self::new(path_of(&url).map_err(Failure::fatal)?, group, who, Disk::default()))
+        Ok(Self::new(parse_directory_url(&url).map_err(Failure::fatal)?, group, who, Disk::default()))
     }
 
     async fn preflight(&self) -> Result<Preflight, Failure> {
         let problems = self.verify().await.err().map(|failure| failure.to_string());
         Ok(Preflight {
             server_version: "a directory of lines".to_owned(),
-            offsets: format!("{}/manifests", self.directory.shown()),
+            offsets: format!("{}/manifests", self.directory.display_path()),
             role: None,
             encryption: None,
             problems: problems.into_iter().collect(),
@@ -53,8 +53,8 @@ impl Operated for FileStore {
                 "a directory has no older offsets that could be adopted".to_owned(),
             ));
         }
-        let made = self.on_disk(|directory, _| directory.make()).await??;
-        Ok(made.then(|| format!("created {}", self.directory.shown())).into_iter().collect())
+        let made = self.on_disk(|directory, _| directory.initialize()).await??;
+        Ok(made.then(|| format!("created {}", self.directory.display_path())).into_iter().collect())
     }
 
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
@@ -65,32 +65,32 @@ impl Operated for FileStore {
     async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
         let place = place.clone();
         self.moved("skipped", reason, move |next, group| {
-            let row = standing(next.row(group, &place).map(Row::standing), group, &place)?;
+            let row = standing(next.row(group, &place).map(PartitionRow::standing), group, &place)?;
             let moved = skipped(&place, expect, &row)?;
             if let (Some(row), Some(to)) = (next.row_mut(group, &place), moved.new) {
                 row.offset = to;
-                take_away(row);
+                fence_owner(row);
                 row.set_state("waiting", None);
             }
             Ok(vec![moved])
         })
         .await
-        .and_then(only)
+        .and_then(single_move)
     }
 
     async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
         let place = place.clone();
         self.moved("resumed", reason.unwrap_or("resumed"), move |next, group| {
-            let row = standing(next.row(group, &place).map(Row::standing), group, &place)?;
+            let row = standing(next.row(group, &place).map(PartitionRow::standing), group, &place)?;
             let moved = resumed(&place, &row)?;
             if let Some(row) = next.row_mut(group, &place) {
-                take_away(row);
+                fence_owner(row);
                 row.set_state("waiting", None);
             }
             Ok(vec![moved])
         })
         .await
-        .and_then(only)
+        .and_then(single_move)
     }
 
     async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
@@ -100,7 +100,7 @@ impl Operated for FileStore {
                 let place = TopicPartition::new(Arc::clone(&topic.name), partition);
                 self.moved("reset", reset.reason, move |next, group| {
                     let count = next.topic(group, &topic.name).map(|topic| topic.partitions);
-                    let row = next.row(group, &place).map(Row::standing);
+                    let row = next.row(group, &place).map(PartitionRow::standing);
                     let moves = vec![reset_one(group, &place, expect, to, count, row.as_ref())?];
                     move_rows(next, group, &topic, &cluster_id, &moves);
                     Ok(moves)
@@ -135,7 +135,7 @@ impl FileStore {
     ) -> Result<Vec<Moved>, CommandError> {
         let (who, reason) = (Arc::clone(&self.who), reason.to_owned());
         let step = self.on_disk(move |directory, group| {
-            directory.step(|next| {
+            directory.update_manifest(|next| {
                 let moves = change(next, group)?;
                 let events = moves.iter().map(|moved| EventRow {
                     place: moved.place.clone(),
@@ -144,7 +144,7 @@ impl FileStore {
                     new_offset: moved.new,
                     reason: reason.clone(),
                 });
-                next.added.events.extend(events.map(|event| Event::new(group, &who, &event)));
+                next.added.events.extend(events.map(|event| AuditEvent::new(group, &who, &event)));
                 Ok(moves)
             })
         });
@@ -153,7 +153,7 @@ impl FileStore {
 }
 
 /// Fences the current owner, so that it must claim the partition again and sees the operator's change.
-fn take_away(row: &mut Row) {
+fn fence_owner(row: &mut PartitionRow) {
     row.raise(Fence { epoch: row.epoch + 1, token: Uuid::new_v4() });
 }
 
@@ -169,16 +169,16 @@ fn move_rows(next: &mut Manifest, group: &str, topic: &TopicIdentity, cluster_id
             continue;
         };
         let row = stored.rows.entry(moved.place.partition).or_default();
-        take_away(row);
+        fence_owner(row);
         (row.offset, row.leader_epoch, row.timestamp) = (to, None, None);
         row.cluster_id = filled(cluster_id).or(row.cluster_id.take());
         row.topic_id = filled(&topic.id);
         row.sink = Some(topic.target.to_string());
-        row.go_on("waiting");
+        row.set_state_unless_paused("waiting");
     }
 }
 
-fn only(moves: Vec<Moved>) -> Result<Moved, CommandError> {
+fn single_move(moves: Vec<Moved>) -> Result<Moved, CommandError> {
     let moved = moves.into_iter().next();
     moved.ok_or_else(|| Failure::fatal("a verb that moved nothing").into())
 }

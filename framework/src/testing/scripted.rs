@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 /// A call of the store or the sink, in the order in which a transaction makes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Point {
+pub(crate) enum ProtocolCall {
     Begin,
     Advance,
     Write,
@@ -32,59 +32,59 @@ pub(crate) enum Point {
 
 /// Whether a breakpoint is before or after its call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum When {
+pub(crate) enum CallSide {
     Before,
     After,
 }
 
 /// A point before or after a call at which a transaction can be paused.
-pub(crate) type Moment = (When, Point);
+pub(crate) type Breakpoint = (CallSide, ProtocolCall);
 
 /// All breakpoints of a transaction, in order.
-pub(crate) const MOMENTS: [Moment; 12] = [
-    (When::Before, Point::Begin),
-    (When::After, Point::Begin),
-    (When::Before, Point::Advance),
-    (When::After, Point::Advance),
-    (When::Before, Point::Write),
-    (When::After, Point::Write),
-    (When::Before, Point::DeadLetters),
-    (When::After, Point::DeadLetters),
-    (When::Before, Point::Guard),
-    (When::After, Point::Guard),
-    (When::Before, Point::Commit),
-    (When::After, Point::Commit),
+pub(crate) const BREAKPOINTS: [Breakpoint; 12] = [
+    (CallSide::Before, ProtocolCall::Begin),
+    (CallSide::After, ProtocolCall::Begin),
+    (CallSide::Before, ProtocolCall::Advance),
+    (CallSide::After, ProtocolCall::Advance),
+    (CallSide::Before, ProtocolCall::Write),
+    (CallSide::After, ProtocolCall::Write),
+    (CallSide::Before, ProtocolCall::DeadLetters),
+    (CallSide::After, ProtocolCall::DeadLetters),
+    (CallSide::Before, ProtocolCall::Guard),
+    (CallSide::After, ProtocolCall::Guard),
+    (CallSide::Before, ProtocolCall::Commit),
+    (CallSide::After, ProtocolCall::Commit),
 ];
 
 /// Describes a breakpoint for the report.
-pub(crate) fn named((when, point): Moment) -> String {
-    let when = if when == When::Before { "before" } else { "after" };
+pub(crate) fn describe_breakpoint((when, point): Breakpoint) -> String {
+    let when = if when == CallSide::Before { "before" } else { "after" };
     let point = match point {
-        Point::Begin => "begin",
-        Point::Advance => "advance",
-        Point::Write => "write",
-        Point::DeadLetters => "dead_letters",
-        Point::Guard => "guard",
-        Point::Commit => "commit",
+        ProtocolCall::Begin => "begin",
+        ProtocolCall::Advance => "advance",
+        ProtocolCall::Write => "write",
+        ProtocolCall::DeadLetters => "dead_letters",
+        ProtocolCall::Guard => "guard",
+        ProtocolCall::Commit => "commit",
     };
     format!("{when} {point}")
 }
 
 /// The side of COMMIT on which the simulated loss of the connection happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Doubt {
+pub(crate) enum CommitFault {
     /// The transaction committed, but the reply was lost.
-    Done,
+    Committed,
     /// The COMMIT never reached the server.
-    NotDone,
+    NotCommitted,
 }
 
 /// The pauses and faults to inject into the next transactions.
 #[derive(Default)]
-pub(crate) struct Script {
-    stops: Mutex<BTreeSet<Moment>>,
-    doubt: Mutex<Option<Doubt>>,
-    at: Mutex<Option<Moment>>,
+pub(crate) struct FaultScript {
+    stops: Mutex<BTreeSet<Breakpoint>>,
+    doubt: Mutex<Option<CommitFault>>,
+    at: Mutex<Option<Breakpoint>>,
     reached: Notify,
     on: Notify,
 }
@@ -93,51 +93,51 @@ fn locked<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Script {
+impl FaultScript {
     /// Makes transactions pause whenever they reach one of these breakpoints.
-    pub(crate) fn stop_at(&self, moments: impl IntoIterator<Item = Moment>) {
-        *locked(&self.stops) = moments.into_iter().collect();
+    pub(crate) fn stop_at(&self, breakpoints: impl IntoIterator<Item = Breakpoint>) {
+        *locked(&self.stops) = breakpoints.into_iter().collect();
     }
 
     /// Makes the next COMMIT end in doubt.
-    pub(crate) fn doubt_next(&self, doubt: Doubt) {
+    pub(crate) fn fail_next_commit(&self, doubt: CommitFault) {
         *locked(&self.doubt) = Some(doubt);
     }
 
     /// Waits until a transaction pauses, and returns the breakpoint.
-    pub(crate) async fn reached(&self) -> Moment {
+    pub(crate) async fn reached(&self) -> Breakpoint {
         loop {
             self.reached.notified().await;
-            if let Some(moment) = locked(&self.at).take() {
-                return moment;
+            if let Some(breakpoint) = locked(&self.at).take() {
+                return breakpoint;
             }
         }
     }
 
     /// Resumes the paused transaction.
-    pub(crate) fn go_on(&self) {
+    pub(crate) fn resume(&self) {
         self.on.notify_one();
     }
 
-    async fn pass(&self, when: When, point: Point) {
-        let moment = (when, point);
-        if !locked(&self.stops).contains(&moment) {
+    async fn pass(&self, when: CallSide, point: ProtocolCall) {
+        let breakpoint = (when, point);
+        if !locked(&self.stops).contains(&breakpoint) {
             return;
         }
-        *locked(&self.at) = Some(moment);
+        *locked(&self.at) = Some(breakpoint);
         self.reached.notify_one();
         self.on.notified().await;
     }
 }
 
 /// Wraps the store under test, and injects the pauses and faults of the script.
-pub(crate) struct Probe<S> {
+pub(crate) struct ScriptedStore<S> {
     pub(crate) inner: S,
-    pub(crate) script: Arc<Script>,
+    pub(crate) script: Arc<FaultScript>,
 }
 
 #[async_trait]
-impl<S: Store> Store for Probe<S> {
+impl<S: Store> Store for ScriptedStore<S> {
     type Session = S::Session;
     type SessionId = S::SessionId;
     type Tx = S::Tx;
@@ -188,23 +188,23 @@ impl<S: Store> Store for Probe<S> {
     }
 
     async fn begin(&self, session: S::Session, statements: Statements) -> Result<S::Tx, Failure> {
-        self.script.pass(When::Before, Point::Begin).await;
+        self.script.pass(CallSide::Before, ProtocolCall::Begin).await;
         let tx = self.inner.begin(session, statements).await?;
-        self.script.pass(When::After, Point::Begin).await;
+        self.script.pass(CallSide::After, ProtocolCall::Begin).await;
         Ok(tx)
     }
 
     async fn advance(&self, tx: &mut S::Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        self.script.pass(When::Before, Point::Advance).await;
+        self.script.pass(CallSide::Before, ProtocolCall::Advance).await;
         let matched = self.inner.advance(tx, steps).await?;
-        self.script.pass(When::After, Point::Advance).await;
+        self.script.pass(CallSide::After, ProtocolCall::Advance).await;
         Ok(matched)
     }
 
     async fn dead_letters(&self, tx: &mut S::Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        self.script.pass(When::Before, Point::DeadLetters).await;
+        self.script.pass(CallSide::Before, ProtocolCall::DeadLetters).await;
         self.inner.dead_letters(tx, letters).await?;
-        self.script.pass(When::After, Point::DeadLetters).await;
+        self.script.pass(CallSide::After, ProtocolCall::DeadLetters).await;
         Ok(())
     }
 
@@ -213,23 +213,23 @@ impl<S: Store> Store for Probe<S> {
     }
 
     async fn guard(&self, tx: &mut S::Tx) -> Result<(), Failure> {
-        self.script.pass(When::Before, Point::Guard).await;
+        self.script.pass(CallSide::Before, ProtocolCall::Guard).await;
         self.inner.guard(tx).await?;
-        self.script.pass(When::After, Point::Guard).await;
+        self.script.pass(CallSide::After, ProtocolCall::Guard).await;
         Ok(())
     }
 
     async fn commit(&self, tx: S::Tx) -> Result<S::Session, CommitFailure> {
-        self.script.pass(When::Before, Point::Commit).await;
+        self.script.pass(CallSide::Before, ProtocolCall::Commit).await;
         let doubt = locked(&self.script.doubt).take();
         let lost = || CommitFailure::InDoubt(Failure::new(Class::Transient, "the kit lost the answer"));
-        if doubt == Some(Doubt::NotDone) {
+        if doubt == Some(CommitFault::NotCommitted) {
             drop(tx);
             return Err(lost());
         }
         let session = self.inner.commit(tx).await?;
-        self.script.pass(When::After, Point::Commit).await;
-        if doubt == Some(Doubt::Done) { Err(lost()) } else { Ok(session) }
+        self.script.pass(CallSide::After, ProtocolCall::Commit).await;
+        if doubt == Some(CommitFault::Committed) { Err(lost()) } else { Ok(session) }
     }
 
     async fn rollback(&self, tx: S::Tx) -> Option<S::Session> {
@@ -276,31 +276,35 @@ impl<S: Store> Store for Probe<S> {
 }
 
 /// The connector's own options, together with the script for its sink.
-pub(crate) struct Scripted<C> {
+pub(crate) struct ScriptedConfig<C> {
     pub(crate) config: C,
-    pub(crate) script: Arc<Script>,
+    pub(crate) script: Arc<FaultScript>,
 }
 
-impl<'de, C: Deserialize<'de>> Deserialize<'de> for Scripted<C> {
+impl<'de, C: Deserialize<'de>> Deserialize<'de> for ScriptedConfig<C> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         C::deserialize(deserializer).map(|config| Self { config, script: Arc::default() })
     }
 }
 
 /// Wraps the connector under test, and injects the pauses of the script around `write`.
-pub(crate) struct Through<K> {
+pub(crate) struct ScriptedSink<K> {
     sink: K,
-    script: Arc<Script>,
+    script: Arc<FaultScript>,
 }
 
 #[async_trait]
-impl<S: Store, K: Sink<S>> Sink<Probe<S>> for Through<K> {
+impl<S: Store, K: Sink<S>> Sink<ScriptedStore<S>> for ScriptedSink<K> {
     const KIND: &'static str = K::KIND;
     const STATEMENTS: Statements = K::STATEMENTS;
-    type Config = Scripted<K::Config>;
+    type Config = ScriptedConfig<K::Config>;
 
-    async fn open(config: Scripted<K::Config>, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
-        let Scripted { config, script } = config;
+    async fn open(
+        config: ScriptedConfig<K::Config>,
+        topics: &[String],
+        tx: &mut S::Tx,
+    ) -> Result<Self, SinkError> {
+        let ScriptedConfig { config, script } = config;
         Ok(Self { sink: K::open(config, topics, tx).await?, script })
     }
 
@@ -317,9 +321,9 @@ impl<S: Store, K: Sink<S>> Sink<Probe<S>> for Through<K> {
     }
 
     async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
-        self.script.pass(When::Before, Point::Write).await;
+        self.script.pass(CallSide::Before, ProtocolCall::Write).await;
         let written = self.sink.write(tx, batch).await?;
-        self.script.pass(When::After, Point::Write).await;
+        self.script.pass(CallSide::After, ProtocolCall::Write).await;
         Ok(written)
     }
 }

@@ -7,20 +7,20 @@
 use std::sync::Arc;
 
 use oncesink_engine::{Class, Failure};
-use oncesink_sql::offsets::Names;
+use oncesink_sql::offsets::OwnTableNames;
 use sqlx::{Executor, PgConnection};
 
 use super::session::{Session, SessionId};
 
 /// An open transaction on oncesink's own tables, which writes no rows of a sink.
-pub struct OwnTransaction {
+pub struct ControlTransaction {
     session: Session,
 }
 
-impl OwnTransaction {
+impl ControlTransaction {
     /// Begins the transaction and applies the session settings in one round trip.
-    pub(super) async fn begin(mut session: Session, pins: &str) -> Result<Self, Failure> {
-        let begin = format!("{pins}{}", session.id.mark());
+    pub(super) async fn begin(mut session: Session, settings: &str) -> Result<Self, Failure> {
+        let begin = format!("{settings}{}", session.id.mark());
         session.connection.execute(&*begin).await.map_err(begin_failed)?;
         Ok(Self { session })
     }
@@ -29,7 +29,7 @@ impl OwnTransaction {
         &mut self.session.connection
     }
 
-    pub(super) fn names(&self) -> Arc<Names> {
+    pub(super) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.session.names)
     }
 

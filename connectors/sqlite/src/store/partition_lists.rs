@@ -30,7 +30,7 @@ pub(super) fn place(row: &SqliteRow) -> Result<TopicPartition, sqlx::Error> {
 }
 
 /// Collects result rows into a map by the partition in their first two columns.
-pub(super) fn in_order<T>(
+pub(super) fn by_partition<T>(
     rows: &[SqliteRow],
     read: impl Fn(&SqliteRow) -> Result<T, sqlx::Error>,
 ) -> Result<HashMap<TopicPartition, T>, Failure> {

@@ -3,33 +3,33 @@
 
 use oncesink_engine::Failure;
 
-use super::migrate::PATIENCE;
-use super::{Dialect, Names, SqlStore, SqlTransaction};
+use super::migrate::LOCK_TIMEOUT;
+use super::{Dialect, OwnTableNames, SqlStore, SqlTransaction};
 
 /// One of oncesink's tables that is created only if the configuration needs it.
 #[derive(Clone, Copy, Debug)]
-pub struct Extra {
+pub struct OptionalTable {
     /// The unqualified name of the table.
     pub table: &'static str,
     /// The SQL that creates `@table@` if it does not exist.
     pub template: &'static str,
 }
 
-impl Extra {
+impl OptionalTable {
     /// Returns the qualified and quoted name of the table.
-    pub fn qualified(&self, dialect: &Dialect, names: &Names) -> String {
+    pub fn qualified(&self, dialect: &Dialect, names: &OwnTableNames) -> String {
         dialect.qualified(&names.schema, self.table)
     }
 
     /// Returns the statements that create the table.
-    pub fn text(&self, dialect: &Dialect, names: &Names) -> String {
+    pub fn text(&self, dialect: &Dialect, names: &OwnTableNames) -> String {
         self.template.replace("@table@", &self.qualified(dialect, names))
     }
 
     /// Creates the table if it is missing, and returns a message if it did. Several processes may call this
     /// at once.
     pub async fn make<S: SqlStore>(&self, store: &S) -> Result<Option<String>, Failure> {
-        let mut transaction = store.migrating(PATIENCE).await?;
+        let mut transaction = store.begin_migration(LOCK_TIMEOUT).await?;
         transaction.lock_migrations().await?;
         let names = transaction.names();
         let (shown, is_new) = (names.shown(self.table), transaction.columns(self.table).await?.is_empty());
