@@ -22,21 +22,21 @@ use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, Promet
 use oncesink::metrics::{Kind, LIST, Live, RELAY_METRICS};
 use tokio::net::TcpListener;
 
-use self::first_zero::{FirstZero, SCRAPER};
-use crate::exit::Failed;
+use self::first_zero::{FirstScrapeZero, SCRAPER};
+use crate::exit::CliError;
 
-/// The text format's version is part of its type.
+/// The content type of Prometheus's text format, which includes the format's version.
 const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// Histograms keep single observations until somebody folds them in.
+/// The interval between upkeep runs. The exporter buffers each histogram observation until such a run.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Installs the recorder of this process, with the bounds of every histogram in the list.
-pub(crate) fn recorder() -> Result<PrometheusHandle, Failed> {
+/// Installs the metrics recorder of this process, with the bucket bounds of every histogram.
+pub(crate) fn recorder() -> Result<PrometheusHandle, CliError> {
     builder()
         .and_then(PrometheusBuilder::install_recorder)
         .inspect(|_| oncesink::metrics::describe())
-        .map_err(|error| Failed::preflight(format!("cannot record metrics: {error}")))
+        .map_err(|error| CliError::preflight(format!("cannot record metrics: {error}")))
 }
 
 fn builder() -> Result<PrometheusBuilder, BuildError> {
@@ -49,33 +49,33 @@ fn builder() -> Result<PrometheusBuilder, BuildError> {
     Ok(builder)
 }
 
-/// How long a port may take to be free after its process was killed.
-const LEAVING: Duration = Duration::from_secs(1);
+/// How long to wait for a port that a killed process may still hold.
+const PORT_RELEASE_WAIT: Duration = Duration::from_secs(1);
 
-/// A listener that holds its port.
-pub(crate) struct Bound {
+/// An HTTP server whose port is bound, but which does not serve requests yet.
+pub(crate) struct HttpServer {
     listener: TcpListener,
 }
 
-impl Bound {
-    /// Takes the port; a taken one is found before anything is consumed.
-    pub(crate) async fn bind(listen: SocketAddr) -> Result<Self, Failed> {
+impl HttpServer {
+    /// Binds the address of `http.listen`, so that a port in use is reported before any record is consumed.
+    pub(crate) async fn bind(listen: SocketAddr) -> Result<Self, CliError> {
         Self::bind_option("http.listen", listen).await
     }
 
-    /// The same, for an address that another option sets.
-    pub(crate) async fn bind_option(option: &str, listen: SocketAddr) -> Result<Self, Failed> {
+    /// Binds an address. `option` names the option or flag that set it, for the error message.
+    pub(crate) async fn bind_option(option: &str, listen: SocketAddr) -> Result<Self, CliError> {
         let failed = |error: std::io::Error| {
-            Failed::preflight(format!(
+            CliError::preflight(format!(
                 "{option}: cannot listen on {listen}: {error}; choose another port, or 0 for a free one"
             ))
         };
         let began = Instant::now();
         let listener = loop {
             match TcpListener::bind(listen).await {
-                // Whoever was killed a moment ago may still be on its way out.
-                Err(error) if error.kind() == ErrorKind::AddrInUse && began.elapsed() < LEAVING => {
-                    tokio::time::sleep(LEAVING / 20).await;
+                // A process that was killed a moment ago may not have released the port yet.
+                Err(error) if error.kind() == ErrorKind::AddrInUse && began.elapsed() < PORT_RELEASE_WAIT => {
+                    tokio::time::sleep(PORT_RELEASE_WAIT / 20).await;
                 }
                 bound => break bound.map_err(failed)?,
             }
@@ -85,7 +85,7 @@ impl Bound {
         Ok(Self { listener })
     }
 
-    /// Serves until `stop`.
+    /// Serves the metrics, the health probes and the status page until `stop` completes.
     pub(crate) async fn serve(
         self,
         live: Arc<dyn Live>,
@@ -93,7 +93,7 @@ impl Bound {
         page: Router,
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
-        let upkeep = tokio::spawn(keep_up(recorded.clone()));
+        let upkeep = tokio::spawn(run_upkeep(recorded.clone()));
         self.serve_routes(routes(live, recorded).merge(page), stop).await;
         upkeep.abort();
     }
@@ -106,7 +106,7 @@ impl Bound {
     }
 }
 
-async fn keep_up(recorded: PrometheusHandle) {
+async fn run_upkeep(recorded: PrometheusHandle) {
     let mut tick = tokio::time::interval(UPKEEP_INTERVAL);
     loop {
         tick.tick().await;
@@ -115,10 +115,10 @@ async fn keep_up(recorded: PrometheusHandle) {
 }
 
 #[derive(Clone)]
-struct Sources {
+struct ProbeSources {
     live: Arc<dyn Live>,
     recorded: PrometheusHandle,
-    first_zero: Arc<FirstZero>,
+    first_zero: Arc<FirstScrapeZero>,
 }
 
 fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
@@ -126,10 +126,10 @@ fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
         .route("/metrics", get(metrics))
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
-        .with_state(Sources { live, recorded, first_zero: Arc::default() })
+        .with_state(ProbeSources { live, recorded, first_zero: Arc::default() })
 }
 
-async fn metrics(State(sources): State<Sources>, headers: HeaderMap) -> impl IntoResponse {
+async fn metrics(State(sources): State<ProbeSources>, headers: HeaderMap) -> impl IntoResponse {
     let mut text = sources.recorded.render();
     if headers.contains_key(SCRAPER) {
         text = sources.first_zero.apply(&text);
@@ -139,16 +139,17 @@ async fn metrics(State(sources): State<Sources>, headers: HeaderMap) -> impl Int
     ([(header::CONTENT_TYPE, TEXT)], text)
 }
 
-async fn healthz(State(sources): State<Sources>) -> impl IntoResponse {
-    verdict(sources.live.healthy(), &[])
+async fn healthz(State(sources): State<ProbeSources>) -> impl IntoResponse {
+    probe_response(sources.live.healthy(), &[])
 }
 
-async fn readyz(State(sources): State<Sources>) -> impl IntoResponse {
-    verdict(sources.live.ready(), &sources.live.standing())
+async fn readyz(State(sources): State<ProbeSources>) -> impl IntoResponse {
+    probe_response(sources.live.ready(), &sources.live.standing())
 }
 
-/// What stands still beside others that move is told, and is no reason to hold up the rollout that may mend it.
-fn verdict(answer: Result<(), String>, standing: &[String]) -> (StatusCode, String) {
+/// Builds the response to a health probe. Partitions that are stalled while others make progress are listed,
+/// but do not fail the probe, because that could block the rollout that fixes them.
+fn probe_response(answer: Result<(), String>, standing: &[String]) -> (StatusCode, String) {
     match answer {
         Ok(()) => {
             let lines: Vec<&str> = ["ok"].into_iter().chain(standing.iter().map(String::as_str)).collect();
@@ -168,9 +169,9 @@ mod tests {
     use super::*;
     use crate::exit::Exit;
 
-    struct One;
+    struct OnePartitionSink;
 
-    impl Live for One {
+    impl Live for OnePartitionSink {
         fn partition_series(&self) -> Vec<PartitionSeries> {
             vec![PartitionSeries {
                 group: "g".into(),
@@ -208,9 +209,9 @@ mod tests {
 
     #[tokio::test]
     async fn answers_and_a_taken_port() {
-        let bound = Bound::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+        let bound = HttpServer::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let address = bound.listener.local_addr().unwrap();
-        let taken = Bound::bind(address).await.err().unwrap();
+        let taken = HttpServer::bind(address).await.err().unwrap();
         assert_eq!(taken.exit, Exit::Preflight);
         assert!(taken.message.starts_with(&format!("http.listen: cannot listen on {address}: ")));
 
@@ -222,9 +223,10 @@ mod tests {
             metrics::counter!("oncesink_fenced_total", "group" => "g", "topic" => "t").increment(2);
         });
         let (stop, stopped) = oneshot::channel::<()>();
-        let server = tokio::spawn(bound.serve(Arc::new(One), handle, Router::new(), async move {
-            let _ = stopped.await;
-        }));
+        let server =
+            tokio::spawn(bound.serve(Arc::new(OnePartitionSink), handle, Router::new(), async move {
+                let _ = stopped.await;
+            }));
 
         let scrape = ask(address, "/metrics").await;
         assert!(scrape.contains("content-type: text/plain; version=0.0.4"), "{scrape}");

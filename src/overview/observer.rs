@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use oncesink::Failure;
 use oncesink::mysql::Mysql;
-use oncesink::offsets::{self, Survey};
+use oncesink::offsets::{self, OffsetsSnapshot};
 use oncesink::postgres::Postgres;
 use oncesink::relay::{Backlog, OutboxKeys, Published};
 use oncesink::sqlite::Sqlite;
@@ -14,9 +14,9 @@ use crate::operated::Operated;
 /// Reads a store without changing it.
 #[doc(hidden)]
 #[async_trait]
-pub trait Observer: Send + Sync {
+pub trait StoreObserver: Send + Sync {
     /// Reads the offsets of one consumer group, or of all groups that the store can see.
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError>;
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError>;
 
     /// Counts the events in the outbox of a relay.
     async fn backlog(&self, _: &OutboxKeys) -> Result<Backlog, Failure> {
@@ -25,8 +25,8 @@ pub trait Observer: Send + Sync {
 }
 
 #[async_trait]
-impl Observer for Postgres {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
+impl StoreObserver for Postgres {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 
@@ -36,8 +36,8 @@ impl Observer for Postgres {
 }
 
 #[async_trait]
-impl Observer for Mysql {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
+impl StoreObserver for Mysql {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 
@@ -47,22 +47,22 @@ impl Observer for Mysql {
 }
 
 #[async_trait]
-impl Observer for Sqlite {
-    async fn survey(&self, group: Option<&str>) -> Result<Survey, CommandError> {
+impl StoreObserver for Sqlite {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         Ok(offsets::survey(self, group).await?)
     }
 }
 
 /// Any other store, which knows only the offsets of its own consumer group.
-pub(crate) struct OwnGroup<S> {
+pub(crate) struct SingleGroupObserver<S> {
     pub(crate) store: S,
     pub(crate) group: String,
 }
 
 #[async_trait]
-impl<S: Operated> Observer for OwnGroup<S> {
-    async fn survey(&self, _: Option<&str>) -> Result<Survey, CommandError> {
-        let mut survey = Survey::default();
+impl<S: Operated> StoreObserver for SingleGroupObserver<S> {
+    async fn survey(&self, _: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
+        let mut survey = OffsetsSnapshot::default();
         survey.rows = self.store.status(&self.group).await?;
         Ok(survey)
     }

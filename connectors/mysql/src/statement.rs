@@ -1,9 +1,9 @@
 //! Builds the SQL of statements for a given number of rows and set of columns.
 //!
-//! Invariant: SQL text contains only quoted catalog names and parameter placeholders. Existing rows are
-//! updated in place. REPLACE is not used because it deletes and inserts, and INSERT IGNORE is not used
-//! because it silently truncates values. The syntax must work on both MySQL 8 and MariaDB, so it uses
-//! `VALUES(column)` and neither row aliases nor RETURNING.
+//! Invariant: SQL text contains only quoted catalog names, parameter placeholders and the expressions from
+//! the configuration. Existing rows are updated in place. REPLACE is not used because it deletes and inserts,
+//! and INSERT IGNORE is not used because it silently truncates values. The syntax must work on both MySQL 8
+//! and MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
 use std::fmt::Write;
 
@@ -12,7 +12,7 @@ use oncesink_sql::plan::{Merge, Mode, Takes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row};
 
-use crate::catalog::{Kind, Table};
+use crate::catalog::{ColumnType, Table};
 use crate::quote;
 
 /// The allowed row counts of a statement, largest first. There are only a few, so that prepared statements
@@ -30,8 +30,20 @@ pub(crate) fn insert(
     columns: &[usize],
     rows: usize,
 ) -> String {
+    insert_values(table, mode, key, merge, columns, |sql| values(rows, columns.len(), sql))
+}
+
+/// Like [`insert`], but `append_values` writes the list of rows.
+pub(crate) fn insert_values(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    append_values: impl FnOnce(&mut String),
+) -> String {
     let mut sql = format!("INSERT INTO {} ({}) VALUES ", table.sql(), quote::list(table.names(columns)));
-    values(rows, columns.len(), &mut sql);
+    append_values(&mut sql);
     if mode == Mode::Insert {
         return sql;
     }
@@ -72,7 +84,7 @@ pub(crate) fn insert(
         match condition(*column) {
             _ if merge.sums.contains(column) => format!("{name} = COALESCE({name}, 0) + VALUES({name})"),
             // Inside IF, a bit field would be converted to the text of its number.
-            Some(condition) if matches!(table.kind(*column), Some(Kind::Bits(_))) => {
+            Some(condition) if matches!(table.kind(*column), Some(ColumnType::Bits(_))) => {
                 format!("{name} = IF({condition}, VALUES({name}) + 0, {name} + 0)")
             }
             Some(condition) => format!("{name} = IF({condition}, VALUES({name}), {name})"),
@@ -89,10 +101,10 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
     let mut sql = format!("DELETE FROM {} WHERE ", table.sql());
     if let ([column], None) = (key, version) {
         let name = table.names(&[*column]).next().map(quote::identifier).unwrap_or_default();
-        let place = place(table, *column);
+        let place = placeholder(table, *column);
         let _ = write!(sql, "{name} IN ({})", vec![place; rows].join(", "));
     } else {
-        let one = format!("({})", meant(table, key, version));
+        let one = format!("({})", key_and_version(table, key, version));
         sql.push_str(&vec![one; rows].join(" OR "));
     }
     sql
@@ -101,26 +113,37 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
 /// Returns an UPDATE of one row by key, or `None` if no column changes. Its parameters are the new values,
 /// then the key, and then the version.
 pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usize]) -> Option<String> {
+    update_values(table, key, merge, changed, |_| "?".to_owned())
+}
+
+/// Like [`update`], but `value` returns the SQL for each column that is not a sum.
+pub(crate) fn update_values(
+    table: &Table,
+    key: &[usize],
+    merge: &Merge,
+    changed: &[usize],
+    value: impl Fn(usize) -> String,
+) -> Option<String> {
     if changed.is_empty() {
         return None;
     }
     let set = |column: &usize| match name(table, *column) {
         name if merge.sums.contains(column) => {
-            format!("{name} = COALESCE({name}, 0) + {}", place(table, *column))
+            format!("{name} = COALESCE({name}, 0) + {}", placeholder(table, *column))
         }
-        name => format!("{name} = ?"),
+        name => format!("{name} = {}", value(*column)),
     };
     let set: Vec<String> = changed.iter().map(set).collect();
     Some(format!(
         "UPDATE {} SET {} WHERE {}",
         table.sql(),
         set.join(", "),
-        meant(table, key, merge.version_among(changed))
+        key_and_version(table, key, merge.version_among(changed))
     ))
 }
 
 /// Returns a query that finds and locks the row with a key.
-pub(crate) fn look(table: &Table, key: &[usize]) -> String {
+pub(crate) fn find_and_lock(table: &Table, key: &[usize]) -> String {
     format!("SELECT 1 FROM {} WHERE {} FOR UPDATE", table.sql(), same_key(table, key))
 }
 
@@ -154,7 +177,7 @@ fn name(table: &Table, column: usize) -> String {
 }
 
 /// Returns the condition that selects the row with a key, unless it has a newer version.
-fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
+fn key_and_version(table: &Table, key: &[usize], version: Option<usize>) -> String {
     let condition = version.map(|version| {
         if is_text(table, version) {
             // The comparison needs the parameter more than once.
@@ -163,7 +186,7 @@ fn meant(table: &Table, key: &[usize], version: Option<usize>) -> String {
                 not_older(table, version, "oncesink_new.v")
             )
         } else {
-            format!(" AND {}", not_older(table, version, &place(table, version)))
+            format!(" AND {}", not_older(table, version, &placeholder(table, version)))
         }
     });
     same_key(table, key) + &condition.unwrap_or_default()
@@ -181,22 +204,22 @@ fn not_older(table: &Table, column: usize, new: &str) -> String {
 }
 
 pub(crate) fn is_text(table: &Table, column: usize) -> bool {
-    matches!(table.kind(column), Some(Kind::Text(_)))
+    matches!(table.kind(column), Some(ColumnType::Text(_)))
 }
 
 fn same_key(table: &Table, key: &[usize]) -> String {
     let same = key
         .iter()
         .zip(table.names(key))
-        .map(|(column, name)| format!("{} = {}", quote::identifier(name), place(table, *column)));
+        .map(|(column, name)| format!("{} = {}", quote::identifier(name), placeholder(table, *column)));
     same.collect::<Vec<_>>().join(" AND ")
 }
 
 /// Returns the placeholder for comparing a parameter with a column. Decimals are sent as text and must be
 /// cast. The server would otherwise compare them as doubles, and could find different numbers equal.
-fn place(table: &Table, column: usize) -> String {
+fn placeholder(table: &Table, column: usize) -> String {
     match table.kind(column) {
-        Some(Kind::Decimal { bounds, .. }) => {
+        Some(ColumnType::Decimal { bounds, .. }) => {
             format!("CAST(? AS DECIMAL({},{}))", bounds.precision, bounds.scale)
         }
         _ => "?".to_owned(),
@@ -209,12 +232,12 @@ mod tests {
     use oncesink_test_support::Servers;
 
     use super::*;
-    use crate::catalog::Unique;
-    use crate::value::Wire;
+    use crate::catalog::UniqueIndex;
+    use crate::value::WireType;
 
     /// Builds a table with these columns. Only their names and types matter here.
-    fn table(schema: &str, columns: &[(&str, Kind)]) -> Table {
-        let column = |(name, kind): &(&str, Kind)| Column {
+    fn table(schema: &str, columns: &[(&str, ColumnType)]) -> Table {
+        let column = |(name, kind): &(&str, ColumnType)| Column {
             name: (*name).to_owned(),
             type_name: String::new(),
             takes: kind.takes(),
@@ -228,20 +251,20 @@ mod tests {
             schema: schema.to_owned(),
             name: "t".to_owned(),
             columns: columns.iter().map(column).collect(),
-            wires: columns.iter().map(|(_, kind)| Wire::of(kind)).collect(),
+            wires: columns.iter().map(|(_, kind)| WireType::for_column(kind)).collect(),
             kinds: columns.iter().map(|(_, kind)| Some(kind.clone())).collect(),
-            numbered: None,
+            auto_increment: None,
             server_zone: None,
             definition: String::new(),
             readable: true,
-            unique: Vec::<Unique>::new(),
+            unique: Vec::<UniqueIndex>::new(),
             ..Table::default()
         }
     }
 
     #[test]
     fn statements_have_the_shapes_that_both_servers_take() {
-        let table = table("s", &[("a`", Kind::Signed(32)), ("b", Kind::Year)]);
+        let table = table("s", &[("a`", ColumnType::Signed(32)), ("b", ColumnType::Year)]);
         assert_eq!(
             insert(&table, Mode::Upsert, &[0], &Merge::default(), &[0, 1], 2),
             "INSERT INTO `s`.`t` (`a```, `b`) VALUES (?,?),(?,?) ON DUPLICATE KEY UPDATE `b` = VALUES(`b`)"
@@ -261,11 +284,16 @@ mod tests {
     #[tokio::test]
     async fn rows_are_found_by_their_index_whatever_the_statement_on_mysql() {
         let database = Servers::shared().await.mysql().await.database("plans").await;
-        let bounds = crate::catalog::Bounds { precision: 20, scale: 2 };
-        let decimal = Kind::Decimal { bounds, unsigned: false };
+        let bounds = crate::catalog::DecimalBounds { precision: 20, scale: 2 };
+        let decimal = ColumnType::Decimal { bounds, unsigned: false };
         let table = table(
             database.name(),
-            &[("a", Kind::Signed(64)), ("b", Kind::Uuid), ("d", decimal), ("n", Kind::Year)],
+            &[
+                ("a", ColumnType::Signed(64)),
+                ("b", ColumnType::Uuid),
+                ("d", decimal),
+                ("n", ColumnType::Year),
+            ],
         );
         database
             .execute(
@@ -280,7 +308,7 @@ mod tests {
                 delete(&table, key, None, 1),
                 delete(&table, key, None, 10),
                 delete(&table, key, None, 100),
-                look(&table, key),
+                find_and_lock(&table, key),
                 update(&table, key, &Merge::default(), &[3]).unwrap(),
             ] {
                 let explain = explain(&sql);

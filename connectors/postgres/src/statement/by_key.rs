@@ -6,7 +6,7 @@
 use oncesink_sql::plan::text_version::{self, Dialect};
 use oncesink_sql::plan::{Merge, Mode, SelectedRows, Takes, Target};
 
-use super::{Bound, Statement, array, stage};
+use super::{BoundStatement, WriteStatement, array, expression, stage};
 use crate::catalog::Table;
 use crate::quote;
 use crate::statement::insert::into;
@@ -17,17 +17,21 @@ const UNNEST_ROWS_MAX: usize = 1000;
 const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Returns the statements that delete the rows with these keys. A key without a row is not an error.
-pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: SelectedRows<'_>) -> Vec<Statement> {
+pub(super) fn deletes(
+    target: &Target<Table>,
+    merge: &Merge,
+    chosen: SelectedRows<'_>,
+) -> Vec<WriteStatement> {
     let table = &*target.table;
     if chosen.is_empty() {
         return Vec::new();
     }
     let columns = &chosen.group.columns;
-    let delete = |source: array::Source| {
-        let sql = match (columns.as_slice(), columns.first().and_then(|column| table.sort(*column))) {
-            ([column], Some(sort)) if sort.cast.is_none() => {
+    let delete = |source: array::RowSource| {
+        let sql = match (columns.as_slice(), columns.first().and_then(|column| table.column_type(*column))) {
+            ([column], Some(column_type)) if column_type.cast.is_none() => {
                 let name = quote::list(table.names(&[*column]));
-                format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), sort.sql)
+                format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), column_type.sql)
             }
             _ => format!(
                 "DELETE FROM {} AS t USING {} AS k ({}) WHERE {}{}{}",
@@ -51,7 +55,7 @@ pub(super) fn deletes(target: &Target<Table>, merge: &Merge, chosen: SelectedRow
 /// TimescaleDB uses only such conditions to choose the rows that an UPDATE or DELETE must decompress. For a
 /// plain join it decompresses the whole table. The filter slows an index scan down, so other tables get it
 /// only for a single row. That way a batch that is split far enough always has it.
-fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::Source) -> String {
+fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::RowSource) -> String {
     let table = &*target.table;
     if !table.has_children && source.rows.len() > 1 {
         return String::new();
@@ -81,20 +85,26 @@ pub(super) fn upsert(
     merge: &Merge,
     chosen: SelectedRows<'_>,
     nth: usize,
-    statements: &mut Vec<Statement>,
+    statements: &mut Vec<WriteStatement>,
 ) {
     let table = &*target.table;
     let columns = &chosen.group.columns;
-    let conflict = on_conflict(target, merge, columns);
-    if columns.is_empty() {
+    let stored = &*merge.stored_columns(columns);
+    let conflict = on_conflict(target, merge, stored);
+    if columns.is_empty() || stored.is_empty() {
         // Rows that consist only of defaults are rare, so each gets its own statement.
         for _ in chosen.rows {
-            let sql = format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
-            statements.push(Statement::Bound(Bound::plain(sql)));
+            let sql = if stored.is_empty() {
+                format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql())
+            } else {
+                let select = expression::select(table, merge, columns, None);
+                format!("INSERT INTO {} {select}{conflict}", into(table, stored))
+            };
+            statements.push(WriteStatement::Bound(BoundStatement::plain(sql)));
         }
         return;
     }
-    if chosen.len() > UNNEST_ROWS_MAX && table.may_stage {
+    if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) {
         let merge = |staged: &str| {
             let names = quote::list(table.names(columns));
             format!("INSERT INTO {} SELECT {names} FROM {staged} AS k{conflict}", into(table, columns))
@@ -102,11 +112,16 @@ pub(super) fn upsert(
         statements.push(stage::statement(table, chosen, nth, merge));
         return;
     }
-    let into = into(table, columns);
-    statements.extend(array::usual(table, chosen, columns).map(|source| {
-        let sql = format!("INSERT INTO {into} SELECT * FROM {} AS k{conflict}", source.from);
-        source.statement(sql)
+    let into = into(table, stored);
+    statements.extend(array::default_chunks(table, chosen, columns).map(|source| {
+        let select = expression::select(table, merge, columns, Some(&source.from));
+        source.statement(format!("INSERT INTO {into} {select}{conflict}"))
     }));
+}
+
+/// The parameters of expressions are never staged, so that no table holds their values.
+fn may_stage(table: &Table, merge: &Merge) -> bool {
+    table.may_stage && !merge.has_expressions()
 }
 
 fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> String {
@@ -117,7 +132,9 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
     };
     let set = match target.mode {
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &target.key, merge, columns, "EXCLUDED"),
+        _ => assignments(table, &target.key, merge, columns, |column| {
+            format!("EXCLUDED.{}", quote::identifier(&table.columns[column].name))
+        }),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
@@ -130,7 +147,7 @@ fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> Stri
 }
 
 /// Selects the positions of the keys that have a row in the table `t`. Returns `None` if there are no keys.
-pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> Option<Statement> {
+pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> Option<WriteStatement> {
     let source = array::arrays(table, chosen, key, usize::MAX).next()?;
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
@@ -139,7 +156,7 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> O
         table.sql(),
         same_key(table, key, "k")
     );
-    Some(Statement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
+    Some(WriteStatement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
 }
 
 /// Adds the statements that update the given columns of existing rows.
@@ -148,11 +165,12 @@ pub(super) fn update(
     merge: &Merge,
     chosen: SelectedRows<'_>,
     nth: usize,
-    statements: &mut Vec<Statement>,
+    statements: &mut Vec<WriteStatement>,
 ) {
     let columns = &chosen.group.columns;
     let (table, key) = (&*target.table, &target.key);
-    let set = assignments(table, key, merge, columns, "k");
+    let stored = merge.stored_columns(columns);
+    let set = assignments(table, key, merge, &stored, |column| expression::value(table, merge, column));
     if set.is_empty() {
         return;
     }
@@ -165,11 +183,11 @@ pub(super) fn update(
             unless_older(table, merge, columns, "AND", "k")
         )
     };
-    if chosen.len() > UNNEST_ROWS_MAX && table.may_stage && !table.has_children {
+    if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) && !table.has_children {
         statements.push(stage::statement(table, chosen, nth, |staged| update(&format!("{staged} AS k"), "")));
         return;
     }
-    let names = quote::list(table.names(columns));
+    let names = expression::aliases(table, merge, columns);
     statements.extend(array::at_most(table, chosen, columns, joined_rows_max(target)).map(|source| {
         let sql = update(&format!("{} AS k ({names})", source.from), &key_filter(target, columns, &source));
         source.statement(sql)
@@ -177,13 +195,19 @@ pub(super) fn update(
 }
 
 /// Returns the SET assignments for the given columns, except for key and identity columns.
-fn assignments(table: &Table, key: &[usize], merge: &Merge, columns: &[usize], from: &str) -> Vec<String> {
+fn assignments(
+    table: &Table,
+    key: &[usize],
+    merge: &Merge,
+    columns: &[usize],
+    new: impl Fn(usize) -> String,
+) -> Vec<String> {
     let set = |index: &usize| {
         let name = quote::identifier(&table.columns[*index].name);
         if merge.sums.contains(index) {
-            format!("{name} = COALESCE(t.{name}, 0) + {from}.{name}")
+            format!("{name} = COALESCE(t.{name}, 0) + {}", new(*index))
         } else {
-            format!("{name} = {from}.{name}")
+            format!("{name} = {}", new(*index))
         }
     };
     columns

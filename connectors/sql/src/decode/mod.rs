@@ -24,6 +24,7 @@ mod protobuf;
 mod registry;
 mod scan;
 pub(crate) mod schema;
+pub(crate) mod schema_file;
 pub(crate) mod structured;
 pub(crate) mod text;
 mod unsupported;

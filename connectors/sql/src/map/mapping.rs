@@ -75,6 +75,8 @@ pub struct Mapping<T> {
     pub(crate) absent: Option<crate::plan::TableName>,
     /// This is present if the mapping may create or extend its table.
     pub(crate) table_factory: Option<crate::inspect::dry::TableFactory<T>>,
+    /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
+    pub(crate) binding: Option<crate::expression::ExpressionBinding<T>>,
 }
 
 /// What happens to a field that has no column.
@@ -108,6 +110,9 @@ impl<T: Table> Mapping<T> {
     /// # Errors
     /// Fails like [`Mapping::compile`].
     pub fn of(mut section: Section, table: Arc<T>) -> Result<Self, String> {
+        if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
+            return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
+        }
         let naming = section.naming;
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
@@ -180,6 +185,7 @@ impl<T: Table> Mapping<T> {
             absent: None,
             table_factory: None,
             constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),
+            binding: None,
             table,
         };
         mapping.find_sources(&section)?;

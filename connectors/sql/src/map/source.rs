@@ -128,8 +128,12 @@ impl<T: Table> Mapping<T> {
                 // A field with the name of a column is never unknown, even if it is not written. `key_from`
                 // applies to the key columns even with `by_name = false`.
                 _ if by_name || named.is_some() || is_key => {
-                    let slot = self.slot_of(&column.name);
-                    if section.naming != FieldNaming::Exact || column.takes != Takes::Generated {
+                    // A parameter of an expression can read the same field as a column.
+                    let slot =
+                        self.slot_of(named.and_then(|keys| keys.field.as_ref()).unwrap_or(&column.name));
+                    if (section.naming != FieldNaming::Exact || column.takes != Takes::Generated)
+                        && !named_slots.contains(&slot)
+                    {
                         named_slots.push(slot);
                     }
                     ColumnSource::Field(slot)
@@ -157,6 +161,7 @@ impl<T: Table> Mapping<T> {
         // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key
         // column is filled from elsewhere, and a generated column by the database.
         if section.naming != FieldNaming::Exact {
+            named_slots.retain(|named| self.key_fields_in_value.iter().all(|(_, slot)| slot != named));
             named_slots.extend(self.key_fields_in_value.iter().map(|(_, slot)| *slot));
         }
         let is_marked_by_field =

@@ -64,7 +64,8 @@ pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, St
         AvroLayout::Union(branches) => {
             AvroSchema::Union(branches.iter().map(|top| AvroDecoder::new(&nodes, *top)).collect())
         }
-        AvroLayout::Scalar(AvroScalar::Bytes) => {
+        // Only the serializers of registries omit the length.
+        AvroLayout::Scalar(AvroScalar::Bytes) if schema.file().is_none() => {
             AvroSchema::Bytes(UnprefixedBytes(Arc::clone(&nodes[top].schema)))
         }
         _ => AvroSchema::One(AvroDecoder::new(&nodes, top)),

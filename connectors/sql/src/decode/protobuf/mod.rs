@@ -8,6 +8,7 @@ mod bundled;
 mod fields;
 mod known;
 mod message;
+mod named;
 mod options;
 mod source;
 #[cfg(test)]
@@ -22,6 +23,7 @@ use oncesink_engine::schemas::Registered;
 use prost_reflect::MessageDescriptor;
 
 use self::message::MessageType;
+pub(super) use self::named::compile_message;
 use self::source::ProtoSource;
 use self::walk::ProtobufToJson;
 use self::wire::ProtobufReader;

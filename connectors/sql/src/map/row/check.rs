@@ -34,6 +34,7 @@ impl<'b> RowBuilder<'b> {
         for (column, slot) in &mapping.key_fields_in_value {
             self.check_key_field_in_value(step, *column, *slot)?;
         }
+        mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
         for column in &mapping.constrained {
             if matches!(self.cells[*column], None | Some(Value::Null))
                 && let Some(bad) = self.null_or_missing_error(mapping, record, *column)
