@@ -205,7 +205,8 @@ pub(crate) enum CliCommand {
     ///
     /// A relay saves the events that it cannot publish in the table oncesink_dead_events. The subcommands
     /// `list`, `show` and `replay` also work on these events. To select events, give the name of the relay,
-    /// followed by positions or topics.
+    /// followed by topic names or by event positions. The position of an event is its value in the position
+    /// column of the outbox table.
     #[command(subcommand, after_help = examples(&["dead-letters list", "dead-letters replay orders"]))]
     DeadLetters(DeadLettersCommand),
 

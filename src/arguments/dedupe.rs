@@ -6,7 +6,7 @@ use super::{examples, filled};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DedupeCommand {
-    /// Keep the stored event IDs, because the same IDs have only moved to another header or field
+    /// Confirm that the same event IDs are now in another header or field, and keep the stored IDs
     #[command(after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
     KeepIds(DedupeArgs),
 

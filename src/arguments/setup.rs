@@ -52,7 +52,7 @@ pub(crate) struct PreviewArgs {
     #[arg(value_name = "SINK")]
     pub(crate) sink: Option<String>,
 
-    /// The record to show, as TOPIC/PARTITION@OFFSET. The name of the sink can be omitted
+    /// The record to show, as TOPIC/PARTITION@OFFSET. You can omit the SINK argument before it
     #[arg(value_name = "RECORD", conflicts_with = "ddl")]
     pub(crate) record: Option<String>,
 
