@@ -12,7 +12,8 @@ pub(crate) enum DedupeCommand {
 
     /// Delete the stored event IDs of a sink
     ///
-    /// Afterwards, the next duplicate of each earlier event is written.
+    /// The sink then no longer recognizes the events that it has already written. If such an event arrives
+    /// again, the sink writes it once more.
     #[command(after_help = examples(&["dedupe forget-ids payments --reason \"new producer\""]))]
     ForgetIds(DedupeArgs),
 }
