@@ -191,10 +191,10 @@ pub const LIST: &[Metric] = &[
     counter(
         names::OFFSET_GAPS,
         &["group", "topic", "cause"],
-        "Jumps between consecutively read offsets, by cause: missing (the offset belongs to a transaction \
-         marker, or to an aborted or compacted record), below (a record was dropped because its offset was \
-         lower than the next expected offset), unwanted (a record was dropped because the sink is not \
-         currently writing its partition).",
+        "Times that the sink skipped offsets or dropped a record while reading, by cause: missing (the \
+         skipped offsets belong to transaction markers, or to aborted or compacted records), below (a record \
+         was dropped because its offset was lower than the next expected offset), unwanted (a record was \
+         dropped because the sink is not currently writing its partition).",
     ),
     counter(
         names::WRITE_GAPS,
