@@ -12,7 +12,7 @@ use crate::decode::key::RecordKey;
 #[serde(rename_all = "kebab-case")]
 pub(super) enum FlattenedRecords {
     /// `__deleted` and `__op` say what happened to the row.
-    ChangeEvent,
+    Event,
     /// Every field is a column.
     Row,
 }
