@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
@@ -86,8 +87,10 @@ async fn the_table_can_be_altered_and_written_during_the_replay() {
     for (code, text) in [postgres, mysql] {
         assert!(code == 0 && text.contains("equal (5 records replayed)"), "{code}: {text}");
     }
-    // MySQL cannot read an altered table in an older snapshot.
-    assert!(rebuilt.0 == 3 && rebuilt.1.contains("Table definition has changed"), "{rebuilt:?}");
+    // MySQL cannot read an altered table in an older snapshot, but MariaDB can.
+    let is_mariadb = Servers::shared().await.mysql().await.is_mariadb().await;
+    let (code, text) = if is_mariadb { (0, "equal (5 records") } else { (3, "Table definition has changed") };
+    assert!(rebuilt.0 == code && rebuilt.1.contains(text), "{rebuilt:?}");
 }
 
 async fn with_locked_rows<P: Place>() {
