@@ -45,7 +45,7 @@ fn every_partition_state_is_listed() {
     for (file, before) in [
         ("connectors/sql/src/offsets/partition_state.rs", "state = '"),
         ("connectors/sql/src/offsets/operator.rs", "state = '"),
-        ("framework/engine/src/runtime/supervisor/live.rs", "ESTRANGED: &str = \""),
+        ("framework/engine/src/runtime/supervisor/live.rs", "ASSIGNED_ELSEWHERE: &str = \""),
     ] {
         let text = source(file);
         let found = text.split(before).skip(1).filter_map(|rest| rest.split(['\'', '"']).next());
