@@ -179,7 +179,12 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 .iter_mut()
                 .find(|field| field.path == part.path)
                 .ok_or("their key has a field that their rows do not")?;
-            field.values.extend(part.values);
+            // A key without a schema must not widen a plain type that the schema of the row declares.
+            let declared = field.values.first().and_then(|node| node.schema).filter(|of| of.name.is_none());
+            field.values.extend(part.values.into_iter().map(|mut node| {
+                node.schema = node.schema.or(declared);
+                node
+            }));
             self.primary.push(self.column_name_for(&part.path[0]));
         }
         self.add_option("format = \"debezium\"", "upserts and deletes, by the table's primary key");
