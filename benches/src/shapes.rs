@@ -1,7 +1,7 @@
 //! Measures how the shape of the records and the options of a mapping affect the CPU time per record.
 //!
-//! Each benchmark writes the same orders to Postgres in two ways. Its figure is the CPU time of the whole process
-//! in the first way, divided by that in the second.
+//! Each benchmark writes the same orders to Postgres in two ways. Its figure is the CPU time of the whole
+//! process in the first way, divided by that in the second.
 
 use oncesink_test_support::database::Database;
 use oncesink_test_support::kafka::Kafka;

@@ -2,9 +2,9 @@
 //!
 //! The options of the configuration file ([`Config`]) and the columns that a connector has read from its
 //! catalog ([`Table`]) are compiled into one [`Mapping`] for each table mapping. [`Mappings::encode`] turns a
-//! batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode needs that.
-//! The connector writes them with its own statements. No value is altered on the way: a value that its column
-//! cannot hold exactly makes the record bad.
+//! batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode needs
+//! that. The connector writes them with its own statements. No value is altered on the way: a value that its
+//! column cannot hold exactly makes the record bad.
 
 pub use oncesink_engine::path::Path;
 pub use oncesink_engine::{Account, FieldPathMatch, MappingSummary, Origin, Preview};

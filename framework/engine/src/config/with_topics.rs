@@ -28,7 +28,8 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithTopics<T> {
     }
 }
 
-/// Takes the topics and the value from [`SinkConfigDeserializer`], and only the value from any other deserializer.
+/// Takes the topics and the value from [`SinkConfigDeserializer`], and only the value from any other
+/// deserializer.
 struct WithTopicsVisitor<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for WithTopicsVisitor<T> {

@@ -1,5 +1,5 @@
-//! Decodes any bytes with any schema of a registry, for each database. Typed values and JSON must give the same
-//! rows and the same bad records.
+//! Decodes any bytes with any schema of a registry, for each database. Typed values and JSON must give the
+//! same rows and the same bad records.
 //!
 //! An input's first line is a schema, whose fields are named after the types of columns. The rest is a value.
 

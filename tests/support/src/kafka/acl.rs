@@ -39,7 +39,8 @@ impl Drop for Event {
 }
 
 impl Kafka {
-    /// Does what `kafka-acls.sh` does with these arguments: it knows those of a right to describe, read or write a group, a topic or a transactional.id, and no others.
+    /// Adds an ACL as `kafka-acls.sh` does with these arguments. Only the operations Describe, Read and Write
+    /// are supported, on a group, a topic or a transactional.id.
     ///
     /// # Panics
     /// For any other argument, and when the broker refuses.

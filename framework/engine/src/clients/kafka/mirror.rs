@@ -173,6 +173,6 @@ mod tests {
         assert!(!committer.is_behind() && committer.due(&ours, now + INTERVAL * 2).is_none());
         mirror.set(&place, Some(3));
         assert!(committer.due(&ours, now + INTERVAL).is_none(), "it rests");
-        assert!(committer.due(&ours, now + INTERVAL * 2).is_some(), "a reset is told too");
+        assert!(committer.due(&ours, now + INTERVAL * 2).is_some(), "a reset is mirrored");
     }
 }

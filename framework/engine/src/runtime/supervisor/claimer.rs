@@ -310,7 +310,8 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// Like [`with_timeout`](Self::with_timeout), for a query that may wait until the earlier ones have finished.
+    /// Like [`with_timeout`](Self::with_timeout), for a query that may wait until the earlier ones have
+    /// finished.
     async fn read<T>(
         &self,
         doing: &str,

@@ -1,8 +1,8 @@
 //! Supervises a running sink: the consumer group's assignment, the claims and the writers.
 //!
 //! [`state`] makes all decisions about partitions, and [`run`] carries them out. [`claimer`], [`watch`],
-//! [`foreign_members`] and [`new_topics`] run in the background and decide nothing. All stalls are kept in one
-//! table in [`stalls`], from which logs, metrics and health checks get their reasons.
+//! [`foreign_members`] and [`new_topics`] run in the background and decide nothing. All stalls are kept in
+//! one table in [`stalls`], from which logs, metrics and health checks get their reasons.
 
 mod catch_up;
 mod claimer;

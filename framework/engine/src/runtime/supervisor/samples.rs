@@ -155,7 +155,8 @@ async fn records(
     monitor.first_records(&settings.group, logs, SAMPLED).await.map_err(starts::from_kafka)
 }
 
-/// Fetches the schemas that the sink looks up for these records, and deducts the time taken from `schema_budget`.
+/// Fetches the schemas that the sink looks up for these records, and deducts the time taken from
+/// `schema_budget`.
 async fn fetch<S: Store, K: Sink<S>>(
     sink: &K,
     settings: &SinkConfig,

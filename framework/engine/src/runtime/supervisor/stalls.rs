@@ -189,7 +189,8 @@ impl StallTable {
         is_new
     }
 
-    /// Raises a stall that is usually transient. It is not logged until [`take_due_warnings`](Self::take_due_warnings) returns it.
+    /// Raises a stall that is usually transient. It is not logged until
+    /// [`take_due_warnings`](Self::take_due_warnings) returns it.
     pub(crate) fn raise_delayed_stall(
         &mut self,
         scope: StallScope,

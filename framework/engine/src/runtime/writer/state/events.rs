@@ -141,8 +141,8 @@ pub(crate) enum WriterEffect {
     Discard { place: TopicPartition },
     /// Run a transaction for these parts. `suspected` means that some of their records were rejected before.
     Run { parts: Vec<Part>, steps: Vec<Step>, suspected: bool },
-    /// Find out which records of these parts fail alone, then [`WriterEvent::Examined`]. Nothing is committed.
-    /// The records of the `queued` parts can be used for comparison.
+    /// Find out which records of these parts fail alone, then [`WriterEvent::Examined`]. Nothing is
+    /// committed. The records of the `queued` parts can be used for comparison.
     Examine { parts: Vec<Part>, steps: Vec<Step>, queued: Vec<Part> },
     /// Open the sink again on a new connection before the next transaction.
     Reopen,
