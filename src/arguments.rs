@@ -84,7 +84,7 @@ pub(crate) enum CliCommand {
     /// Check the connections, permissions, tables and mappings
     ///
     /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
-    /// FIX. The exit code is 3 if any result is FIX.
+    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3.
     #[command(after_help = examples(&["check"]))]
     Check,
 
@@ -149,7 +149,7 @@ pub(crate) enum CliCommand {
     /// Pause partitions, topics, or a whole sink or relay
     ///
     /// Waits for the transactions in progress. After the command has succeeded, no process can commit another
-    /// row until you run resume, even after a restart.
+    /// row for the paused partitions. The pause lasts until you run `resume`, even if the processes restart.
     #[command(after_help = examples(&[
         "pause orders --reason \"migrating the table\"",
         "pause --reason \"database upgrade\"",
@@ -159,7 +159,7 @@ pub(crate) enum CliCommand {
     /// Serve the lag of every consumer group as metrics and as a status page
     ///
     /// Compares the offsets in the database with the brokers, so it works whether or not a sink is running.
-    /// It can also monitor a consumer other than oncesink, if that consumer stores its offsets in a table
+    /// It can also monitor a consumer other than oncesink. That consumer must store its offsets in a table
     /// with the columns `topic`, partition_id and last_offset. It writes nothing and joins no consumer group.
     #[command(after_help = examples(&[
         "monitor",
@@ -201,7 +201,8 @@ pub(crate) enum CliCommand {
 
     /// List, inspect, replay or discard dead letters
     ///
-    /// A dead letter is a bad record that was saved in the table oncesink_dead_letters.
+    /// A dead letter is a record that could not be written, and was saved in the table oncesink_dead_letters
+    /// instead.
     ///
     /// A relay saves the events that it cannot publish in the table oncesink_dead_events. The subcommands
     /// `list`, `show` and `replay` also work on these events. To select events, give the name of the relay,
@@ -212,9 +213,9 @@ pub(crate) enum CliCommand {
 
     /// Confirm a change of the dedupe option, and keep or delete the stored event IDs
     ///
-    /// The `dedupe` option names the header or field that contains the event ID. A sink does not start if its
-    /// stored event IDs were read from a different header or field. Stop all processes of the sink before you
-    /// run this command.
+    /// The `dedupe` option names the header or field that contains the event ID. If you change the option
+    /// while event IDs are stored, the sink refuses to start until you run this command. Stop all processes
+    /// of the sink before you run this command.
     #[command(subcommand, after_help = examples(&["dedupe keep-ids payments --reason \"moved to a header\""]))]
     Dedupe(DedupeCommand),
 

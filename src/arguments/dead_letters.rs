@@ -49,14 +49,15 @@ pub(crate) enum DeadLettersCommand {
         #[arg(conflicts_with = "code")]
         reason: Option<String>,
 
-        /// Replay a dead letter even if a newer record with the same key was or may have been written. The
-        /// dead letter then overwrites the newer data. For a relay, replay an event even if an earlier event
-        /// of the same aggregate remains in oncesink_dead_events
+        /// Skip the check for newer records with the same key. The dead letter then overwrites any newer
+        /// data. For a relay, skip the check for earlier dead events of the same aggregate, such as the same
+        /// order
         #[arg(long)]
         force: bool,
 
-        /// Replay a dead letter even if, after a reset, the sink has read the original record again or is
-        /// going to read it again. This can write duplicate rows
+        /// After a reset, the sink reads some records a second time. Their dead letters are normally not
+        /// replayed, whether or not the sink has reached them yet. This flag replays them anyway, which can
+        /// write duplicate rows
         #[arg(long)]
         write_again: bool,
     },
@@ -75,8 +76,7 @@ pub(crate) struct DiscardArgs {
 
     /// An explanation, which is recorded in the table oncesink_events
     ///
-    /// This option has a different meaning when it is combined with --why. In that case, --why gives the
-    /// explanation, and --reason selects dead letters by reason code, as --code does.
+    /// If you give the explanation with `--why` instead, `--reason` is a synonym for `--code`.
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
     pub(crate) reason: Option<String>,
 

@@ -27,8 +27,8 @@ pub(crate) struct MigrateArgs {
     #[arg(long)]
     pub(crate) print: bool,
 
-    /// Convert an existing kafka_offsets table that has only topic, partition and offset columns. The value
-    /// says what its offsets mean
+    /// Take over the `kafka_offsets` table of another consumer. The table must have only topic, partition and
+    /// offset columns. The value says how that consumer counted its offsets
     #[arg(long, value_enum, requires = "group")]
     pub(crate) adopt: Option<LastOffsetMeaning>,
 

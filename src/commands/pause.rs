@@ -29,7 +29,7 @@ pub(crate) struct PauseArgs {
     #[arg(value_name = "PLACE")]
     places: Vec<String>,
 
-    /// An explanation, which status shows and which is recorded in the table oncesink_events
+    /// An explanation. It appears in the output of `status`, and is recorded in the table oncesink_events
     #[arg(long, value_name = "TEXT", value_parser = filled)]
     reason: String,
 }

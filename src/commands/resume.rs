@@ -27,7 +27,8 @@ pub(crate) struct ResumeArgs {
     places: Vec<String>,
 
     /// Save bad records as dead letters, regardless of on_bad_record and bad_records_max. This applies only
-    /// to the records that the partitions already contain. Good records are written as usual
+    /// up to the current end of each partition, and not to records that arrive later. Good records are
+    /// written as usual
     #[arg(long)]
     dead_letter: bool,
 

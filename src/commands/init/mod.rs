@@ -54,8 +54,8 @@ pub(crate) struct InitArgs {
     offsets: bool,
 
     /// Also create the target tables and the offsets table. Without this flag, init does not connect to the
-    /// database. You can add this flag when you repeat an earlier `init` command. The command then runs the
-    /// existing SQL file, including any changes that you have made to that file
+    /// database. To review the SQL first, run `init` without this flag, and then repeat the command with it.
+    /// The second command runs the existing SQL file, including your changes
     #[arg(long)]
     create: bool,
 }

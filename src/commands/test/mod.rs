@@ -33,8 +33,9 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "FILE")]
     records: PathBuf,
 
-    /// Read each line as a JSON object that describes a whole record. The member `value` is required. The
-    /// members `key`, `headers`, `topic`, `partition`, `offset` and `timestamp` are optional
+    /// Read each line as a JSON object that describes a whole record. The object can have the members
+    /// `value`, `key`, `headers`, `topic`, `partition`, `offset` and `timestamp`. For binary data, use
+    /// `value_hex` and `key_hex`
     #[arg(long)]
     whole: bool,
 

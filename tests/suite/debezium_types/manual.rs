@@ -31,11 +31,11 @@ Postgres, MySQL and SQLite, from events with and without a schema. The tables ha
 |---|---|
 | Source type, Example | A column type in the source database, and an example of a value. Some types have additional rows for special values. If both cells are empty, the row continues the example above it. |
 | Target types | A suitable column type in Postgres, MySQL and SQLite, in this order. |
-| Mode | The value of the Debezium connector property that determines how this type is sent. The next table lists these properties. "The other modes" means every mode that is not listed in another row of the same example. A condition in parentheses restricts the row, for example to older releases of Debezium or to events from a snapshot. |
+| Mode | The value of the Debezium connector property that determines how this type is sent. The next table lists these properties. An example can have one row for each mode. "The other modes" stands for all modes that have no row of their own. A condition in parentheses restricts the row, for example to older releases of Debezium or to events from a snapshot. |
 | Schema | The type of the field in the event's schema. The type is the same in JSON and Avro events. |
 | Sent as | The example value as it appears in a JSON event. |
 | Options | The options that you must set in the table mapping. Set `as` in the column's entry in `columns`, as in the example above. |
-| Notes | Exceptions and losses of information. In a note, "the source" is the Debezium source connector. A sentence that begins with "On", such as "On MySQL", refers to the target database and applies to all rows of the example. |
+| Notes | Exceptions and losses of information. In a note, "the source" is the Debezium source connector. "On MySQL" and similar phrases refer to the target database. A note of that kind applies to every mode of the example. |
 
 | Connector property | Affects | Default |
 |---|---|---|
