@@ -39,9 +39,11 @@ fn of_the_repository() -> Option<String> {
 
 /// What the program is made of.
 fn sources() -> Vec<String> {
-    let fixed = ["Cargo.toml", "Cargo.lock", "src", "migrations", "framework/src", "framework/engine/src"];
+    let fixed = ["Cargo.toml", "Cargo.lock", "src", "framework/src", "framework/engine/src"];
     let connectors = std::fs::read_dir("connectors").into_iter().flatten().flatten();
-    let connectors = connectors.map(|entry| entry.path().join("src")).filter(|path| path.exists());
+    let connectors = connectors
+        .flat_map(|entry| ["src", "migrations"].map(|name| entry.path().join(name)))
+        .filter(|path| path.exists());
     connectors.map(|path| path.display().to_string()).chain(fixed.map(String::from)).collect()
 }
 

@@ -13,6 +13,10 @@ use openssl_probe::{ENV_CERT_DIR, ENV_CERT_FILE};
 /// Returns whether OpenSSL's certificate directory has every certificate of the CA bundles that would be
 /// read.
 pub(crate) fn is_redundant() -> bool {
+    // On macOS, the database driver uses Apple's TLS library and reads no bundle.
+    if cfg!(target_os = "macos") {
+        return false;
+    }
     let Some(home) = openssl::version::dir().split('"').nth(1).map(Path::new) else { return false };
     let named = |name| std::env::var_os(name).map(PathBuf::from);
     let folder = named(ENV_CERT_DIR).unwrap_or_else(|| home.join("certs"));

@@ -5,6 +5,7 @@
 //! and systemd would kill a service that is slow to start.
 
 use std::io;
+#[cfg(target_os = "linux")]
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::Arc;
@@ -50,7 +51,10 @@ fn message(live: &dyn Live, is_stopping: bool) -> String {
 
 fn send(name: &str, message: &str) -> io::Result<usize> {
     let address = match name.strip_prefix('@') {
+        #[cfg(target_os = "linux")]
         Some(name) => SocketAddr::from_abstract_name(name)?,
+        #[cfg(not(target_os = "linux"))]
+        Some(_) => return Err(io::Error::other("only Linux has abstract sockets")),
         None => SocketAddr::from_pathname(name)?,
     };
     let socket = UnixDatagram::unbound()?;

@@ -103,7 +103,7 @@ pub use oncesink_engine::{
     Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(hidden)]
-pub use oncesink_engine::{FailureCause, id_paths, refuse_swapped, rehearse};
+pub use oncesink_engine::{FailureCause, host_name, id_paths, refuse_swapped, rehearse};
 #[doc(hidden)]
 pub use oncesink_engine::{Promise, TopicIds};
 #[doc(inline)]

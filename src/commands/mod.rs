@@ -160,8 +160,7 @@ fn operator_name() -> String {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
     // Containers and services often run without these variables.
     let user = user.or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::geteuid()).ok()??.name));
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let host = host.as_deref().map_or("unknown", str::trim);
+    let host = oncesink::host_name().unwrap_or_else(|| "unknown".to_owned());
     format!("{}@{host}", user.as_deref().unwrap_or("unknown"))
 }
 

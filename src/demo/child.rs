@@ -2,7 +2,8 @@
 //!
 //! The demo starts its own executable as `demo child`. That process asks the kernel for SIGKILL when its
 //! parent dies, and then executes the given command. The request survives `exec`. The kernel treats the
-//! *thread* that forked as the parent, so the thread that starts a child must also wait for it.
+//! *thread* that forked as the parent, so the thread that starts a child must also wait for it. Only Linux has
+//! this signal. Other systems use `watchdog.rs`.
 
 use std::convert::Infallible;
 use std::fs::File;
@@ -76,6 +77,8 @@ pub(super) enum ChildExit {
 pub(super) struct ChildProcess {
     pid: Pid,
     ended: Option<ChildExit>,
+    #[cfg(not(target_os = "linux"))]
+    watchdog: Option<super::watchdog::Watchdog>,
 }
 
 impl ChildProcess {
@@ -90,7 +93,19 @@ impl ChildProcess {
             .map_err(|error| CliError::preflight(format!("cannot start a child process: {error}")))?;
         let pid = i32::try_from(child.id())
             .map_err(|_| CliError::preflight("the child's process id is out of range"))?;
-        Ok(Self { pid: Pid::from_raw(pid), ended: None })
+        let pid = Pid::from_raw(pid);
+        #[cfg(target_os = "linux")]
+        let process = Self { pid, ended: None };
+        #[cfg(not(target_os = "linux"))]
+        let process = {
+            // The value exists first, so that the child is killed if its watchdog cannot start.
+            let mut process = Self { pid, ended: None, watchdog: None };
+            let watchdog = super::watchdog::Watchdog::start(child.id())
+                .map_err(|error| CliError::preflight(format!("cannot start /bin/sh: {error}")))?;
+            process.watchdog = Some(watchdog);
+            process
+        };
+        Ok(process)
     }
 
     /// Returns how the process ended, or `None` if it is still running.
@@ -139,6 +154,9 @@ impl ChildProcess {
             // The child has been reaped elsewhere. It has ended, but its exit status is unknown.
             Err(_) => Some(ChildExit::Code(-1)),
         };
+        // The id of a reaped child may be given to another process.
+        #[cfg(not(target_os = "linux"))]
+        self.watchdog.take_if(|_| self.ended.is_some());
     }
 }
 

@@ -18,6 +18,8 @@ mod progress;
 mod query;
 mod schedule;
 mod tables;
+#[cfg(any(test, not(target_os = "linux")))]
+mod watchdog;
 mod workload;
 
 use std::path::Path;

@@ -56,8 +56,8 @@ pub(super) struct SnapshotBuilder {
 
 impl SnapshotBuilder {
     pub(super) fn new(served_by: &'static str, interval: Duration, stale_after: Duration) -> Self {
-        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_else(|_| "host".to_owned());
-        let process = format!("{}/{}", host.trim(), std::process::id());
+        let host = oncesink::host_name().unwrap_or_else(|| "host".to_owned());
+        let process = format!("{host}/{}", std::process::id());
         Self {
             served_by,
             process,

@@ -53,6 +53,8 @@ pub use services::{id_paths, verify};
 pub use services::{letters, relay};
 pub use util::command_hints;
 #[doc(hidden)]
+pub use util::host::host_name;
+#[doc(hidden)]
 pub use util::{command_hints as remedy, names, path};
 /// The UUID type that the interface of stores uses.
 pub use uuid::Uuid;

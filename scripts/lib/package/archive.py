@@ -8,11 +8,14 @@ from pathlib import Path
 from program import DATE
 
 # Under their paths in the tree, so that the links between them hold.
-MANUAL = ["*.md", "connectors/*/README.md", "deploy/**/*", "docs/**/*", "examples/**/*", "migrations/**/*"]
+MANUAL = ["*.md", "connectors/*/README.md", "deploy/**/*", "docs/**/*", "examples/**/*"]
 
 
 def write(folder, program, papers):
     manual = {str(path): path.read_bytes() for pattern in MANUAL for path in Path().glob(pattern) if path.is_file()}
+    # Not through the links in migrations/, which a checkout on Windows does not have.
+    for path in Path().glob("connectors/*/migrations/*"):
+        manual[f"migrations/{path.parts[1]}/{path.name}"] = path.read_bytes()
     files = program.files()
     files["lib/systemd/system/oncesink.service"] = Path("deploy/systemd/oncesink.service").read_bytes()
     files.update({f"share/doc/oncesink/{name}": content for name, content in {**manual, **papers}.items()})

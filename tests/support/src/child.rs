@@ -4,13 +4,12 @@
 //! test has its own thread. So one thread that lives as long as the process forks all children.
 
 use std::io;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus};
 use std::sync::{Mutex, OnceLock, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use nix::sys::prctl;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -32,6 +31,20 @@ fn on_forking_thread<T: Send + 'static>(job: impl FnOnce() -> T + Send + 'static
     answered.recv().expect("the forking thread answers")
 }
 
+#[cfg(target_os = "linux")]
+fn set_parent_death_signal(command: &mut Command, signal: Signal) {
+    use std::os::unix::process::CommandExt;
+
+    // SAFETY: between fork and exec only prctl runs, which is async-signal-safe and allocates nothing.
+    unsafe {
+        command.pre_exec(move || nix::sys::prctl::set_pdeathsig(signal).map_err(io::Error::from));
+    }
+}
+
+/// Other systems have no such signal. There, a child outlives a test process that is killed.
+#[cfg(not(target_os = "linux"))]
+fn set_parent_death_signal(_command: &mut Command, _signal: Signal) {}
+
 /// A running or ended child. Dropping it kills it.
 #[derive(Debug)]
 pub(crate) struct Guarded {
@@ -42,10 +55,7 @@ pub(crate) struct Guarded {
 impl Guarded {
     /// Starts `command`; the child gets `at_parents_death` when this process ends, however it ends.
     pub(crate) fn spawn(mut command: Command, at_parents_death: Signal) -> io::Result<Self> {
-        // SAFETY: between fork and exec only prctl runs, which is async-signal-safe and allocates nothing.
-        unsafe {
-            command.pre_exec(move || prctl::set_pdeathsig(at_parents_death).map_err(io::Error::from));
-        }
+        set_parent_death_signal(&mut command, at_parents_death);
         let child = on_forking_thread(move || command.spawn())?;
         let pid = Pid::from_raw(i32::try_from(child.id()).expect("a pid fits"));
         Ok(Self { child: Mutex::new(child), pid })

@@ -7,6 +7,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
+use nix::errno::Errno;
+use nix::sys::signal::kill;
+use nix::unistd::Pid;
+
 const PREFIX: &str = "oncesink-tests-";
 
 /// A folder that is removed with the value.
@@ -56,9 +60,9 @@ fn sweep(parent: &Path) {
     let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {
         let name = entry.file_name();
-        let owner = name.to_str().and_then(|name| name.strip_prefix(PREFIX)?.split('-').next());
+        let owner = name.to_str().and_then(|name| name.strip_prefix(PREFIX)?.split('-').next()?.parse().ok());
         if let Some(owner) = owner
-            && !Path::new("/proc").join(owner).exists()
+            && kill(Pid::from_raw(owner), None) == Err(Errno::ESRCH)
         {
             let _ = fs::remove_dir_all(entry.path());
         }

@@ -92,5 +92,7 @@ mod tests {
         let waits: i64 = control.sql().fetch_one("PRAGMA synchronous").await.unwrap().get(0);
         // The value 2 means FULL.
         assert_eq!(waits, 2);
+        let flushes_the_drive: bool = control.sql().fetch_one("PRAGMA fullfsync").await.unwrap().get(0);
+        assert!(flushes_the_drive);
     }
 }

@@ -86,8 +86,7 @@ pub(super) fn recorded_error(database: &Path) -> Option<String> {
 
 /// Returns the description of this process for the lock file.
 fn process_description() -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let host = host.as_deref().map_or("unknown", str::trim);
+    let host = oncesink_engine::host_name().unwrap_or_else(|| "unknown".to_owned());
     format!("process {} on {host}", std::process::id())
 }
 

@@ -11,8 +11,12 @@ const WRITE_LOCK: u64 = 120;
 /// How many times the kernel's list of locks is read before giving up.
 const READ_ATTEMPTS: u32 = 4;
 
-/// Describes the process that currently holds the write lock, according to `/proc/locks`.
+/// Describes the process that currently holds the write lock, according to `/proc/locks`. Only Linux has
+/// such a list.
 pub(super) fn write_lock_holder(database: &Path) -> Option<String> {
+    if !cfg!(target_os = "linux") {
+        return None;
+    }
     let path = std::fs::canonicalize(database).ok()?;
     let mut index = path.into_os_string();
     index.push("-shm");

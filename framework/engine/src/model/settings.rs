@@ -122,8 +122,7 @@ impl SinkSettings {
 
 /// Returns the name of this process as `host/pid`.
 pub(crate) fn owner() -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let host = if host.trim().is_empty() { "host" } else { host.trim() };
+    let host = crate::util::host::host_name().unwrap_or_else(|| "host".to_owned());
     format!("{host}/{}", std::process::id())
 }
 

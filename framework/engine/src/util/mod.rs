@@ -3,6 +3,7 @@
 pub(crate) mod back_off;
 pub mod command_hints;
 pub(crate) mod environment;
+pub(crate) mod host;
 #[doc(hidden)]
 pub mod names;
 pub(crate) mod partition_log;

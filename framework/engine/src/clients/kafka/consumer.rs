@@ -17,7 +17,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::context::{CallbackContext, CallbackEvent};
 use super::events::{Command, Event, FatalKind};
-use super::ffi::{self, ConsumerQueue, DrainQueue, EventFd, SharedClient, SharedQueue};
+use super::ffi::{self, ConsumerQueue, DrainQueue, SharedClient, SharedQueue, WakePipe};
 use super::login::{self, TokenStatus};
 use super::membership::{MembershipAction, MembershipInput, RebalanceState};
 use super::mirror::{self, MirrorCommitter, MirroredOffsets};
@@ -51,7 +51,7 @@ impl ClientError {
 #[derive(Debug)]
 pub struct ConsumerHandle {
     commands: mpsc::Sender<Command>,
-    wake: Arc<EventFd>,
+    wake: Arc<WakePipe>,
     clock: Arc<LoopClock>,
     thread: Option<JoinHandle<()>>,
     tokens: TokenStatus,
@@ -151,7 +151,7 @@ pub(crate) fn start_mirrored(
         .map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
     let client: SharedClient = Arc::new(std::mem::ManuallyDrop::new(client));
-    let wake = Arc::new(EventFd::new().map_err(|error| ClientError::new(&error))?);
+    let wake = Arc::new(WakePipe::new().map_err(|error| ClientError::new(&error))?);
     let queue = ConsumerQueue::of(&client, Arc::clone(&wake))
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
     let queues: Result<Vec<_>, _> = (0..writers).map(|_| SharedQueue::new(&client).map(Arc::new)).collect();
@@ -205,7 +205,7 @@ pub(super) struct ConsumerThread {
     pub(super) client: SharedClient,
     pub(super) queue: ConsumerQueue,
     pub(super) queues: Vec<Arc<SharedQueue>>,
-    pub(super) wake: Arc<EventFd>,
+    pub(super) wake: Arc<WakePipe>,
     clock: Arc<LoopClock>,
     membership: RebalanceState,
     seat: Option<Seat>,

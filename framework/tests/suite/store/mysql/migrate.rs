@@ -157,7 +157,7 @@ async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
         let bench = Bench::empty("migrate_half").await;
         bench.schema.execute(RECIPE).await;
         let store = bench.store();
-        let bookkeeping = include_str!("../../../../../migrations/mysql/bookkeeping.sql");
+        let bookkeeping = include_str!("../../../../../connectors/mysql/migrations/bookkeeping.sql");
         bench.schema.execute(&bookkeeping.replace("@migrations@", "oncesink_migrations")).await;
         bench
             .schema

@@ -9,8 +9,8 @@
 
 #![allow(unsafe_code)]
 
-mod eventfd;
-pub(super) use eventfd::EventFd;
+mod wake_pipe;
+pub(super) use wake_pipe::WakePipe;
 mod queue;
 pub(super) use queue::{ConsumerQueue, SharedClient, SharedQueue};
 pub use queue::{DrainQueue, WriterWake};

@@ -18,8 +18,8 @@ use rdkafka::error::{IsError, KafkaError, KafkaResult};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::eventfd::{EventFd, ONE};
 use super::record::{Item, NativeEvent};
+use super::wake_pipe::{WAKE_UP, WakePipe};
 use crate::clients::kafka::context::CallbackContext;
 use crate::clients::kafka::login::AuthenticatedClient;
 use crate::model::record::TopicPartition;
@@ -32,7 +32,7 @@ pub(in crate::clients::kafka) type SharedClient =
 /// A queue handle that is destroyed with this value, before its client.
 struct QueueHandle {
     queue: NonNull<native::rd_kafka_queue_t>,
-    wake: Arc<EventFd>,
+    wake: Arc<WakePipe>,
     client: SharedClient,
 }
 
@@ -45,14 +45,16 @@ impl QueueHandle {
     /// Takes ownership of a librdkafka queue, and makes it write to `wake` when it becomes non-empty.
     fn adopt(
         queue: *mut native::rd_kafka_queue_t,
-        wake: Arc<EventFd>,
+        wake: Arc<WakePipe>,
         client: &SharedClient,
     ) -> Option<Self> {
         let queue = NonNull::new(queue)?;
-        let fd = wake.as_fd().as_raw_fd();
+        let fd = wake.writing_end().as_raw_fd();
         // SAFETY: the queue is valid and the payload is copied. This value keeps the descriptor open, and
         // disables the events before it is dropped.
-        unsafe { native::rd_kafka_queue_io_event_enable(queue.as_ptr(), fd, ONE.as_ptr().cast(), ONE.len()) };
+        unsafe {
+            native::rd_kafka_queue_io_event_enable(queue.as_ptr(), fd, WAKE_UP.as_ptr().cast(), WAKE_UP.len())
+        };
         Some(Self { queue, wake, client: Arc::clone(client) })
     }
 }
@@ -81,7 +83,7 @@ pub(in crate::clients::kafka) struct SharedQueue(QueueHandle);
 impl SharedQueue {
     /// Creates a queue for this client.
     pub(in crate::clients::kafka) fn new(client: &SharedClient) -> std::io::Result<Self> {
-        let wake = Arc::new(EventFd::new()?);
+        let wake = Arc::new(WakePipe::new()?);
         // SAFETY: the client is valid, and we own the returned queue.
         let queue = unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) };
         let handle = QueueHandle::adopt(queue, wake, client);
@@ -114,7 +116,7 @@ pub(in crate::clients::kafka) struct ConsumerQueue(QueueHandle);
 
 impl ConsumerQueue {
     /// Returns the client's consumer queue, which writes to `wake` when an event arrives.
-    pub(in crate::clients::kafka) fn of(client: &SharedClient, wake: Arc<EventFd>) -> Option<Self> {
+    pub(in crate::clients::kafka) fn of(client: &SharedClient, wake: Arc<WakePipe>) -> Option<Self> {
         // SAFETY: the client is valid. We own the returned handle, which refers to the client's queue.
         let queue = unsafe { native::rd_kafka_queue_get_consumer(client.client().native_ptr()) };
         QueueHandle::adopt(queue, wake, client).map(Self)
@@ -150,7 +152,7 @@ pub struct DrainQueue {
 }
 
 #[derive(Debug)]
-struct NotifyOnDrop(Arc<EventFd>);
+struct NotifyOnDrop(Arc<WakePipe>);
 
 impl Drop for NotifyOnDrop {
     fn drop(&mut self) {
@@ -160,7 +162,7 @@ impl Drop for NotifyOnDrop {
 
 impl DrainQueue {
     /// Creates the reading end of a queue. It writes to `gone` when it is dropped.
-    pub(in crate::clients::kafka) fn new(queue: Arc<SharedQueue>, gone: Arc<EventFd>) -> Self {
+    pub(in crate::clients::kafka) fn new(queue: Arc<SharedQueue>, gone: Arc<WakePipe>) -> Self {
         Self { current: None, queue, _gone: NotifyOnDrop(gone) }
     }
 
@@ -180,7 +182,7 @@ impl DrainQueue {
     pub fn readiness(&self) -> std::io::Result<AsyncFd<OwnedFd>> {
         let fd = self.wake_fd().try_clone_to_owned()?;
         // SAFETY: the descriptor is a duplicate that the `AsyncFd` owns: it stays open, and refers to the
-        // same eventfd, until that is dropped.
+        // same pipe, until that is dropped.
         Ok(unsafe { AsyncFd::register_with_interest(fd, Interest::READABLE) }?)
     }
 
@@ -220,7 +222,7 @@ impl DrainQueue {
 /// valid while it is registered with a reactor.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
-pub struct WriterWake(Arc<EventFd>);
+pub struct WriterWake(Arc<WakePipe>);
 
 impl WriterWake {
     /// Makes the queue's descriptor readable.
