@@ -20,7 +20,7 @@ def write(folder, program, papers):
     files["lib/systemd/system/oncesink.service"] = Path("deploy/systemd/oncesink.service").read_bytes()
     files.update({f"share/doc/oncesink/{name}": content for name, content in {**manual, **papers}.items()})
 
-    top = f"oncesink-{program.version}-{program.machine}-linux"
+    top = f"oncesink-{program.version}-{program.machine}-{program.system}"
     path = folder / f"{top}.tar.gz"
     # No entries for folders: unpacked over /usr/local they would change the owners and modes of those that are there.
     with gzip.GzipFile(path, "wb", mtime=DATE) as packed, tarfile.open(fileobj=packed, mode="w") as tar:

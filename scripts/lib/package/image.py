@@ -41,11 +41,21 @@ def write(root, program, papers):
 
 
 def libraries(program):
+    if program.sysroot:
+        return cross_libraries(program)
     linked = re.findall(r"\s/(\S+)", printed("ldd", program.path))
     libc = next(Path(path) for path in linked if "/libc.so" in path)
     # A glibc before 2.34 loads these when it resolves a name.
     loaded = [str(libc.with_name(f"lib{name}.so.2")) for name in ("nss_dns", "nss_files", "resolv")]
     return of_the_system(linked + loaded, "libraries", "glibc")
+
+
+def cross_libraries(program):
+    """ldd cannot read a program for another processor. Its libraries are those that came with the cross compiler."""
+    loader = re.search(r"interpreter: /(\S+)\]", printed("readelf", "--program-headers", program.path))[1]
+    names = [*program.libraries, *(f"lib{name}.so.2" for name in ("nss_dns", "nss_files", "resolv"))]
+    places = [loader, *(f"lib/{name}" for name in names)]
+    return {place: (program.sysroot / place).read_bytes() for place in places}
 
 
 def of_the_system(patterns, what, package):

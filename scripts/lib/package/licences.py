@@ -18,9 +18,9 @@ The notices of Rust's standard library are in LICENSE-RUST.html.
 """
 
 
-def of_what_is_linked():
+def of_what_is_linked(triple):
     listed, texts = [], {}
-    for crate in crates():
+    for crate in crates(triple):
         name = f"{crate['name']} {crate['version']}"
         if not is_permissive(crate["license"] or ""):
             sys.exit(f"{name} has the licence {crate['license']}: do without it, or allow that in {__file__}")
@@ -39,12 +39,11 @@ def of_what_is_linked():
     }
 
 
-def crates():
+def crates(triple):
     chosen = ["--locked", "--features=vendored"]
-    tree = printed("cargo", "tree", *chosen, "--edges=normal,no-proc-macro", "--prefix=none")
+    tree = printed("cargo", "tree", *chosen, "--target", triple, "--edges=normal,no-proc-macro", "--prefix=none")
     linked = set(re.findall(r"^(\S+) v(\S+)", tree, re.MULTILINE))
-    host = printed("rustc", "--print", "host-tuple").strip()
-    known = json.loads(printed("cargo", "metadata", *chosen, "--format-version=1", "--filter-platform", host))
+    known = json.loads(printed("cargo", "metadata", *chosen, "--format-version=1", "--filter-platform", triple))
     foreign = [crate for crate in known["packages"] if crate["source"]]
     # To cargo the sources of OpenSSL are only a tool of the build.
     return [crate for crate in foreign if (crate["name"], crate["version"]) in linked or crate["name"] == "openssl-src"]

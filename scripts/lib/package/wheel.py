@@ -11,7 +11,7 @@ from program import DATE
 
 def write(folder, program, papers):
     name = f"oncesink-{program.version}"
-    tag = f"py3-none-manylinux_{program.glibc.replace('.', '_')}_{program.machine}"
+    tag = f"py3-none-{program.wheel_platform}"
     info, script = f"{name}.dist-info", f"{name}.data/scripts/oncesink"
     licences = [paper for paper in papers if "LICENSE" in paper]
 
