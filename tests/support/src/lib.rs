@@ -26,6 +26,7 @@ pub mod postgres;
 pub mod process;
 pub mod prometheus;
 pub mod proxy;
+pub mod redis;
 pub mod registry;
 pub mod scrape;
 mod secured;
