@@ -18,3 +18,8 @@ ssize_t readlink(const char *path, char *buffer, size_t size) {
     memcpy(buffer, script, length);
     return (ssize_t)length;
 }
+
+/* The script and the emulator are programs of the host, which cannot load this library. */
+__attribute__((constructor)) static void hide_from_children(void) {
+    unsetenv("LD_PRELOAD");
+}

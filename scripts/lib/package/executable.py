@@ -1,7 +1,8 @@
 """Reads the headers of ELF and Mach-O executables."""
 
+from __future__ import annotations
+
 import struct
-from typing import Optional
 
 ELF = b"\x7fELF"
 MACH_O = b"\xcf\xfa\xed\xfe"
@@ -23,7 +24,7 @@ def number_at(content: bytes, offset: int) -> int:
     return int(struct.unpack_from("<I", content, offset)[0])
 
 
-def target(content: bytes) -> Optional[str]:
+def target(content: bytes) -> str | None:
     """Returns the Rust target of an executable, or None if it is not one of TARGETS."""
     magic = content[:4]
     processor = content[18:20] if magic == ELF else content[4:8]
