@@ -43,6 +43,7 @@
 //! Visits>().main()` from the `oncesink-cli` crate. To embed it in your own program, call [`run`].
 //!
 //! - [`Sink`] is the trait that a connector implements.
+//! - [`decode`] deserializes JSON, Avro, Protobuf and Debezium records into your own types.
 //! - [`store::Store`] stores the offsets. Implement it for a target other than the built-in databases.
 //! - `testing`, enabled by the feature of that name, tests that a connector writes exactly once.
 //! - [`config`] reads the configuration file.
@@ -191,6 +192,7 @@ pub mod store {
     pub use oncesink_sqlite::store as sqlite;
 }
 
+pub mod decode;
 #[cfg(feature = "testing")]
 pub mod testing;
 

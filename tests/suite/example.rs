@@ -1,5 +1,6 @@
 //! The examples, built by `cargo test` and run on real servers.
 
+mod decoding;
 mod docs;
 mod file_store;
 mod hook;

@@ -9,6 +9,7 @@ pub mod bookkeeping;
 mod compat;
 mod config;
 mod decode;
+pub use decode::typed::{Change, Decode, MaybeUnchanged, Operation};
 mod expression;
 #[doc(hidden)]
 pub mod hosts;

@@ -5,8 +5,8 @@ use oncesink_test_support::process::Launch;
 
 use crate::harness::PATIENCE;
 
-/// Its blocks are a manifest and a file for a connector of its own, and are run by `example::docs`.
-const APART: &str = "docs/guides/writing-a-connector.md";
+/// The blocks of these pages are for custom connectors. `example::docs` and `example::decoding` run them.
+const APART: [&str; 2] = ["docs/guides/writing-a-connector.md", "docs/guides/decoding-records.md"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_configuration_of_the_documents_is_one() {
@@ -16,7 +16,7 @@ async fn every_configuration_of_the_documents_is_one() {
     }
     let here = folder.path().display().to_string();
     let mut read = 0;
-    for page in pages().into_iter().filter(|page| page.name != APART) {
+    for page in pages().into_iter().filter(|page| !APART.contains(&page.name.as_str())) {
         // A configuration can name the schemas that its page shows.
         let first_block = |language: &str| page.blocks(language).first().copied().unwrap_or_default();
         for block in page.blocks("toml") {

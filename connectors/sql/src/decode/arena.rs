@@ -22,9 +22,15 @@ pub(crate) struct RecordArena {
     /// The buffer into which a value is printed before it is kept.
     scratch: RefCell<Vec<u8>>,
     size: Cell<usize>,
+    /// Whether times keep their nanoseconds. No column stores them, but the types of a custom sink can.
+    pub(crate) keeps_nanoseconds: bool,
 }
 
 impl RecordArena {
+    pub(super) fn keeping_nanoseconds() -> Self {
+        Self { keeps_nanoseconds: true, ..Self::default() }
+    }
+
     pub(crate) fn keep(&self, text: &str) -> &str {
         self.size.update(|size| size + text.len());
         self.texts.alloc_str(text)

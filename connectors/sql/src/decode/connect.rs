@@ -3,7 +3,9 @@
 //! Invariant: a schema is parsed once for all records that share it. It makes up most of their bytes, and
 //! these are only compared.
 
+use std::cell::RefCell;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use super::document::{Document, DocumentContext, JsonNode};
 use super::error::RecordError;
@@ -35,9 +37,15 @@ impl<'b> EnvelopeFrame<'b> {
 #[derive(Default)]
 pub(super) struct EnvelopeReader<'b> {
     frames: Vec<EnvelopeFrame<'b>>,
+    /// Whether schemas are also remembered by the thread, because this reader sees only one record.
+    shares_schemas: bool,
 }
 
 impl<'b> EnvelopeReader<'b> {
+    pub(super) fn for_one_record() -> Self {
+        Self { frames: Vec::new(), shares_schemas: true }
+    }
+
     /// Returns the payload of an envelope, or `None` if the bytes are not an envelope.
     pub(super) fn open(
         &mut self,
@@ -53,7 +61,8 @@ impl<'b> EnvelopeReader<'b> {
         else {
             return Ok(None);
         };
-        let schema = match Schema::from_connect_json(text)? {
+        let parse = if self.shares_schemas { shared_schema } else { Schema::from_connect_json };
+        let schema = match parse(text)? {
             None if text != "null" => return Ok(None),
             schema => schema.map(|schema| context.arena.keep_connect_schema(schema, text.len())),
         };
@@ -64,6 +73,27 @@ impl<'b> EnvelopeReader<'b> {
         self.frames.push(EnvelopeFrame { before, after: &rest[raw.len()..], schema });
         Ok(Some(Document::from_json(JsonNode { raw, schema }, context)))
     }
+}
+
+/// Like [`Schema::from_connect_json`], but reuses the schemas that this thread has parsed last.
+fn shared_schema(text: &str) -> Result<Option<Arc<Schema>>, RecordError> {
+    /// The most bytes of schema text that a thread keeps, unless a single schema is larger.
+    const BYTES_MAX: usize = 1 << 20;
+    thread_local! {
+        static SCHEMAS: RefCell<Vec<(Box<str>, Arc<Schema>)>> = const { RefCell::new(Vec::new()) };
+    }
+    SCHEMAS.with_borrow_mut(|schemas| {
+        if let Some((_, schema)) = schemas.iter().rev().find(|(known, _)| **known == *text) {
+            return Ok(Some(Arc::clone(schema)));
+        }
+        let Some(schema) = Schema::from_connect_json(text)? else { return Ok(None) };
+        let size: usize = schemas.iter().map(|(known, _)| known.len()).sum();
+        if schemas.len() == FRAMES_MAX || size + text.len() > BYTES_MAX {
+            schemas.clear();
+        }
+        schemas.push((text.into(), Arc::clone(&schema)));
+        Ok(Some(schema))
+    })
 }
 
 /// Returns whether the first field of an object is one of the two that an envelope has.

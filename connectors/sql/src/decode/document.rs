@@ -206,6 +206,11 @@ impl<'b> DocumentDecoder<'b> {
         }
     }
 
+    /// Creates a decoder that is dropped after one record. It opens envelopes.
+    pub(super) fn for_one_record(arena: &'b RecordArena) -> Self {
+        Self { envelopes: Some(EnvelopeReader::for_one_record()), ..Self::new(false, arena) }
+    }
+
     /// Makes a document of JSON text.
     #[inline]
     pub(crate) fn document(&self, node: JsonNode<'b>) -> Document<'b> {

@@ -90,6 +90,11 @@ pub(crate) fn is_value(text: &str) -> bool {
         || (needs_serde() && serde_json::from_str::<&RawValue>(text).is_ok())
 }
 
+/// Fails if a text is not exactly one JSON value.
+pub(super) fn check_syntax(text: &str) -> Result<(), RecordError> {
+    serde_json::from_str::<&RawValue>(text).map(drop).map_err(|error| syntax_error(&error))
+}
+
 /// Returns a text as a JSON string.
 pub(crate) fn string(text: &str) -> String {
     // Serializing a string cannot fail.

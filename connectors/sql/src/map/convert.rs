@@ -15,7 +15,7 @@ mod times;
 use oncesink_engine::Reason;
 
 pub(crate) use self::debezium::is_hex;
-pub(crate) use self::document::convert_for_document;
+pub(crate) use self::document::{convert_for_document, map_entry};
 use crate::compat::capability::{Class, Target};
 use crate::compat::column::{Detail, NonFinite, Table, Takes};
 use crate::config::{EpochUnitOption, ValueConversion};
@@ -139,6 +139,11 @@ impl ColumnConverter {
             is_idle: true,
             takes_typed: false,
         }
+    }
+
+    /// Returns the converter for a Rust type that takes the same values as a column of this class.
+    pub(crate) fn for_class(class: Class) -> Self {
+        Self { class, ..Self::for_documents(false) }
     }
 
     /// Applies the column's option `as`.

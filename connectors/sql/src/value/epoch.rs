@@ -43,6 +43,14 @@ pub(crate) fn micros(raw: &str, unit: Unit) -> Result<i64, Fault> {
     floor(&decimal(&text)?, power)
 }
 
+/// Returns the nanoseconds that [`micros`] drops from a number, from 0 to 999.
+pub(crate) fn dropped_nanos(raw: &str, unit: Unit) -> Option<u16> {
+    let (text, power) = (number(raw).ok()?, unit.power()?);
+    let value = Decimal::parse(&text)?;
+    let size = (1..=3).fold(0, |size, place| size * 10 + u16::from(value.digit(-power - place)));
+    Some(if value.negative { (1000 - size) % 1000 } else { size })
+}
+
 /// Reads a whole number of days.
 pub(super) fn days(raw: &str) -> Result<i64, Fault> {
     super::integer(&number(raw)?)

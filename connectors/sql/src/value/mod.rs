@@ -6,7 +6,7 @@ mod decimal;
 pub use decimal::Decimal;
 mod epoch;
 pub use epoch::Unit;
-pub(crate) use epoch::micros;
+pub(crate) use epoch::{dropped_nanos, micros};
 mod float;
 pub(crate) use float::shortest;
 pub use float::{double, real};

@@ -25,14 +25,14 @@ impl SchemaFileOptions {
     pub(super) fn read(
         self,
         directory: &Path,
-        to_kafka: bool,
+        only_copies: bool,
         dedupe: Option<&Dedupe>,
         problems: &mut ConfigProblems,
     ) -> Option<SchemaFiles> {
         let [key, value] = [("key.", self.key), ("value.", self.value)].map(|(prefix, node)| {
             let node = node?;
-            let conflict = if to_kafka {
-                "a sink that writes to Kafka does not decode records; remove this option"
+            let conflict = if only_copies {
+                "a sink of the kind \"kafka\" does not decode records; remove this option"
             } else if dedupe.is_some_and(|dedupe| dedupe.paths().iter().any(|path| path.starts_with(prefix)))
             {
                 "dedupe cannot read a field of Avro or Protobuf; use a header or the whole record key"

@@ -220,7 +220,9 @@ pub(crate) fn read(
     if let Some((key, why)) = handover_conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
         problems.add(if key == "start" { &start_at } else { &mirror_at }, format!("{path}.{key}: {why}"));
     }
-    let schemas = Schemas::from_files(schema_files.read(directory, to_kafka, dedupe.as_ref(), problems));
+    // A custom connector that writes to Kafka may decode its records, but the bundled one only copies them.
+    let only_copies = to_kafka && kind.is_some_and(|kind| kind.name == "kafka");
+    let schemas = Schemas::from_files(schema_files.read(directory, only_copies, dedupe.as_ref(), problems));
     let target = target?;
     Some(SinkSection {
         name: name.to_owned(),

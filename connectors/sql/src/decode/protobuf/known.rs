@@ -85,13 +85,13 @@ impl WellKnownType {
         match (self, &values) {
             (Self::Wrapper, &[value, ..]) => Ok(value),
             (Self::Timestamp, &[Int(seconds), Int(nanos @ 0..NANOS), ..]) if MOMENTS.contains(&seconds) => {
-                Ok(Int(seconds * MICROS + nanos / 1000))
+                Ok(micros(seconds, nanos, arena))
             }
             (Self::Timestamp, _) => Err("a Timestamp whose seconds or nanos are out of range"),
             (
                 Self::TimeOfDay,
                 &[Int(hours @ 0..=24), Int(minutes @ 0..60), Int(seconds @ 0..60), Int(nanos @ 0..NANOS)],
-            ) => Ok(Int(((hours * 60 + minutes) * 60 + seconds) * MICROS + nanos / 1000)),
+            ) => Ok(micros((hours * 60 + minutes) * 60 + seconds, nanos, arena)),
             (Self::TimeOfDay, _) => Err("an invalid TimeOfDay"),
             (Self::Date, &[Int(year), Int(month), Int(day), _]) => {
                 days(year, month, day).map(Int).ok_or("a Date that is not a valid calendar day")
@@ -101,6 +101,15 @@ impl WellKnownType {
             _ => Err(OTHER_TYPE),
         }
     }
+}
+
+/// Returns a time in microseconds. It only has a fraction if the arena keeps nanoseconds.
+#[inline]
+fn micros(seconds: i64, nanos: i64, arena: &RecordArena) -> Value<'_> {
+    if arena.keeps_nanoseconds && nanos % 1000 != 0 {
+        return wide(&(i128::from(seconds) * i128::from(NANOS) + i128::from(nanos)).to_string(), 3, arena);
+    }
+    Value::Int(seconds * MICROS + nanos / 1000)
 }
 
 fn days(year: i64, month: i64, day: i64) -> Option<i64> {

@@ -108,7 +108,7 @@ impl ColumnConverter {
 }
 
 /// Returns the key and the value of a map's entry. The entry is a pair, or with JSON Schema an object.
-fn map_entry(raw: &str) -> Result<Vec<&str>, RecordError> {
+pub(crate) fn map_entry(raw: &str) -> Result<Vec<&str>, RecordError> {
     match json::fields(raw) {
         Ok(members) if members.len() == 2 => {
             Ok(["key", "value"].iter().filter_map(|name| json::member(&members, name)).collect())

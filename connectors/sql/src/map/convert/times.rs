@@ -48,6 +48,16 @@ impl ColumnConverter {
             reading: Some(Reading::Epoch(unit)),
             uses_zone,
         };
+        let with_nanos = |time: String, unit| match arena
+            .keeps_nanoseconds
+            .then(|| value::dropped_nanos(count, unit))
+            .flatten()
+        {
+            Some(nanos @ 1..) => format!("{time}{nanos:03}"),
+            _ => time,
+        };
+        let timestamp =
+            |unit| value::micros(count, unit).map(|micros| with_nanos(iso::timestamp(micros), unit));
         Ok(match (kind, self.class) {
             (TimeKind::Day, Class::Date) => with_unit(Unit::Days, false),
             (TimeKind::Day, _) => {
@@ -58,13 +68,11 @@ impl ColumnConverter {
             | (TimeKind::LocalTimestamp(unit), Class::WallTime | Class::Date) => with_unit(unit, false),
             (TimeKind::TimeOfDay(unit), _) => {
                 let form = Form { reading: Some(Reading::Epoch(unit)), zone: None };
-                arena.string(&iso::time(value::time_of_day(count, 6, &form)?))
+                arena.string(&with_nanos(iso::time(value::time_of_day(count, 6, &form)?), unit))
             }
-            (TimeKind::LocalTimestamp(unit), _) => arena.string(&iso::timestamp(value::micros(count, unit)?)),
+            (TimeKind::LocalTimestamp(unit), _) => arena.string(&timestamp(unit)?),
             (TimeKind::Instant(unit), _) if self.is_moment() => with_unit(unit, true),
-            (TimeKind::Instant(unit), _) => {
-                arena.string(&(iso::timestamp(value::micros(count, unit)?) + self.utc_suffix))
-            }
+            (TimeKind::Instant(unit), _) => arena.string(&(timestamp(unit)? + self.utc_suffix)),
         })
     }
 

@@ -1,0 +1,167 @@
+//! The same type reads every format, in values and in keys.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use super::*;
+
+#[derive(Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Order {
+    id: i64,
+    price: String,
+    at: String,
+    token: Vec<u8>,
+    note: Option<String>,
+    lines: Vec<Line>,
+}
+
+#[derive(Debug, PartialEq, Deserialize)]
+struct Line {
+    price: String,
+}
+
+#[test]
+fn one_type_reads_the_same_data_from_every_format() {
+    const SECONDS: u64 = 1_796_026_500;
+    let id = i64::MAX - 1;
+    let expected = Order {
+        id,
+        price: "42.50".into(),
+        at: "2026-11-30T08:15:00.000000Z".into(),
+        token: vec![0, 255],
+        note: None,
+        lines: vec![Line { price: "-0.01".into() }],
+    };
+    let json = format!(
+        r#"{{"id":{id},"price":42.50,"at":"2026-11-30T08:15:00.000000Z","token":[0,255],"lines":[{{"price":-0.01}}]}}"#
+    );
+    let lines = format!(r#""type":"array","items":{}"#, connect_struct(&[("price", CONNECT_DECIMAL)]));
+    let connect = connect_struct(&[
+        ("id", r#""type":"int64""#),
+        ("price", CONNECT_DECIMAL),
+        ("at", r#""type":"int64","name":"org.apache.kafka.connect.data.Timestamp""#),
+        ("token", r#""type":"bytes""#),
+        ("note", r#""type":"string","optional":true"#),
+        ("lines", &lines),
+    ]);
+    let payload = format!(
+        r#"{{"id":{id},"price":"EJo=","at":{SECONDS}000,"token":"AP8=","note":null,"lines":[{{"price":"/w=="}}]}}"#
+    );
+    let avro = format!(
+        r#"{{"type":"record","name":"Order","fields":[{{"name":"id","type":"long"}},
+        {{"name":"price","type":{AVRO_DECIMAL}}},
+        {{"name":"at","type":{{"type":"long","logicalType":"timestamp-millis"}}}},
+        {{"name":"token","type":"bytes"}},{{"name":"note","type":["null","string"]}},
+        {{"name":"lines","type":{{"type":"array","items":
+            {{"type":"record","name":"Line","fields":[{{"name":"price","type":{AVRO_DECIMAL}}}]}}}}}}]}}"#
+    );
+    let avro_bytes =
+        [&long(id)[..], b"\x04\x10\x9a", &long(SECONDS as i64 * 1000), b"\x04\0\xff\0\x02\x02\xff\0"]
+            .concat();
+    let protobuf = r#"syntax = "proto3";
+        import "google/protobuf/timestamp.proto"; import "confluent/type/decimal.proto";
+        message Order { int64 id = 1; confluent.type.Decimal price = 2; google.protobuf.Timestamp at = 3;
+            bytes token = 4; optional string note = 5; repeated Line lines = 6; }
+        message Line { confluent.type.Decimal price = 1; }"#;
+    let protobuf_bytes = [
+        [&[8][..], &varint(id as u64)].concat(),
+        delimited(2, b"\x0a\x02\x10\x9a\x18\x02"),
+        delimited(3, &[&[8][..], &varint(SECONDS)].concat()),
+        delimited(4, b"\0\xff"),
+        delimited(6, &delimited(1, b"\x0a\x01\xff\x18\x02")),
+    ]
+    .concat();
+    for (format, sample) in [
+        ("JSON", Sample::json(&json)),
+        ("JSON in a string", Sample::json(&serde_json::to_string(&json).unwrap())),
+        ("Connect", Sample::connect(&connect, &payload)),
+        ("JSON Schema", Sample::registered(Language::Json, r#"{"type":"object"}"#, json.as_bytes())),
+        ("Avro", Sample::avro(&avro, &avro_bytes)),
+        ("Protobuf", Sample::registered(Language::Protobuf, protobuf, &protobuf_bytes)),
+    ] {
+        assert_eq!(sample.value::<Order>(), expected, "{format}");
+    }
+}
+
+#[test]
+fn an_envelope_is_read_with_its_own_schema_whatever_was_read_before() {
+    for scale in (0..100).chain(0..100) {
+        let schema = format!("{{{}}}", CONNECT_DECIMAL.replace("\"2\"", &format!("\"{scale}\"")));
+        let digits: String = Sample::connect(&schema, r#""AQ==""#).value();
+        assert_eq!(digits.split_once('.').map_or(0, |(_, fraction)| fraction.len()), scale);
+    }
+}
+
+#[test]
+fn a_tombstone_is_none_or_a_bad_record() {
+    for sample in [Sample::new(None, None, &[]), Sample::json("null"), Sample::connect("null", "null")] {
+        assert_eq!(sample.value::<Option<Line>>(), None);
+        assert_eq!(sample.code::<Line>(), "tombstone");
+    }
+    assert_eq!(Sample::json(r#"{"price":1}"#).value::<Option<Line>>(), Some(Line { price: "1".into() }));
+}
+
+#[test]
+fn keys_are_objects_scalars_or_text() {
+    fn key<K: DeserializeOwned>(key: Option<&[u8]>) -> Result<K, SinkError> {
+        Sample::new(key, None, &[(Language::Avro, r#""long""#)]).record().decode_key()
+    }
+    assert_eq!(key::<String>(Some(b"abc-1")).unwrap(), "abc-1");
+    assert_eq!(key::<String>(Some(b"007")).unwrap(), "007");
+    assert_eq!(key::<String>(Some(b"42")).unwrap(), "42");
+    assert_eq!(key::<i64>(Some(b"42")).unwrap(), 42);
+    assert_eq!(key::<i64>(Some(b"\0\0\0\0\x01\x54")).unwrap(), 42);
+    assert_eq!(key::<i64>(Some(br#"{"schema":{"type":"int64"},"payload":42}"#)).unwrap(), 42);
+    assert_eq!(key::<BTreeMap<String, u8>>(Some(br#"{"id":1}"#)).unwrap()["id"], 1);
+    for absent in [None, Some(&b"null"[..])] {
+        assert_eq!(key::<Option<i64>>(absent).unwrap(), None);
+        assert_eq!(refusal(key::<String>(absent)).0, "no_key");
+    }
+    let message = "expected i64, but found a string that is not a number (in the key)";
+    assert_eq!(refusal(key::<i64>(Some(b"abc"))), ("not_a_number", message.into()));
+}
+
+#[derive(Debug, PartialEq, Deserialize)]
+enum Event {
+    Paid {
+        cents: i64,
+    },
+    #[serde(rename = "shop.Shipped")]
+    Sent,
+    #[serde(other)]
+    Other,
+}
+
+#[test]
+fn an_enum_selects_its_variant_by_the_schema_or_by_the_only_field() {
+    let union = r#"[{"type":"record","name":"shop.Paid","fields":[{"name":"cents","type":"long"}]},
+        {"type":"record","name":"shop.Shipped","fields":[{"name":"by","type":"int"}]},
+        {"type":"record","name":"shop.Lost","fields":[{"name":"at","type":"int"}]}]"#;
+    assert_eq!(Sample::avro(union, b"\0\x0e").value::<Event>(), Event::Paid { cents: 7 });
+    assert_eq!(Sample::avro(union, b"\x02\x0e").value::<Event>(), Event::Sent);
+    assert_eq!(Sample::avro(union, b"\x04\x0e").value::<Event>(), Event::Other);
+    assert_eq!(Sample::json(r#"{"Paid":{"cents":7}}"#).value::<Event>(), Event::Paid { cents: 7 });
+    assert_eq!(Sample::json(r#"{"Paid":{"cents":7},"x":1}"#).code::<Event>(), "wrong_type");
+    let oneof = r#"syntax = "proto3"; message Any { oneof kind { P Paid = 1; int32 x = 2; } }
+        message P { int64 cents = 1; }"#;
+    let sample = Sample::registered(Language::Protobuf, oneof, &delimited(1, b"\x08\x07"));
+    assert_eq!(sample.value::<Event>(), Event::Paid { cents: 7 });
+    let symbols = r#"{"type":"enum","name":"E","symbols":["Other"]}"#;
+    assert_eq!(Sample::avro(symbols, b"\0").value::<Event>(), Event::Other);
+}
+
+#[test]
+fn maps_have_typed_keys_and_values() {
+    let schema = format!(r#"{{"type":"map","keys":{{"type":"int32"}},"values":{{{CONNECT_DECIMAL}}}}}"#);
+    let pairs = Sample::connect(&schema, r#"[[7,"EJo="]]"#);
+    assert_eq!(pairs.value::<BTreeMap<i32, String>>(), [(7, "42.50".into())].into());
+    assert_eq!(pairs.value::<serde_json::Value>(), serde_json::json!({"7": "42.50"}));
+    // As a list, the values would keep their encoded form.
+    assert_eq!(pairs.code::<Vec<(i32, String)>>(), "wrong_type");
+    let repeated = Sample::connect(&schema, r#"[[7,"EJo="],[7,"AQ=="]]"#);
+    assert_eq!(repeated.code::<BTreeMap<i32, String>>(), "invalid_json");
+    assert_eq!(Sample::json(r#"{"true":1}"#).value::<BTreeMap<bool, u8>>(), [(true, 1)].into());
+    assert_eq!(Sample::json(r#"{"\u0037":1}"#).value::<BTreeMap<u8, u8>>(), [(7, 1)].into());
+}
