@@ -32,8 +32,8 @@ fn a_float_never_takes_digits_from_an_integer_or_a_decimal() {
     assert_eq!(Sample::json("0.1234567890123456789").value::<f64>(), 0.123_456_789_012_345_68);
     assert_eq!(Sample::json("0.1234567890123456789").code::<Value>(), "inexact");
     assert_eq!(Sample::json("18446744073709551617").code::<Value>(), "inexact");
-    assert_eq!(Sample::avro(AVRO_DECIMAL, b"\x04\x10\x9a").value::<f64>(), 42.5);
-    let long = Sample::avro(AVRO_DECIMAL, b"\x12\x7f\xff\xff\xff\xff\xff\xff\xff\xff");
+    assert_eq!(Sample::avro(AVRO_DECIMAL, b"\x10\x9a").value::<f64>(), 42.5);
+    let long = Sample::avro(AVRO_DECIMAL, b"\x7f\xff\xff\xff\xff\xff\xff\xff\xff");
     assert_eq!(long.value::<String>(), "23611832414348226068.47");
     assert_eq!(long.value::<Value>(), json!("23611832414348226068.47"));
     assert_eq!(long.value::<Box<RawValue>>().get(), "23611832414348226068.47");
