@@ -28,6 +28,8 @@ const AVRO: &str = r#"{"type": "record", "name": "Payment", "fields": [
     {"name": "note", "type": ["null", "string"]}]}"#;
 const PROTOBUF: &str = r#"syntax = "proto3"; import "google/protobuf/timestamp.proto";
     message Payment { int64 id = 1; string amount = 2; google.protobuf.Timestamp paid_at = 3; optional string note = 4; }"#;
+const JSON_SCHEMA: &str = r#"{"$schema": "http://json-schema.org/draft-07/schema#", "type": "object",
+    "properties": {"id": {"type": "integer"}, "amount": {"type": "number"}}}"#;
 const CONNECT: &str = r#"{"type": "struct", "fields": [
     {"field": "id", "type": "int64"},
     {"field": "amount", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", "parameters": {"scale": "2"}},
@@ -117,7 +119,7 @@ async fn a_custom_sink_reads_the_same_row_from_every_format() {
         format!(r#"{{"schema":{CONNECT},"payload":{payload}}}"#).into(),
         framed(register("AVRO", AVRO).await, &avro()),
         framed(register("PROTOBUF", PROTOBUF).await, &[vec![0], protobuf()].concat()),
-        framed(register("JSON", r#"{"type": "object"}"#).await, &json()),
+        framed(register("JSON", JSON_SCHEMA).await, &json()),
         br#"{"id":"secret"}"#.to_vec(),
     ])
     .await;
@@ -151,7 +153,7 @@ async fn a_registry_outage_makes_no_bad_record_and_no_duplicate_in_a_custom_sink
     front.play(Mood::Well);
     rig.rows_reach_in("payments", 3).await;
     assert_eq!(rig.schema.texts(ROWS).await, [ROW; 3]);
-    assert_eq!((rig.stored(0).await, rig.schema.count("oncesink_dead_letters").await), (2, 0));
+    assert_eq!((rig.stored(0).await, rig.schema.count("oncesink_dead_letters").await), (3, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
