@@ -17,7 +17,7 @@ use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::controls::{Controls, DeadLetterRanges};
 use oncesink::store::operator_rules::{
-    CommandError, Moved, OffsetMeaning, Preflight, Reset, ResetTo, StatusRow, other_log,
+    CommandError, Moved, OffsetMeaning, Preflight, Reset, ResetTo, StatusRow, StoreCheckWithCause, other_log,
 };
 use oncesink::store::{Store, TopicIdentity};
 use oncesink::{Class, Failure, TopicPartition};
@@ -97,6 +97,12 @@ pub trait Operated: Store + Sized {
             Err(failure) => return Err(failure),
         }
         Ok(found)
+    }
+
+    /// Does the same as [`Operated::preflight`], and also returns why the offsets table cannot be used.
+    #[doc(hidden)]
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        Ok((self.preflight().await?, None))
     }
 
     /// Creates or upgrades oncesink's internal tables. Returns one line of text for each change.
@@ -222,7 +228,7 @@ pub trait BundledStore: SinkTransactionSql + Sized {
 
     fn into_observer(self) -> Box<dyn StoreObserver>;
 
-    async fn preflight(&self) -> Result<Preflight, Failure>;
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure>;
 
     async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure>;
 
@@ -262,7 +268,11 @@ impl<S: BundledStore> Operated for S {
     }
 
     async fn preflight(&self) -> Result<Preflight, Failure> {
-        BundledStore::preflight(self).await
+        Ok(BundledStore::preflight_with_cause(self).await?.0)
+    }
+
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        BundledStore::preflight_with_cause(self).await
     }
 
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
@@ -334,8 +344,8 @@ impl BundledStore for Postgres {
         Box::new(self.read_only())
     }
 
-    async fn preflight(&self) -> Result<Preflight, Failure> {
-        Self::preflight(self).await
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        Self::preflight_with_cause(self).await
     }
 
     async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure> {
@@ -367,8 +377,8 @@ impl BundledStore for Mysql {
         Box::new(self)
     }
 
-    async fn preflight(&self) -> Result<Preflight, Failure> {
-        Self::preflight(self).await
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        Self::preflight_with_cause(self).await
     }
 
     async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure> {
@@ -401,8 +411,8 @@ impl BundledStore for Sqlite {
         Box::new(self.read_only())
     }
 
-    async fn preflight(&self) -> Result<Preflight, Failure> {
-        Self::preflight(self).await
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        Self::preflight_with_cause(self).await
     }
 
     async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure> {

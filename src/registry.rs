@@ -18,7 +18,9 @@ use oncesink::plan::{Account, MappingSummary, Preview};
 use oncesink::relay::{OutboxStore, Published};
 use oncesink::store::TopicIdentity;
 use oncesink::store::controls::{Controls, DeadLetterRanges};
-use oncesink::store::operator_rules::{CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow};
+use oncesink::store::operator_rules::{
+    CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow, StoreCheckWithCause,
+};
 use oncesink::tables::{self, Alteration, Managed, Tables};
 use oncesink::{
     BadRecord, Checked, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask,
@@ -405,7 +407,10 @@ fn config_source<S: Operated, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K:
 /// A store as a trait object. Most methods forward to [`Operated`].
 #[async_trait]
 pub(crate) trait AnyStore: Send + Sync {
-    async fn preflight(&self) -> Result<Preflight, Failure>;
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure>;
+    async fn preflight(&self) -> Result<Preflight, Failure> {
+        Ok(self.preflight_with_cause().await?.0)
+    }
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError>;
     async fn migration_text(&self) -> Result<String, CommandError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
@@ -444,12 +449,13 @@ impl<S: Operated> StoreAdapter<S> {
 
 #[async_trait]
 impl<S: Operated> AnyStore for StoreAdapter<S> {
-    async fn preflight(&self) -> Result<Preflight, Failure> {
-        let (ids, mut found) = (self.seen_ids()?, self.0.preflight().await?);
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        let ids = self.seen_ids()?;
+        let (mut found, cause) = self.0.preflight_with_cause().await?;
         if let Some(ids) = ids.filter(|_| found.problems.is_empty()) {
             found.problems.extend(ids.problem().await?);
         }
-        Ok(found)
+        Ok((found, cause))
     }
 
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {

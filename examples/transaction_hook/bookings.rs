@@ -52,7 +52,7 @@ impl Config {
     /// Validates the options that can be checked without running the hook.
     pub(crate) fn checked(self) -> Result<Self, Failure> {
         if self.hook.trim().is_empty() {
-            return Err(Failure::fatal(
+            return Err(Failure::configuration(
                 "[sinks.<name>.target].hook is empty; write for instance \"CALL booked({bookings}, {cents})\"",
             ));
         }

@@ -309,10 +309,10 @@ async fn check_target(
 ) -> Result<Option<String>, CliError> {
     let shown = sink.target.shown();
     let preflight = match context.store(sink) {
-        Ok(store) => store.preflight().await.map_err(|failure| failure.to_string()),
+        Ok(store) => store.preflight_with_cause().await.map_err(|failure| failure.to_string()),
         Err(failed) => Err(failed.message),
     };
-    let preflight = match preflight {
+    let (preflight, offsets_problem) = match preflight {
         Ok(preflight) => preflight,
         Err(problem) => {
             findings.checks.push(CheckFinding::new("target", shown, Err(problem)));
@@ -360,12 +360,8 @@ async fn check_target(
                 Err(unsupported) => Ok(format!("group {}; {unsupported}", sink.group)),
             },
         },
-        problems => {
-            // The output line already begins with the name of the table.
-            let named = format!("{offsets}: ");
-            let messages = problems.iter().map(|problem| problem.strip_prefix(&named).unwrap_or(problem));
-            Err(messages.collect::<Vec<_>>().join("; "))
-        }
+        // The output line begins with the name of the offsets table, so its own problem does not repeat it.
+        problems => Err(offsets_problem.map_or_else(|| problems.join("; "), |problem| problem.to_string())),
     };
     let checklist = match (promised, sink.target.cluster()) {
         (Some(_), Some(kafka)) => {

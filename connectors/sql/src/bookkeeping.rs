@@ -5,7 +5,7 @@
 //! offsets in an adopted table mean, because that is never guessed.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::OffsetMeaning;
+use oncesink_engine::store::operator_rules::{OffsetMeaning, OffsetsTableProblem};
 
 /// The tables that version 1 creates in addition to the offsets table and the migrations table.
 pub const COMPANION_TABLES: [&str; 3] = [TOPICS, EVENTS, DEAD_LETTERS];
@@ -84,17 +84,21 @@ impl ExistingOffsetsTable {
         }
     }
 
+    /// Returns why the table is absent, or `None` if it exists. `applied` lists its recorded versions.
+    pub fn absence(self, applied: &[i32]) -> Option<OffsetsTableProblem> {
+        match self {
+            Self::Absent if applied.is_empty() => Some(OffsetsTableProblem::NotCreated),
+            Self::Absent => Some(OffsetsTableProblem::Dropped),
+            Self::Ours | Self::Plain | Self::Other => None,
+        }
+    }
+
     /// Returns the problem that prevents a sink from starting, if any. `table` is the display name of the
     /// offsets table, and `applied` lists its recorded versions.
     pub fn problem(self, table: &str, applied: &[i32]) -> Option<String> {
         match self {
             Self::Ours => None,
-            Self::Absent if !applied.is_empty() => Some(format!(
-                "{table}: no such table any more, so its stored offsets are lost. Restore it from the same \
-                 backup as the target tables, or run: {}",
-                oncesink_engine::command_hints::command("migrate")
-            )),
-            Self::Absent => Some(no_table(table)),
+            Self::Absent => self.absence(applied).map(|problem| problem.message(table)),
             Self::Plain => Some(adoption_prompt(table)),
             Self::Other => Some(format!("{table} is not an offsets table; choose another name")),
         }
@@ -138,8 +142,7 @@ fn adoption_prompt(table: &str) -> String {
 
 /// Returns the message for one of oncesink's tables that is missing.
 pub fn no_table(table: &str) -> String {
-    let [ours, dba] = ["migrate", "migrate --print"].map(oncesink_engine::command_hints::command);
-    format!("{table}: no such table. Run: {ours} (for your DBA: {dba})")
+    OffsetsTableProblem::NotCreated.message(table)
 }
 
 /// Returns the newest schema version that this release knows.

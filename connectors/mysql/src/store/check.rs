@@ -2,7 +2,7 @@
 //! accessible.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::Preflight;
+use oncesink_engine::store::operator_rules::{OffsetsTableProblem, Preflight, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, needed};
 use oncesink_sql::offsets::{self, OwnTableNames};
 use sqlx::{Executor, MySqlConnection};
@@ -28,6 +28,12 @@ impl Mysql {
     /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
     /// instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
+        Ok(self.preflight_with_cause().await?.0)
+    }
+
+    /// Does the same as [`Self::preflight`], and also returns why the offsets table cannot be used.
+    #[doc(hidden)]
+    pub async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         let mut control = self.begin_control().await?;
         let server = control.session().server().clone();
         let mut found = Preflight {
@@ -38,14 +44,18 @@ impl Mysql {
             problems: Vec::new(),
         };
         let applied = offsets::versions(&mut control).await?;
+        let mut cause = None;
         if let Some(interrupted) = offsets::interrupted_adoption(&self.names, &applied) {
             found.problems.push(interrupted);
+            cause = Some(OffsetsTableProblem::AdoptionInterrupted);
         } else {
-            match offsets::present(&mut control).await?.problem(&found.offsets, &applied) {
+            let table = offsets::present(&mut control).await?;
+            match table.problem(&found.offsets, &applied) {
                 Some(problem) => {
                     // A table looks missing to an account that has no privileges on it.
                     let hidden = lacking(control.sql(), &self.names.offsets, &["SELECT"]).await?;
                     found.problems.push(if hidden.is_empty() {
+                        cause = table.absence(&applied);
                         problem
                     } else {
                         grant(&found, &self.names.offsets, &["SELECT", "INSERT", "UPDATE"])
@@ -55,7 +65,7 @@ impl Mysql {
             }
         }
         control.rollback().await?.close().await;
-        Ok(found)
+        Ok((found, cause))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The startup checks that oncesink's tables exist, have the right form, are durable and are accessible.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::Preflight;
+use oncesink_engine::store::operator_rules::{Preflight, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, needed};
 use oncesink_sql::offsets::{self, OwnTableNames};
 use sqlx::{PgConnection, Row};
@@ -34,6 +34,12 @@ impl Postgres {
     /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
     /// instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
+        Ok(self.preflight_with_cause().await?.0)
+    }
+
+    /// Does the same as [`Self::preflight`], and also returns why the offsets table cannot be used.
+    #[doc(hidden)]
+    pub async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         let mut control = self.begin_control().await?;
         let names = control.names();
         let (role, encryption): (String, String) =
@@ -54,12 +60,13 @@ impl Postgres {
         let unreadable =
             !lacking(control.sql(), &names.schema, bookkeeping::VERSIONS, &["SELECT"]).await?.is_empty();
         let applied = if unreadable { Vec::new() } else { offsets::versions(&mut control).await? };
-        match offsets::present(&mut control).await?.problem(&found.offsets, &applied) {
+        let table = offsets::present(&mut control).await?;
+        match table.problem(&found.offsets, &applied) {
             Some(problem) => found.problems.push(problem),
             None => check_tables(&mut control, &names, &applied, &mut found).await?,
         }
         control.rollback().await?.close().await;
-        Ok(found)
+        Ok((found, table.absence(&applied)))
     }
 }
 

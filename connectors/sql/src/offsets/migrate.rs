@@ -9,7 +9,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use oncesink_engine::store::operator_rules::OffsetMeaning;
+use oncesink_engine::store::operator_rules::{OffsetMeaning, OffsetsTableProblem};
 use oncesink_engine::{Class, Failure};
 
 use super::{OwnTableNames, QueryParameter, SqlStore, SqlTransaction};
@@ -168,14 +168,7 @@ async fn copy_adopted_rows<S: SqlStore>(
 
 /// Returns an error message if the recorded versions show that an adoption was interrupted.
 pub fn interrupted_adoption(names: &OwnTableNames, applied: &[i32]) -> Option<String> {
-    applied.contains(&ADOPTING).then(|| {
-        format!(
-            "{}: adopting the three-column offsets table was interrupted before its rows were copied. Run \
-             again: {}",
-            names.display(),
-            oncesink_engine::command_hints::command("migrate --adopt next|processed --group G")
-        )
-    })
+    applied.contains(&ADOPTING).then(|| OffsetsTableProblem::AdoptionInterrupted.message(&names.display()))
 }
 
 /// Records a version as applied, unless it is already recorded.

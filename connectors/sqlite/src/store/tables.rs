@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::{Preflight, StatusRow};
+use oncesink_engine::store::operator_rules::{Preflight, StatusRow, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, Migrations};
 use oncesink_sql::offsets::{
     self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
@@ -63,12 +63,19 @@ impl Sqlite {
     /// Fails if opening the file or a query fails. Problems that an operator must fix are listed in the
     /// result instead.
     pub async fn preflight(&self) -> Result<Preflight, Failure> {
+        Ok(self.preflight_with_cause().await?.0)
+    }
+
+    /// Does the same as [`Self::preflight`], and also returns why the offsets table cannot be used.
+    #[doc(hidden)]
+    pub async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         let mut control = self.begin_on_spare().await?;
         let version: String = sqlx::query_scalar("SELECT sqlite_version()").fetch_one(control.sql()).await?;
         let offsets = self.names.display();
         let applied = offsets::versions(&mut control).await?;
         let mut problems = Vec::new();
-        match offsets::present(&mut control).await?.problem(&offsets, &applied) {
+        let existing = offsets::present(&mut control).await?;
+        match existing.problem(&offsets, &applied) {
             Some(problem) => problems.push(problem),
             None => {
                 for (table, _) in bookkeeping::needed(&self.names.table, &applied) {
@@ -83,7 +90,8 @@ impl Sqlite {
         }
         self.finish(control).await?;
         let server_version = format!("SQLite {version}");
-        Ok(Preflight { server_version, offsets, role: None, encryption: None, problems })
+        let found = Preflight { server_version, offsets, role: None, encryption: None, problems };
+        Ok((found, existing.absence(&applied)))
     }
 }
 

@@ -31,6 +31,10 @@ impl Location {
         Self { line: usize::MAX, label: file.into() }
     }
 
+    pub(crate) fn is_line_of(&self, file: &str) -> bool {
+        *self == Self::line(file, self.line)
+    }
+
     pub(crate) const fn is_variable(&self) -> bool {
         self.line == 0
     }

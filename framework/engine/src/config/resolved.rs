@@ -175,10 +175,6 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
     reference
 }
 
-fn is_default(at: &Location) -> bool {
-    at.to_string().starts_with("default:")
-}
-
 struct ResolvedPrinter<'r> {
     reference: &'r ConfigTable,
     kinds: &'r [Kind],
@@ -235,7 +231,7 @@ impl ResolvedPrinter<'_> {
     fn key(&mut self, path: &[&str], key: &str, node: &ConfigNode) {
         let value = self.typed(path, key, node);
         let (from, remark) = match &node.at {
-            at if is_default(at) => (DEFAULT.to_owned(), DEFAULT.to_owned()),
+            at if at.is_line_of(DEFAULT) => (DEFAULT.to_owned(), DEFAULT.to_owned()),
             at if at.is_variable() => (at.to_string(), format!("from {at}")),
             at => (at.to_string(), String::new()),
         };

@@ -129,9 +129,7 @@ impl Failure {
 
     /// Returns whether only a change of the configuration file can fix the failure.
     pub(crate) fn is_configuration_error(&self) -> bool {
-        // Third-party connectors may say so by starting a fatal message with the section. Ours set the cause.
-        let names_section = || self.class == Class::Fatal && self.message.starts_with("[sinks.");
-        self.has_cause(FailureCause::Configuration) || names_section()
+        self.has_cause(FailureCause::Configuration)
     }
 
     /// Prefixes the message with the operation that failed.
@@ -452,9 +450,11 @@ mod tests {
     fn a_configuration_error_is_recognized_whatever_its_message_says() {
         assert!(Failure::configuration("any text").context("while opening").is_configuration_error());
         assert!(!Failure::fatal("no table orders").is_configuration_error());
-        let third_party = Failure::fatal("[sinks.<name>.target]: hook is empty");
-        assert!(third_party.is_configuration_error());
-        assert_eq!(third_party.of_sink("s").message, "[sinks.s.target]: hook is empty");
+        let message = "[sinks.<name>.target]: hook is empty";
+        assert!(!Failure::fatal(message).is_configuration_error());
+        let named = Failure::configuration(message).of_sink("s");
+        assert!(named.is_configuration_error());
+        assert_eq!(named.message, "[sinks.s.target]: hook is empty");
     }
 
     #[test]

@@ -9,6 +9,7 @@ use crate::model::error::Failure;
 use crate::model::position::{StartPolicy, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
+use crate::util::command_hints::command;
 use crate::util::plural::counted;
 
 // These names were released, and must keep working.
@@ -95,6 +96,55 @@ pub struct Preflight {
     /// The problems that must be fixed before a start, each with the affected object and the fix.
     pub problems: Vec<String>,
 }
+
+/// Why the offsets table as a whole cannot be used. It is displayed without the name of the table, for output
+/// that already shows the name.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum OffsetsTableProblem {
+    /// The table has not been created yet.
+    NotCreated,
+    /// The table was created and has since been dropped.
+    Dropped,
+    /// `migrate --adopt` ended before it had copied the rows.
+    AdoptionInterrupted,
+}
+
+impl OffsetsTableProblem {
+    /// Returns the message with the name of the table in front.
+    pub fn message(self, table: &str) -> String {
+        format!("{table}: {self}")
+    }
+}
+
+impl fmt::Display for OffsetsTableProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotCreated => {
+                let [ours, dba] = ["migrate", "migrate --print"].map(command);
+                write!(f, "no such table. Run: {ours} (for your DBA: {dba})")
+            }
+            Self::Dropped => write!(
+                f,
+                "no such table any more, so its stored offsets are lost. Restore it from the same backup as \
+                 the target tables, or run: {}",
+                command("migrate")
+            ),
+            Self::AdoptionInterrupted => write!(
+                f,
+                "adopting the three-column offsets table was interrupted before its rows were copied. Run \
+                 again: {}",
+                command("migrate --adopt next|processed --group G")
+            ),
+        }
+    }
+}
+
+/// A store's checks, and the cause if their only problem is an [`OffsetsTableProblem`]. [`Preflight`]
+/// cannot gain a field for it, because programs construct that struct.
+#[doc(hidden)]
+pub type StoreCheckWithCause = (Preflight, Option<OffsetsTableProblem>);
 
 /// Why an operator command did nothing.
 #[derive(Debug)]
