@@ -49,7 +49,7 @@ async fn a_schema_is_main_or_refused_with_the_reason_on_sqlite() {
         ),
         ("temp.Orders", "no table temp.Orders: a temporary table is dropped when its connection closes"),
         ("sales.Orders", "Other files are never attached"),
-        ("MAIN.Orders", "the only schema is main"),
+        ("MAIN.Orders", "whose schema is named `main`"),
     ] {
         let refusal = fixture.refusal(&at(table), "t").await;
         assert!(refusal.contains(says), "{table}: {refusal}");

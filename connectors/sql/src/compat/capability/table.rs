@@ -48,9 +48,8 @@ pub const fn option(choice: Choice) -> Row {
         Choice::Schema => row(
             Yes,
             With("the schema is the name of another database on the same server"),
-            No(
-                "the only schema is main. Other files are never attached, because they would not commit atomically with the offsets",
-            ),
+            No("the table must be in the target's database file, whose schema is named `main`. Other files \
+                 are never attached, because they would not commit atomically with the offsets"),
         ),
         Choice::Writers => row(Yes, Yes, No(ONE_WRITER)),
         Choice::Processes => {
@@ -225,7 +224,10 @@ pub const fn written(class: Class) -> Row {
         Class::Untyped => row(
             Absent("use a jsonb column"),
             Absent("use a JSON column"),
-            With("`ANY` is supported only in STRICT tables. Elsewhere, it has numeric affinity"),
+            With(
+                "`ANY` is supported only in STRICT tables. In other tables, SQLite would convert text that \
+                 looks like a number into a number",
+            ),
         ),
         Class::Money => row(
             With("the value is a number, or a string in the format of the server's locale"),
@@ -255,9 +257,8 @@ pub const fn written(class: Class) -> Row {
         Class::Misread => row(
             Absent("use a text column"),
             Absent("use a text column"),
-            No(
-                "SQLite gives such a column numeric affinity and would turn \"007\" into 7. Declare it as TEXT or without a type",
-            ),
+            No("SQLite converts text that looks like a number in such a column, so \"007\" would be stored \
+                 as 7. Declare the column as TEXT or without a type"),
         ),
     }
 }

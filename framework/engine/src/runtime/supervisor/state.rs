@@ -28,7 +28,7 @@ const NO_PROGRESS_MAX: Duration = Duration::from_secs(600);
 const FENCED_MAX: usize = 10;
 const FENCED_WITHIN: Duration = Duration::from_secs(60);
 
-/// Returns the state of one partition.
+/// The state of one assigned partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct AssignedPartition {
     pub(crate) lifecycle: PartitionState,

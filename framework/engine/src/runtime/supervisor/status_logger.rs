@@ -98,7 +98,8 @@ impl StatusLogger {
 
     pub(crate) fn claimed(&mut self, place: &TopicPartition, offset: i64) {
         tracing::debug!("{place} claimed at offset {offset}");
-        // A partition that is retried repeatedly is logged only the first time.
+        // Collect the claim for the summary line that `settled` logs. A partition with a table problem is
+        // left out, because it is claimed again for every retry. So is the ledger partition of a relay.
         if !self.live.stall_table().holds(&place.into(), StallCause::Table) && !self.live.is_of_relay() {
             self.claimed.insert(place.clone(), offset);
         }

@@ -94,7 +94,8 @@ impl fmt::Display for Obstacle {
             Self::Paused => f.write_str("an operator has paused its partition. Resume the partition first"),
             Self::OtherSink => write!(
                 f,
-                "its topic is not read by this sink, or the stored offset is missing or belongs to another sink or table. See: {}",
+                "this sink has no stored offset of its own for the record's partition. Check that the sink \
+                 reads the topic, and that its name and table have not changed. See: {}",
                 command("check")
             ),
         }
