@@ -372,9 +372,7 @@ async fn what_is_wrong_with_the_target_is_said_once_and_blames_no_connector() {
         let report = Kit::of(target).run::<_, Numbers<RIGHT>>().await;
         println!("{report}");
         let told = report.to_string();
-        assert!(
-            told.starts_with("the kit could not begin, and nothing was asked of the connector \"numbers\"")
-        );
+        assert!(told.starts_with("the kit could not start, so the connector \"numbers\" was not tested"));
         assert_eq!((told.matches(says).count(), report.lines.len()), (1, 0), "{told}");
         assert!(!report.all_passed());
     }
@@ -398,19 +396,19 @@ async fn a_connector_that_panics_has_failed_and_the_next_scenario_runs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sabotage_no_epoch_check() {
-    let says = "the first owner after the second one's claim";
+    let says = "when the first owner writes after the second owner's claim";
     sabotaged::<RIGHT>(Broken::NoEpochCheck, Scenario::TwoOwners, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sabotage_offset_elsewhere() {
-    let says = "is stored already; its rows are not";
+    let says = "is already stored, although its rows are not";
     sabotaged::<RIGHT>(Broken::OffsetElsewhere, Scenario::RowsAndOffsetsTogether, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sabotage_commit_before_write() {
-    let says = "dropped after advance: the next claim at 2; seen: 6";
+    let says = "dropped after advance: the next claim to return offset 2; seen: 6";
     sabotaged::<RIGHT>(Broken::CommitBeforeWrite, Scenario::DroppedTransaction, says).await;
 }
 
@@ -422,12 +420,12 @@ async fn sabotage_swallowed_error() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sabotage_row_lost_at_limit() {
-    let says = "37234 are missing";
+    let says = "37234 missing";
     sabotaged::<LOSES>(Broken::Nothing, Scenario::BatchAtLimit, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sabotage_unconditional_offset() {
-    let says = "the same step again: the step 0..3 to be refused";
+    let says = "when a step is repeated: advance to refuse the step 0..3";
     sabotaged::<RIGHT>(Broken::UnconditionalOffset, Scenario::SameStepTwice, says).await;
 }

@@ -194,7 +194,9 @@ async fn run_isolated<T: Target, K: Sink<T::Store>>(
             let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
             Err(Finding::new("no panic", format!("a panic: {text}")))
         }
-        Err(_) => Err(Finding::new(format!("an end within {} s", SCENARIO_TIMEOUT.as_secs()), "none")),
+        Err(_) => {
+            Err(Finding::new(format!("the scenario to end within {} s", SCENARIO_TIMEOUT.as_secs()), "none"))
+        }
     }
 }
 
@@ -252,7 +254,8 @@ impl Kit<super::SqliteTarget> {
         crate::sqlite::register_error_classifier();
         Self::of(super::SqliteTarget::default()).differs(
             Scenario::FrozenOwner,
-            "one process has a file: a frozen one is named, and waited for until it ends",
+            "only one process can write to a SQLite file, so oncesink names a frozen process and waits \
+             until it ends",
         )
     }
 }

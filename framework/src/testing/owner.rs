@@ -85,7 +85,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                     self.held.insert(partition, (claimed.fence, claimed.offset));
                     return Ok(claimed.offset);
                 }
-                Ok(Claim::Busy) => last = "Busy, again and again".to_owned(),
+                Ok(Claim::Busy) => last = "every attempt returned Busy".to_owned(),
                 Ok(other) => {
                     return Err(Finding::new(
                         format!("partition {partition} to be claimed"),
@@ -251,7 +251,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                     if !committed && offset != step.interval.from {
                         return Err(Finding::new(
                             format!(
-                                "settle to find {} at {} or {}",
+                                "settle to find {} at offset {} or {}",
                                 step.place, step.interval.from, step.interval.to
                             ),
                             offset.to_string(),
@@ -261,14 +261,14 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                     done.push(committed);
                 }
                 Settled::Fenced => {
-                    return Err(Finding::new(format!("settle to find {} still mine", step.place), "Fenced"));
+                    return Err(Finding::new(format!("settle to return Mine for {}", step.place), "Fenced"));
                 }
             }
         }
         match (done.contains(&true), done.contains(&false)) {
             (true, true) => Err(Finding::new(
-                "one outcome for all partitions of a transaction",
-                format!("done: {done:?}"),
+                "all partitions of a transaction to have the same outcome",
+                format!("committed, by partition: {done:?}"),
             )),
             (is_done, _) => Ok(is_done),
         }
@@ -282,8 +282,8 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                 Ok(settled) if settled.len() == steps.len() => return Ok(settled),
                 Ok(settled) => {
                     return Err(Finding::new(
-                        format!("settle to answer for {} steps", steps.len()),
-                        format!("{} answers", settled.len()),
+                        format!("settle to return a result for each of {} steps", steps.len()),
+                        format!("{} results", settled.len()),
                     ));
                 }
                 Err(failure) if is_retryable(failure.class) && began.elapsed() < RETRY_TIMEOUT => {
@@ -304,7 +304,7 @@ pub(crate) fn is_retryable(class: Class) -> bool {
 pub(crate) fn describe_outcome(outcome: &TransactionOutcome) -> String {
     match outcome {
         TransactionOutcome::Committed(_) => "committed".to_owned(),
-        TransactionOutcome::NotMine(matched) => format!("refused by the advance: matched {matched:?}"),
+        TransactionOutcome::NotMine(matched) => format!("refused by advance, which returned {matched:?}"),
         TransactionOutcome::Contended(places) => {
             let places: Vec<String> = places.iter().map(ToString::to_string).collect();
             format!("the rows of {} are locked", places.join(", "))
@@ -317,9 +317,9 @@ pub(crate) fn describe_outcome(outcome: &TransactionOutcome) -> String {
             format!("rolled back: {failure} (class {})", failure.class.label())
         }
         TransactionOutcome::SchemasMissing => {
-            "a schema is not fetched; give the kit Schemas::fixed".to_owned()
+            "a schema is missing. Provide it to the kit with Schemas::fixed".to_owned()
         }
-        TransactionOutcome::DuplicateId => "an event id is stored already".to_owned(),
+        TransactionOutcome::DuplicateId => "an event id is already stored".to_owned(),
         TransactionOutcome::Withdrawn => "withdrawn".to_owned(),
         TransactionOutcome::InDoubt(failure, _) => format!("in doubt: {failure}"),
     }
@@ -338,8 +338,8 @@ fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Fin
         return Ok(parts);
     }
     Err(Finding::new(
-        "bad records that the batch holds",
-        format!("the connector calls bad, again or of elsewhere: {named}"),
+        "the connector to report only bad records that are still in the batch",
+        format!("these records were already reported or are not in the batch: {named}"),
     ))
 }
 
@@ -349,7 +349,7 @@ fn split_batch(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>
     if parts.len() > 1 {
         return Ok(parts.into_iter().map(|part| vec![part]).collect());
     }
-    let refused = || Finding::new("data to be refused because of a record", failure.to_string());
+    let refused = || Finding::new("a data error to be caused by a record of the batch", failure.to_string());
     let mut part = parts.pop().ok_or_else(refused)?;
     if let Some((left, right)) = part.halves() {
         return Ok(vec![vec![left], vec![right]]);

@@ -32,7 +32,10 @@ impl fmt::Display for Finding {
 impl From<Failure> for Finding {
     fn from(failure: Failure) -> Self {
         let class = failure.class.label();
-        Self::new("no failure outside of the scenario", format!("{failure} (class {class})"))
+        Self::new(
+            "no failure other than those that the scenario causes",
+            format!("{failure} (class {class})"),
+        )
     }
 }
 
@@ -108,7 +111,10 @@ impl fmt::Display for Line {
                 write!(f, "  {why}\n         seen:     {}", finding.seen)
             }
             Verdict::Needless { why } => {
-                write!(f, "\n         declared to differ ({why}), and it does not: take .differs(..) out")
+                write!(
+                    f,
+                    "\n         The scenario passed although it was declared to differ ({why}). Remove .differs(..)"
+                )
             }
         }
     }
@@ -116,7 +122,7 @@ impl fmt::Display for Line {
 
 /// The results of a run of the conformance kit, with one line for each scenario.
 #[derive(Clone, Debug)]
-#[must_use = "a report that nobody looks at fails nothing: .assert_all_passed()"]
+#[must_use = "a report does not fail the test by itself; call .assert_all_passed()"]
 pub struct Report {
     /// The `Sink::KIND` of the connector under test.
     pub kind: &'static str,
@@ -161,7 +167,11 @@ impl Report {
     #[track_caller]
     pub fn assert_all_passed(&self) {
         assert!(self.not_begun.is_none(), "{self}");
-        assert!(self.all_passed(), "the connector {:?} does not keep the promise\n{self}", self.kind);
+        assert!(
+            self.all_passed(),
+            "the connector {:?} did not pass every conformance scenario\n{self}",
+            self.kind
+        );
         println!("{self}");
     }
 }
@@ -169,13 +179,9 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(why) = &self.not_begun {
-            write!(
-                f,
-                "the kit could not begin, and nothing was asked of the connector {:?}: {why}",
-                self.kind
-            )?;
+            write!(f, "the kit could not start, so the connector {:?} was not tested: {why}", self.kind)?;
             return match &self.left_behind {
-                Some(what) => write!(f, "\nleft behind: {what}"),
+                Some(what) => write!(f, "\nthe temporary targets could not be removed: {what}"),
                 None => Ok(()),
             };
         }
@@ -187,12 +193,12 @@ impl fmt::Display for Report {
         if self.left_out > 0 {
             writeln!(
                 f,
-                "{} scenarios were left out by .only(..): this is not the whole answer",
+                "{} scenarios were left out by .only(..), so this result is incomplete",
                 self.left_out
             )?;
         }
         match &self.left_behind {
-            Some(what) => writeln!(f, "left behind: {what}"),
+            Some(what) => writeln!(f, "the temporary targets could not be removed: {what}"),
             None => Ok(()),
         }
     }

@@ -99,58 +99,74 @@ impl Scenario {
     pub const fn reason(self) -> &'static str {
         match self {
             Self::RowsAndOffsetsTogether => {
-                "between rows without their offset and an offset without its rows there must be no moment to die in; and a record that is counted must be found"
+                "Rows and offsets must become visible together, or a crash loses or duplicates rows. Every \
+                 record that is counted as written must be stored."
             }
             Self::DroppedTransaction => {
-                "a connection may be lost after any statement; what it leaves behind would be written again, or never"
+                "A connection can be lost after any statement. Anything that the transaction leaves behind \
+                 would cause duplicate or lost rows."
             }
             Self::SameStepTwice => {
-                "a batch that comes again, or leaves a gap, must not pass: the stored offset is compared, not overwritten"
+                "A batch that is repeated or leaves a gap must be refused, so the stored offset must be \
+                 compared before it is updated."
             }
             Self::TwoOwners => {
-                "Kafka gives a partition away before its old owner knows; epoch and token decide whose rows count"
+                "Kafka can reassign a partition before its previous owner notices. The epoch and the token \
+                 decide which owner may commit."
             }
             Self::FrozenOwner => {
-                "a process that was stopped in the middle of a transaction must neither hold its partition for ever nor write when it wakes up"
+                "A process that freezes during a transaction must not block its partition forever, and \
+                 must not commit when it resumes."
             }
             Self::InDoubt => {
-                "an answer to COMMIT can be lost on either side of it; guessing loses rows or doubles them, only the stored offset tells"
+                "The connection can break before or after COMMIT takes effect. Only the stored offset \
+                 shows which, and a guess would lose or duplicate rows."
             }
             Self::EightPartitions => {
-                "partitions share tables and connections; none may overwrite, block for ever or deadlock away what another wrote"
+                "Partitions share tables and connections. Concurrent writes must not overwrite each other, \
+                 block forever or lose rows in a deadlock."
             }
             Self::OffsetGoesBack => {
-                "a failover or a restore takes offsets back; writing on would leave a hole that nobody sees"
+                "A failover or a restore can move the stored offset back. Continuing to write would leave \
+                 an unnoticed gap."
             }
             Self::FirstClaim => {
-                "where a partition begins is decided once; a row that vanished is not a new partition, or all its records would be written again"
+                "The start offset of a partition is chosen once. If a deleted offset row were taken for a \
+                 new partition, all its records would be written again."
             }
             Self::AnotherIdentity => {
-                "offsets mean nothing in another cluster, in a topic that was created anew, or for another table"
+                "A stored offset is not valid for another cluster, a recreated topic or another table."
             }
             Self::ErrorClasses => {
-                "what is retried, isolated or ended goes by the class; a lost connection that looks like a bad record sets good records aside"
+                "The class of a failure decides how it is handled. If a lost connection were reported as a \
+                 bad record, good records would become dead letters."
             }
             Self::OneBadRecord => {
-                "a record that cannot become a row must not take its neighbours with it, and must not vanish either"
+                "A bad record must be saved as a dead letter, and the other records of its batch must be \
+                 written."
             }
             Self::SameKeyTwice => {
-                "batches are cut by chance; what is in the table must not depend on the cut"
+                "Batch boundaries depend on timing, so the contents of the table must not depend on them."
             }
             Self::DeleteThenInsert => {
-                "a tombstone and its successor in one batch must not end in the wrong order"
+                "A tombstone and a later record with the same key must be applied in order, even within \
+                 one batch."
             }
             Self::Extremes => {
-                "what a value comes to must not depend on the cut into batches, and none may make the connector panic; what it must come to, only records given by .extremes(..) say"
+                "An extreme value must give the same result in every batch size, and must not cause a \
+                 panic. Its stored form is checked only for records given to .extremes(..)."
             }
             Self::BatchAtLimit => {
-                "databases take so many parameters, bytes and rows a statement; a batch is as long as the file allows"
+                "Databases limit the parameters, bytes and rows of a statement, and a configured batch can \
+                 exceed these limits."
             }
             Self::Cancelled => {
-                "timers and rebalances drop a transaction wherever it stands, also between two bytes"
+                "A timeout or a rebalance can cancel a transaction at any await point, even in the middle \
+                 of a request."
             }
             Self::Killed => {
-                "SIGKILL can come at any moment; the next owner continues from what is stored, and the rows are those of an undisturbed run"
+                "A process can be killed at any moment. The next owner must continue from the stored \
+                 offset and produce the same rows as an uninterrupted run."
             }
         }
     }

@@ -222,7 +222,8 @@ impl<S: Store> Store for ScriptedStore<S> {
     async fn commit(&self, tx: S::Tx) -> Result<S::Session, CommitFailure> {
         self.script.pass(CallSide::Before, ProtocolCall::Commit).await;
         let doubt = locked(&self.script.doubt).take();
-        let lost = || CommitFailure::InDoubt(Failure::new(Class::Transient, "the kit lost the answer"));
+        let lost =
+            || CommitFailure::InDoubt(Failure::new(Class::Transient, "the kit simulated a lost reply"));
         if doubt == Some(CommitFault::NotCommitted) {
             drop(tx);
             return Err(lost());

@@ -86,7 +86,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
 
     /// Resets the target without registering the topic.
     pub(crate) async fn empty(&mut self) -> Result<(), Finding> {
-        Ok(self.target.fresh().await.map_err(|failure| failure.context("making a fresh target"))?)
+        Ok(self.target.fresh().await.map_err(|failure| failure.context("creating a new target"))?)
     }
 
     /// Creates an owner that has its own store and no claims.
@@ -128,7 +128,10 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         let store = self.target.store(GROUP).await?;
         let rows = store.rows(&[self.place(partition)]).await?;
         rows.first().map(|row| row.offset).ok_or_else(|| {
-            Finding::new(format!("a stored offset of partition {partition}"), "Store::rows gives none")
+            Finding::new(
+                format!("partition {partition} to have a stored offset"),
+                "Store::rows returned no row for it",
+            )
         })
     }
 
@@ -216,7 +219,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
             let (offset, end) = (self.offset(partition).await?, log.len(partition));
             ensure(
                 offset == end,
-                format!("{after}: the stored offset of partition {partition} at {end}"),
+                format!("{after}: the stored offset of partition {partition} to be {end}"),
                 || offset.to_string(),
             )?;
         }
@@ -225,9 +228,11 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
             kept.into_iter().map(|(place, offset)| (place.partition, offset)).collect();
         kept.sort_unstable();
         let aside: Vec<(i32, i64)> = log.aside.iter().copied().collect();
-        ensure(kept == aside, format!("{after}: dead letters of partition and offset {aside:?}"), || {
-            format!("{kept:?}")
-        })
+        ensure(
+            kept == aside,
+            format!("{after}: dead letters for the partitions and offsets {aside:?}"),
+            || format!("{kept:?}"),
+        )
     }
 
     pub(crate) fn topic(&self) -> TopicIdentity {
@@ -283,17 +288,17 @@ pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Re
     let surplus = multiset_difference(seen, expected);
     ensure(
         missing.is_empty() && surplus.is_empty(),
-        format!("{after}: the {} rows of an undisturbed run", expected.len()),
+        format!("{after}: the same {} rows as in the reference run", expected.len()),
         || {
             let some = |rows: &[&String]| {
                 rows.iter().take(3).map(|row| format!("({row})")).collect::<Vec<_>>().join(" ")
             };
             let mut seen = format!("{} rows", seen.len());
             if !missing.is_empty() {
-                seen.push_str(&format!("; {} are missing, such as {}", missing.len(), some(&missing)));
+                seen.push_str(&format!("; {} missing, such as {}", missing.len(), some(&missing)));
             }
             if !surplus.is_empty() {
-                seen.push_str(&format!("; {} are too many, such as {}", surplus.len(), some(&surplus)));
+                seen.push_str(&format!("; {} unexpected, such as {}", surplus.len(), some(&surplus)));
             }
             seen
         },
@@ -322,6 +327,6 @@ mod tests {
         let rows = |text: &str| text.chars().map(String::from).collect::<Vec<_>>();
         assert!(same_rows(&rows("aabc"), &rows("aabc"), "x").is_ok());
         let finding = same_rows(&rows("aabc"), &rows("abcd"), "x").unwrap_err();
-        assert_eq!(finding.seen, "4 rows; 1 are missing, such as (a); 1 are too many, such as (d)");
+        assert_eq!(finding.seen, "4 rows; 1 missing, such as (a); 1 unexpected, such as (d)");
     }
 }

@@ -77,8 +77,8 @@ async fn a_server_that_does_not_answer_is_told_once_with_what_names_it() {
     let postgres = postgres.run::<_, postgres::Bookings>().await;
     for (report, variable) in [(mysql, "ONCESINK_TEST_MYSQL"), (postgres, "ONCESINK_TEST_POSTGRES")] {
         let told = report.to_string();
-        let says = format!("no connection to 127.0.0.1:1, which {variable} or .url(..) names: ");
+        let says = format!("cannot connect to 127.0.0.1:1, the server given by {variable} or .url(..): ");
         assert_eq!(told.matches(&says).count(), 1, "{told}");
-        assert!(told.starts_with("the kit could not begin") && !report.all_passed(), "{told}");
+        assert!(told.starts_with("the kit could not start") && !report.all_passed(), "{told}");
     }
 }

@@ -23,7 +23,7 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     let log = subject.log(2, 8);
     let mut owner = subject.claimed("a", &[0, 1]).await?;
     let before = subject.rows().await?;
-    ensure(before.is_empty(), "a fresh target without rows", || format!("{} rows", before.len()))?;
+    ensure(before.is_empty(), "a new target to have no rows", || format!("{} rows", before.len()))?;
 
     owner.script.stop_at(
         BREAKPOINTS.into_iter().filter(|breakpoint| *breakpoint != (CallSide::After, ProtocolCall::Commit)),
@@ -42,12 +42,17 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
             ensure(
                 offset == 0,
                 format!(
-                    "{when}, before COMMIT: the offset of partition {partition} unmoved, seen from outside"
+                    "{when}, before COMMIT: another connection to see the old offset of partition \
+                     {partition}"
                 ),
-                || format!("{offset} is stored already; its rows are not"),
+                || format!("offset {offset} is already stored, although its rows are not"),
             )?;
         }
-        same_rows(&before, &subject.rows().await?, &format!("{when}, before COMMIT, seen from outside"))?;
+        same_rows(
+            &before,
+            &subject.rows().await?,
+            &format!("{when}, before COMMIT, as another connection sees it"),
+        )?;
         script.resume();
     };
     owner.script.stop_at([]);
@@ -60,12 +65,14 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     )?;
     for (partition, to) in [(0, 3), (1, 2)] {
         let offset = subject.offset(partition).await?;
-        ensure(offset == to, format!("after COMMIT: the offset of partition {partition} at {to}"), || {
-            offset.to_string()
-        })?;
+        ensure(
+            offset == to,
+            format!("after COMMIT: the offset of partition {partition} to be {to}"),
+            || offset.to_string(),
+        )?;
     }
     let mut rows = subject.rows().await?;
-    ensure(!rows.is_empty(), "after COMMIT: rows of five records", || "none".to_owned())?;
+    ensure(!rows.is_empty(), "after COMMIT: the rows of five records to be stored", || "none".to_owned())?;
 
     for (partition, from) in [(0, 3), (1, 2), (0, 4), (1, 3)] {
         owner.write(vec![subject.part(&log, partition, from, from + 1)]).await?;
@@ -75,7 +82,8 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
             format!("record {from} of partition {partition} to change what is stored"),
             || {
                 format!(
-                    "the same {} rows as before: it was counted as written and left no trace, or .rows(..) does not show it",
+                    "the same {} rows as before. Either the record was counted as written but changed \
+                     nothing, or the query of .rows(..) does not show the change",
                     rows.len()
                 )
             },
@@ -109,14 +117,14 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
             Ok(running) => drop(running),
             Err(outcome) => {
                 return Err(Finding::new(
-                    format!("a transaction up to {}", describe_breakpoint(breakpoint)),
+                    format!("the transaction to reach the point {}", describe_breakpoint(breakpoint)),
                     describe_outcome(&outcome),
                 ));
             }
         }
         // The claim waits for any locks that the dropped session still holds.
         let offset = owner.claim(0).await?;
-        ensure(offset == 2, format!("{when}: the next claim at 2"), || offset.to_string())?;
+        ensure(offset == 2, format!("{when}: the next claim to return offset 2"), || offset.to_string())?;
         same_rows(&before, &subject.rows().await?, &when)?;
     }
 
@@ -125,10 +133,10 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
     let mut tx = owner.store.begin(session, K::STATEMENTS).await?;
     let steps = owner.steps(&[subject.part(&log, 0, 2, 6)]);
     let matched = owner.store.advance(&mut tx, &steps).await?;
-    ensure(matched == [true], "an advance that matches", || format!("{matched:?}"))?;
+    ensure(matched == [true], "advance to match the stored offset", || format!("{matched:?}"))?;
     let session = owner.store.rollback(tx).await;
     let session = session.ok_or_else(|| {
-        Finding::new("a session that can be used again after a rollback", "rollback gave none back")
+        Finding::new("a session that can be used again after a rollback", "rollback returned no session")
     })?;
     let tx = owner
         .store
@@ -137,7 +145,7 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
         .map_err(|f: Failure| f.context("begin after a rollback"))?;
     owner.store.rollback(tx).await;
     let offset = subject.offset(0).await?;
-    ensure(offset == 2, "after a rollback: the offset unmoved", || offset.to_string())?;
+    ensure(offset == 2, "after a rollback: the offset to be unchanged", || offset.to_string())?;
     owner.write(vec![subject.part(&log, 0, 2, 6)]).await?;
-    subject.expect(&log, &oracle, "after the drops, the same records again").await
+    subject.expect(&log, &oracle, "after the records of the dropped transactions were written again").await
 }

@@ -16,7 +16,8 @@ use super::super::target::Target;
 const GARBAGE: &[u8] = b"\xff\xfe no record \x00";
 
 /// The message for a record that should have been rejected but was committed.
-const BAD_RECORD_COMMITTED: &str = "committed: the record was counted as written. Is it bad at all? If the connector takes any record, declare it; else give one: .bad(make)";
+const BAD_RECORD_COMMITTED: &str = "committed: the record was counted as written. Use .bad(make) to provide a record that the connector \
+     rejects. If it accepts every record, declare that with .differs(..)";
 
 fn bad_message<T: Target, K: Sink<T::Store>>(subject: &Subject<T, K>, n: u64) -> Message {
     match &subject.inputs.bad {
@@ -58,16 +59,18 @@ pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
             TransactionOutcome::RolledBack(failure) => failure.class == Class::BadRecord,
             _ => false,
         };
-        let expected = format!("a batch with a bad record at offset {at} to be refused because of it");
+        let expected = format!("the batch to be rejected because of the bad record at offset {at}");
         ensure(found, expected, || match &outcome {
             TransactionOutcome::Committed(_) => BAD_RECORD_COMMITTED.to_owned(),
             other => describe_outcome(other),
         })?;
         for partition in [0, 1] {
             let offset = subject.offset(partition).await?;
-            ensure(offset == 0, "no offset to move with a batch that was refused", || offset.to_string())?;
+            ensure(offset == 0, "the offsets to be unchanged after a batch was rejected", || {
+                offset.to_string()
+            })?;
         }
-        same_rows(&[], &subject.rows().await?, "after a batch that was refused")?;
+        same_rows(&[], &subject.rows().await?, "after a batch was rejected")?;
 
         owner.policy = OnBadRecord::DeadLetter;
         owner.write(parts()).await?;
@@ -97,9 +100,11 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     owner.store.end_session(id.clone()).await?;
     if let Err(failure) = owner.store.guard(&mut tx).await {
         let right = matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer);
-        ensure(right, "a lost connection to be transient: the same records again", || {
-            format!("class {}: {failure}", failure.class.label())
-        })?;
+        ensure(
+            right,
+            "a lost connection to be a transient failure, so that the same records are retried",
+            || format!("class {}: {failure}", failure.class.label()),
+        )?;
     }
     drop(tx);
     owner.store.end_session(id).await?;
@@ -114,7 +119,10 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     {
         Ok(running) => running,
         Err(outcome) => {
-            return Err(Finding::new("a transaction up to its guard", describe_outcome(&outcome)));
+            return Err(Finding::new(
+                "the transaction to reach the point after write",
+                describe_outcome(&outcome),
+            ));
         }
     };
     let script = std::sync::Arc::clone(&owner.script);
@@ -137,13 +145,14 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     };
     ensure(
         right,
-        "a row that another transaction holds to be waited for, told as contended, or won",
+        "a transaction whose offset row is locked to wait, to report the lock, or to commit first",
         || second.as_ref().map_or_else(|_| "no answer".to_owned(), describe_outcome),
     )?;
     script.resume();
     let finished = holds.await;
     let outcome = owner.finish_attempt(finished);
-    let expected = if overtaken { "not to commit: another came first" } else { "to commit" };
+    let expected =
+        if overtaken { "not to commit, because another one committed before it" } else { "to commit" };
     ensure(
         matches!(outcome, TransactionOutcome::Committed(_)) != overtaken,
         format!("the transaction that began first {expected}"),
@@ -159,9 +168,11 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
     let mut tx = owner.store.begin(session, K::STATEMENTS).await?;
     let matched = owner.store.advance(&mut tx, &unregistered).await?;
     owner.store.rollback(tx).await;
-    ensure(matched == [false], "an offset that is not there not to match", || format!("{matched:?}"))?;
+    ensure(matched == [false], "advance to report a mismatch for an offset row that does not exist", || {
+        format!("{matched:?}")
+    })?;
     owner.write(vec![subject.part(&log, 0, 4, 8)]).await?;
-    subject.expect(&log, &oracle, "after every failure").await?;
+    subject.expect(&log, &oracle, "after all the failures").await?;
     drop(owner);
     missing_tables(subject).await
 }
@@ -177,10 +188,10 @@ async fn missing_tables<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     let topics = [subject.inputs.topic.to_string()].into();
     let opened = open_on::<T::Store, K>(&store, session, subject.config()?, &topics).await;
     match opened {
-        Ok(_) => Err(Finding::new("a connector whose tables are missing not to open", "it opened")),
+        Ok(_) => Err(Finding::new("open to fail when the connector's tables are missing", "open succeeded")),
         Err(failure) => ensure(
             matches!(failure.class, Class::Fatal | Class::StaleCatalog | Class::SickObject),
-            "a missing table to be fatal for a start",
+            "a missing table to be a fatal failure of open",
             || format!("class {}: {failure}", failure.class.label()),
         ),
     }

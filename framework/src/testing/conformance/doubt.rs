@@ -27,20 +27,20 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
         let outcome = owner.run_attempt(parts.clone()).await;
         ensure(
             matches!(outcome, TransactionOutcome::InDoubt(..)),
-            "a COMMIT whose answer is lost to be in doubt",
+            "the transaction to be in doubt when the reply to COMMIT is lost",
             || describe_outcome(&outcome),
         )?;
         let fences = [owner.fence(0), owner.fence(1)];
         let stored = if doubt == CommitFault::Committed { to } else { from };
         let said = if doubt == CommitFault::Committed {
-            "a COMMIT that was done"
+            "a COMMIT that succeeded"
         } else {
-            "a COMMIT that was not done"
+            "a COMMIT that never arrived"
         };
 
         // Repeating the call with the same token, as a retry does, must give the same result.
         let (steps, token) = (owner.steps(&parts), uuid::Uuid::new_v4());
-        for again in ["", ", asked again"] {
+        for again in ["", ", when it is repeated,"] {
             let settled = oncesink_engine::store::Store::settle(&*owner.store, &steps, token).await;
             let settled = match settled {
                 Ok(settled) => settled,
@@ -49,14 +49,20 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
             };
             let right = settled.len() == 2
                 && settled.iter().all(|s| matches!(s, Settled::Mine { offset, .. } if *offset == stored));
-            ensure(right, format!("settle{again} to find {said}: both at {stored}, and mine"), || {
-                format!("{settled:?}")
-            })?;
+            ensure(
+                right,
+                format!(
+                    "after {said}: settle{again} to return Mine with offset {stored} for both partitions"
+                ),
+                || format!("{settled:?}"),
+            )?;
         }
         owner.claim(0).await?;
         owner.claim(1).await?;
         let raised = [owner.fence(0), owner.fence(1)];
-        ensure(raised != fences, "a settle to raise the fence", || format!("{raised:?}"))?;
+        ensure(raised != fences, "the fence to change after settle and a new claim", || {
+            format!("{raised:?}")
+        })?;
         if doubt == CommitFault::NotCommitted {
             owner.write(parts).await?;
         }
@@ -66,5 +72,5 @@ pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
         owner.script.fail_next_commit(doubt);
         owner.write(vec![subject.part(&log, 0, from, to), subject.part(&log, 1, from, to)]).await?;
     }
-    subject.expect(&log, &oracle, "after COMMITs in doubt on both sides").await
+    subject.expect(&log, &oracle, "after one transaction in doubt had committed and another had not").await
 }

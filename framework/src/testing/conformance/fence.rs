@@ -22,11 +22,11 @@ async fn refused<T: Target, K: Sink<T::Store>>(
     let outcome = owner.run_attempt(vec![subject.part(log, 0, from, to)]).await;
     ensure(
         matches!(&outcome, TransactionOutcome::NotMine(matched) if *matched == [false]),
-        format!("{why}: the step {from}..{to} to be refused by the advance"),
+        format!("{why}: advance to refuse the step {from}..{to}"),
         || describe_outcome(&outcome),
     )?;
     let stored = subject.offset(0).await?;
-    ensure(stored == stood, format!("{why}: the stored offset still at {stood}"), || stored.to_string())
+    ensure(stored == stood, format!("{why}: the stored offset to remain {stood}"), || stored.to_string())
 }
 
 /// Runs [`Scenario::SameStepTwice`](crate::testing::Scenario::SameStepTwice). A batch that does not begin at
@@ -43,17 +43,17 @@ pub async fn same_step_twice<T: Target, K: Sink<T::Store>>(
     let mut owner = subject.claimed("a", &[0]).await?;
     owner.write(vec![subject.part(&log, 0, 0, 3)]).await?;
     for (from, to, why) in [
-        (0, 3, "the same step again"),
-        (0, 2, "the beginning of it again"),
-        (1, 3, "the end of it again"),
-        (2, 5, "a step that overlaps"),
-        (4, 6, "a step that leaves a gap"),
-        (0, 9, "a step around it"),
+        (0, 3, "when a step is repeated"),
+        (0, 2, "when the beginning of a step is repeated"),
+        (1, 3, "when the end of a step is repeated"),
+        (2, 5, "when a step overlaps the previous one"),
+        (4, 6, "when a step leaves a gap"),
+        (0, 9, "when a step contains the previous one"),
     ] {
         refused(subject, &mut owner, (&log, from, to), why).await?;
     }
     owner.write(vec![subject.part(&log, 0, 3, 6)]).await?;
-    refused(subject, &mut owner, (&log, 3, 6), "the second step again").await?;
+    refused(subject, &mut owner, (&log, 3, 6), "when the second step is repeated").await?;
     owner.write(vec![subject.part(&log, 0, 6, 9)]).await?;
     subject.expect(&log, &oracle, "after all repetitions").await
 }
@@ -72,17 +72,19 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     old.write(vec![subject.part(&log, 0, 0, 2)]).await?;
     let mut new = subject.owner("b").await?;
     let offset = new.claim(0).await?;
-    ensure(offset == 2, "the second owner's claim at 2", || offset.to_string())?;
+    ensure(offset == 2, "the second owner's claim to return offset 2", || offset.to_string())?;
     if let (Some(before), Some(after)) = (old.fence(0), new.fence(0)) {
         ensure(
             after.epoch > before.epoch && after.token != before.token,
-            "a higher epoch and another token",
+            "the second claim to have a higher epoch and a different token",
             || format!("epoch {} after {}", after.epoch, before.epoch),
         )?;
     }
-    refused(subject, &mut old, (&log, 2, 4), "the first owner after the second one's claim").await?;
+    refused(subject, &mut old, (&log, 2, 4), "when the first owner writes after the second owner's claim")
+        .await?;
     new.write(vec![subject.part(&log, 0, 2, 4)]).await?;
-    refused(subject, &mut old, (&log, 4, 6), "the first owner, where the second one stands").await?;
+    refused(subject, &mut old, (&log, 4, 6), "when the first owner writes at the second owner's offset")
+        .await?;
     let settled = old.settled(&old.steps(&[subject.part(&log, 0, 4, 6)])).await?;
     ensure(settled == [Settled::Fenced], "settle to tell the first owner that it is fenced", || {
         format!("{settled:?}")
@@ -96,7 +98,12 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         .await
     {
         Ok(running) => running,
-        Err(outcome) => return Err(Finding::new("a transaction up to COMMIT", describe_outcome(&outcome))),
+        Err(outcome) => {
+            return Err(Finding::new(
+                "the transaction to reach the point before commit",
+                describe_outcome(&outcome),
+            ));
+        }
     };
     let early = new.try_claim(0, false).await;
     old.script.resume();
@@ -106,12 +113,16 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     let stood = new.claim(0).await?;
     match early {
         Ok(Claim::Claimed(claimed)) if claimed.offset == 6 => {
-            ensure(!committed, "a claim that did not wait for an open transaction to shut it out", || {
-                format!(
-                    "claimed at 6, and the older owner's transaction 6..8 was {}",
-                    describe_outcome(&outcome)
-                )
-            })?;
+            ensure(
+                !committed,
+                "an open transaction to be fenced by a claim that did not wait for it",
+                || {
+                    format!(
+                        "the claim returned offset 6, and the previous owner's transaction 6..8 was {}",
+                        describe_outcome(&outcome)
+                    )
+                },
+            )?;
         }
         Ok(Claim::Busy) | Err(_) => {
             ensure(committed, "the owner of an open transaction to commit while a claim waits", || {
@@ -120,13 +131,13 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         }
         Ok(other) => {
             return Err(Finding::new(
-                "a claim to wait for an open transaction, or to begin before it",
+                "a claim to wait for an open transaction, or to return the offset from before it",
                 format!("{other:?}"),
             ));
         }
     }
     let expected = if committed { 8 } else { 6 };
-    ensure(stood == expected, format!("the claim after it at {expected}"), || stood.to_string())?;
+    ensure(stood == expected, format!("the next claim to return offset {expected}"), || stood.to_string())?;
     if stood < 8 {
         new.write(vec![subject.part(&log, 0, stood, 8)]).await?;
     }
@@ -141,7 +152,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         let (one, other) = (old.finish_attempt(one), new.finish_attempt(other));
         ensure(
             !matches!(one, TransactionOutcome::Committed(_)),
-            "the older claim's transaction not to commit",
+            "the previous owner's transaction not to commit",
             || describe_outcome(&one),
         )?;
         if !matches!(other, TransactionOutcome::Committed(_)) {
@@ -153,7 +164,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
             })?;
         }
     }
-    subject.expect(&log, &oracle, "after two owners").await
+    subject.expect(&log, &oracle, "after two owners had competed for the partition").await
 }
 
 /// Runs [`Scenario::FrozenOwner`](crate::testing::Scenario::FrozenOwner). An owner freezes in the middle of a
@@ -172,14 +183,17 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T,
         let frozen = match old.run_until(vec![subject.part(&log, 0, 2, 6)], breakpoint).await {
             Ok(running) => running,
             Err(outcome) => {
-                return Err(Finding::new("a transaction that can freeze", describe_outcome(&outcome)));
+                return Err(Finding::new(
+                    "the transaction to reach the point at which it is frozen",
+                    describe_outcome(&outcome),
+                ));
             }
         };
         let mut new = subject.owner("b").await?;
         let offset = new.claim_within(0, subject.inputs.takeover_timeout).await.map_err(|finding| {
             Finding::new("the partition of a frozen owner to be taken over", finding.seen)
         })?;
-        ensure(offset == 2, "the new owner's claim at 2", || offset.to_string())?;
+        ensure(offset == 2, "the new owner's claim to return offset 2", || offset.to_string())?;
         new.write(vec![subject.part(&log, 0, 2, 5)]).await?;
         old.script.resume();
         let finished = frozen.await;
@@ -216,10 +230,10 @@ pub async fn offset_goes_back<T: Target, K: Sink<T::Store>>(
     subject.target.tamper(GROUP, &subject.place(0), Some(3)).await?;
     let stored = subject.offset(0).await?;
     ensure(stored == 3, "Target::tamper to set the stored offset to 3", || stored.to_string())?;
-    refused(subject, &mut owner, (&log, 6, 8), "the offset went back from 6 to 3").await?;
+    refused(subject, &mut owner, (&log, 6, 8), "after the offset went back from 6 to 3").await?;
     let rows = subject.rows().await?;
-    ensure(rows == before, "no row on top of an offset that went back", || {
-        format!("{} rows after {}", rows.len(), before.len())
+    ensure(rows == before, "no row to be written after the offset went back", || {
+        format!("{} rows instead of {}", rows.len(), before.len())
     })?;
 
     let steps = owner.steps(&[subject.part(&log, 0, 6, 8)]);
@@ -229,7 +243,7 @@ pub async fn offset_goes_back<T: Target, K: Sink<T::Store>>(
         [Settled::Fenced] => true,
         _ => false,
     };
-    ensure(is_reported, "settle to tell 3, or that the row is not mine any more", || format!("{settled:?}"))?;
+    ensure(is_reported, "settle to return offset 3 or Fenced", || format!("{settled:?}"))?;
     let offset = owner.claim(0).await?;
-    ensure(offset == 3, "the next claim where the offset stands", || offset.to_string())
+    ensure(offset == 3, "the next claim to return the stored offset 3", || offset.to_string())
 }

@@ -30,7 +30,7 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
     let (mut from, mut log) = (0, TestTopic::default());
     for polls in 1.. {
         ensure(polls < MAX_POLLS, format!("a transaction to complete within {MAX_POLLS} polls"), || {
-            "none did".to_owned()
+            "it did not complete".to_owned()
         })?;
         log = subject.log(2, from + RECORDS_PER_PARTITION);
         log.aside =
@@ -55,7 +55,7 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
                 let outcome = owner.finish_attempt(finished);
                 ensure(
                     matches!(outcome, TransactionOutcome::Committed(_)),
-                    "an undisturbed transaction to commit",
+                    "an uninterrupted transaction to commit",
                     || describe_outcome(&outcome),
                 )?;
                 break;
@@ -73,18 +73,22 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
                     .collect();
                 ensure(
                     stored == [from, from] || stored == [to, to],
-                    format!("{when}: both partitions at {from}, or both at {to}"),
+                    format!("{when}: the offsets of both partitions to be {from}, or both to be {to}"),
                     || format!("{settled:?}"),
                 )?;
                 let rows = subject.rows().await?;
                 if stored == [from, from] {
-                    ensure(rows == before, format!("{when}, offsets not moved: no row"), || {
-                        format!("{} rows, before that {}", rows.len(), before.len())
-                    })?;
+                    ensure(
+                        rows == before,
+                        format!("{when}: the rows to be unchanged, because the offsets did not move"),
+                        || format!("{} rows instead of {}", rows.len(), before.len()),
+                    )?;
                 } else {
-                    ensure(rows != before, format!("{when}, offsets moved: their rows"), || {
-                        format!("the same {} rows", rows.len())
-                    })?;
+                    ensure(
+                        rows != before,
+                        format!("{when}: the rows to be written, because the offsets moved"),
+                        || format!("the same {} rows", rows.len()),
+                    )?;
                 }
                 for partition in [0, 1] {
                     owner.claim(partition).await?;
@@ -125,7 +129,7 @@ pub async fn killed<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -
             Ok(running) => drop(running),
             Err(outcome) => {
                 return Err(Finding::new(
-                    format!("a transaction up to {}", describe_breakpoint(breakpoint)),
+                    format!("the transaction to reach the point {}", describe_breakpoint(breakpoint)),
                     describe_outcome(&outcome),
                 ));
             }
@@ -139,7 +143,7 @@ pub async fn killed<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -
         }
         ensure(
             stored == [2; 3] || stored == [4; 3],
-            format!("{when}: all partitions claimed at 2, or all at 4"),
+            format!("{when}: the claims of all partitions to return offset 2, or all to return offset 4"),
             || format!("{stored:?}"),
         )?;
         for partition in 0..3 {

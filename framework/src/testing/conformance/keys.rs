@@ -17,7 +17,9 @@ async fn write_in_batches<T: Target, K: Sink<T::Store>>(
     let log = TestTopic { messages: [(0, messages.to_vec())].into(), ..TestTopic::default() };
     let rows = subject.oracle(&log, each).await?;
     let offset = subject.offset(0).await?;
-    ensure(offset == log.len(0), "every record passed over", || format!("the offset stands at {offset}"))?;
+    ensure(offset == log.len(0), "the stored offset to be past every record", || {
+        format!("the stored offset is {offset}")
+    })?;
     let kept = subject.target.dead_letters(GROUP).await?;
     let mut bad: Vec<i64> = kept.into_iter().map(|(_, offset)| offset).collect();
     bad.sort_unstable();
@@ -34,11 +36,13 @@ async fn compare_batch_sizes<T: Target, K: Sink<T::Store>>(
     let one_by_one = write_in_batches(subject, messages, 1).await?;
     for each in [messages.len() as i64, 2, 3] {
         let (rows, bad) = write_in_batches(subject, messages, each).await?;
-        let when = format!("{what} in batches of {each}, as one by one");
+        let when = format!("with {what} in batches of {each}, compared with batches of one");
         same_rows(&one_by_one.0, &rows, &when)?;
-        ensure(bad == one_by_one.1, format!("{when}: the bad records at {:?}", one_by_one.1), || {
-            format!("at {bad:?}")
-        })?;
+        ensure(
+            bad == one_by_one.1,
+            format!("{when}: bad records at the offsets {:?}", one_by_one.1),
+            || format!("bad records at the offsets {bad:?}"),
+        )?;
     }
     Ok(one_by_one)
 }
@@ -100,12 +104,12 @@ pub async fn extremes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
     subject.inputs.extremes = given;
     checked?;
     let made = with_extreme_values(&subject.message(1));
-    ensure(
-        !made.is_empty() || !subject.inputs.extremes.is_empty(),
-        "records at the ends of their ranges",
-        || "the author's records are no JSON objects: give some, .extremes(..)".to_owned(),
-    )?;
-    compare_batch_sizes(subject, &made, "values at the ends of their ranges").await.map(drop)
+    ensure(!made.is_empty() || !subject.inputs.extremes.is_empty(), "records with extreme values", || {
+        "the test records are not JSON objects, so the kit cannot derive any. Provide some with \
+             .extremes(..)"
+            .to_owned()
+    })?;
+    compare_batch_sizes(subject, &made, "extreme values").await.map(drop)
 }
 
 async fn given_extremes<T: Target, K: Sink<T::Store>>(
@@ -116,17 +120,19 @@ async fn given_extremes<T: Target, K: Sink<T::Store>>(
         return Ok(());
     }
     let messages: Vec<Message> = given.iter().map(|(message, _)| message.clone()).collect();
-    let (rows, bad) = compare_batch_sizes(subject, &messages, "the author's extremes").await?;
+    let (rows, bad) = compare_batch_sizes(subject, &messages, "the records of .extremes(..)").await?;
     let mut expected: Vec<String> = given.iter().filter_map(|(_, row)| row.clone()).collect();
     expected.sort_unstable();
-    same_rows(&expected, &rows, "the author's extremes, as the author expects them")?;
+    same_rows(&expected, &rows, "with the records and rows given to .extremes(..)")?;
     let mut refused = Vec::new();
     for (offset, (_, row)) in given.iter().enumerate() {
         if row.is_none() {
             refused.push(offset as i64);
         }
     }
-    ensure(bad == refused, format!("bad records at {refused:?}"), || format!("at {bad:?}"))
+    ensure(bad == refused, format!("bad records at the offsets {refused:?}"), || {
+        format!("bad records at the offsets {bad:?}")
+    })
 }
 
 /// Returns copies of a JSON object, each with one number or string replaced by an extreme value.

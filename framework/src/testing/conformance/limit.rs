@@ -21,5 +21,5 @@ pub async fn batch_at_limit<T: Target, K: Sink<T::Store>>(
     subject.fresh(1).await?;
     let mut owner = subject.claimed("a", &[0]).await?;
     owner.write(vec![subject.part(&log, 0, 0, records)]).await?;
-    subject.expect(&log, &oracle, &format!("a batch of {records} records")).await
+    subject.expect(&log, &oracle, &format!("after a batch of {records} records")).await
 }

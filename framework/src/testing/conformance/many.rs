@@ -37,5 +37,5 @@ pub async fn eight_partitions<T: Target, K: Sink<T::Store>>(
     for from in (apart..30).step_by(5) {
         owner.write(all.iter().map(|p| subject.part(log, *p, from, from + 5)).collect()).await?;
     }
-    subject.expect(log, &oracle, "after eight partitions at once").await
+    subject.expect(log, &oracle, "after eight partitions were written concurrently").await
 }

@@ -18,11 +18,13 @@ pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, 
     let mut owner = subject.owner("a").await?;
     let name = &[std::sync::Arc::clone(&subject.inputs.topic)];
     let recorded = owner.store.recorded(name).await?;
-    ensure(recorded == [None], "no recorded count before a topic is registered", || format!("{recorded:?}"))?;
+    ensure(recorded == [None], "no partition count to be recorded before the topic is registered", || {
+        format!("{recorded:?}")
+    })?;
     let early = owner.store.claim(&identity("a"), &[subject.wanted(0)]).await;
     ensure(
         !matches!(early.as_deref(), Ok([Claim::Claimed(_)])),
-        "a partition of a topic that was never registered not to be claimed",
+        "a claim not to succeed before its topic is registered",
         || format!("{early:?}"),
     )?;
 
@@ -35,28 +37,37 @@ pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, 
         let offset = owner.claim(partition).await?;
         ensure(
             offset == at,
-            format!("the first claim of partition {partition} where the policy says: {at}"),
+            format!(
+                "the first claim of partition {partition} to return offset {at}, which the start policy \
+                 chose"
+            ),
             || offset.to_string(),
         )?;
     }
     owner.store.register(&identity("a"), &starts(vec![9, 9, 9], vec![1, 2, 3])).await?;
     for (partition, at, why) in [
-        (0, 5, "a partition that was there to stay"),
-        (1, 7, "a partition that was there to stay"),
-        (2, 3, "a new partition at its beginning"),
+        (0, 5, "an existing partition keeps its offset"),
+        (1, 7, "an existing partition keeps its offset"),
+        (2, 3, "a new partition starts at its beginning"),
     ] {
         let offset = owner.claim(partition).await?;
-        ensure(offset == at, format!("{why}: partition {partition} at {at}"), || offset.to_string())?;
+        ensure(
+            offset == at,
+            format!("the claim of partition {partition} to return offset {at}, because {why}"),
+            || offset.to_string(),
+        )?;
     }
     let recorded = owner.store.recorded(name).await?;
-    ensure(recorded == [Some(3)], "a recorded count of 3", || format!("{recorded:?}"))?;
+    ensure(recorded == [Some(3)], "the recorded partition count to be 3", || format!("{recorded:?}"))?;
 
     subject.target.tamper(GROUP, &subject.place(1), None).await?;
     owner.store.register(&identity("a"), &starts(vec![9, 9, 9], vec![1, 2, 3])).await?;
     let claims = owner.store.claim(&identity("a"), &[subject.wanted(1)]).await?;
-    ensure(claims == [Claim::Missing], "a row that vanished below the recorded count to be missing", || {
-        format!("{claims:?}")
-    })?;
+    ensure(
+        claims == [Claim::Missing],
+        "the claim to return Missing for a registered partition whose offset row was deleted",
+        || format!("{claims:?}"),
+    )?;
     let offset = owner.claim(0).await?;
     ensure(offset == 5, "the other partitions to be claimed as before", || offset.to_string())
 }
@@ -84,7 +95,7 @@ pub async fn another_identity<T: Target, K: Sink<T::Store>>(
         let claims = other.store.claim(&identity, &[Wanted { place: subject.place(0), topic }]).await?;
         ensure(
             matches!(claims.as_slice(), [Claim::Refused(refusal)] if refusal.what == what),
-            format!("a claim under another {what} to be refused for that"),
+            format!("a claim with a different {what} to be refused for that reason"),
             || format!("{claims:?}"),
         )?;
     }

@@ -31,17 +31,19 @@ impl KafkaTarget {
     fn begin(&self) -> Result<Trial, Failure> {
         let Some(brokers) = &self.brokers else {
             return Err(Failure::fatal(format!(
-                "no brokers: name them by .brokers(..) or {SERVER_VARIABLE}"
+                "no brokers are configured. Call .brokers(..) or set {SERVER_VARIABLE}"
             )));
         };
         if self.outputs.is_empty() {
-            return Err(Failure::fatal("name the topics that the connector writes to: .output(..)"));
+            return Err(Failure::fatal(
+                "no output topic is configured. Call .output(..) for each topic that the connector writes to",
+            ));
         }
         Trial::new(brokers, &self.sink, &self.input, self.outputs())
     }
 
     fn trial(&self) -> Result<&Trial, Failure> {
-        self.trial.as_ref().ok_or_else(|| Failure::fatal("no target was made"))
+        self.trial.as_ref().ok_or_else(|| Failure::fatal("no target has been created yet"))
     }
 }
 
@@ -73,9 +75,9 @@ impl Target for KafkaTarget {
     async fn dead_letters(&self, _: &str) -> Result<Vec<(TopicPartition, i64)>, Failure> {
         let mut kept = Vec::new();
         self.trial()?.read(&dead_letter_topic(&self.sink), |letter| kept.push(origin(letter))).await?;
-        kept.into_iter()
-            .collect::<Option<_>>()
-            .ok_or_else(|| Failure::fatal("a dead letter's key is no TOPIC/PARTITION@OFFSET"))
+        kept.into_iter().collect::<Option<_>>().ok_or_else(|| {
+            Failure::fatal("the key of a dead letter does not have the form TOPIC/PARTITION@OFFSET")
+        })
     }
 
     async fn tamper(&self, _: &str, place: &TopicPartition, offset: Option<i64>) -> Result<(), Failure> {

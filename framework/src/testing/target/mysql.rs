@@ -17,10 +17,10 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(25);
 /// The environment variable that holds the URL of the server.
 const SERVER_VARIABLE: &str = "ONCESINK_TEST_MYSQL";
 /// The hint that is added to a connection error.
-const CONNECTION_HINT: &str = "which ONCESINK_TEST_MYSQL or .url(..) names";
+const CONNECTION_HINT: &str = "the server given by ONCESINK_TEST_MYSQL or .url(..)";
 /// The hint that is added if CREATE DATABASE fails.
 const GRANT_HINT: &str =
-    r"the kit makes databases of its own, for which the account needs GRANT ALL ON `oncesink\_kit\_%`.*";
+    r"the kit creates its own databases, so the account needs GRANT ALL ON `oncesink\_kit\_%`.*";
 
 /// A target of temporary databases on a MySQL or MariaDB server. The URL comes from
 /// [`Kit::url`](crate::testing::Kit::url) or the environment variable `ONCESINK_TEST_MYSQL`. The account must
@@ -41,7 +41,8 @@ impl MysqlTarget {
         let named = std::env::var(SERVER_VARIABLE).ok().filter(|url| !url.is_empty());
         named.ok_or_else(|| {
             Failure::fatal(format!(
-                "no MySQL or MariaDB is named: set {SERVER_VARIABLE}=mysql://user@host, or write Kit::mysql().url(\"mysql://..\")"
+                "no MySQL or MariaDB server is configured. Set {SERVER_VARIABLE}=mysql://user@host, or \
+                 call Kit::mysql().url(\"mysql://..\")"
             ))
         })
     }
@@ -53,7 +54,8 @@ impl MysqlTarget {
 
     async fn connection(url: &str) -> Result<MySqlConnection, Failure> {
         let options: MySqlConnectOptions = url.parse().map_err(Failure::from)?;
-        let at = format!("no connection to {}:{}, {CONNECTION_HINT}", options.get_host(), options.get_port());
+        let at =
+            format!("cannot connect to {}:{}, {CONNECTION_HINT}", options.get_host(), options.get_port());
         let connecting = options.disable_statement_logging().connect().await;
         connecting.map_err(|error| Failure::from(error).context(&at))
     }

@@ -12,10 +12,10 @@ use super::{SqlTarget, Target, unique_name};
 /// The environment variable that holds the URL of the server.
 const SERVER_VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
 /// The hint that is added to a connection error.
-const CONNECTION_HINT: &str = "which ONCESINK_TEST_POSTGRES or .url(..) names";
+const CONNECTION_HINT: &str = "the server given by ONCESINK_TEST_POSTGRES or .url(..)";
 /// The hint that is added if CREATE SCHEMA fails.
 const GRANT_HINT: &str =
-    "the kit makes schemas of its own, for which the role needs GRANT CREATE ON DATABASE for this one";
+    "the kit creates its own schemas, so the role needs GRANT CREATE ON DATABASE for this database";
 
 /// A target of temporary schemas in a Postgres database. The URL comes from
 /// [`Kit::url`](crate::testing::Kit::url) or the environment variable `ONCESINK_TEST_POSTGRES`. The role must
@@ -36,7 +36,8 @@ impl PostgresTarget {
         let named = std::env::var(SERVER_VARIABLE).ok().filter(|url| !url.is_empty());
         named.ok_or_else(|| {
             Failure::fatal(format!(
-                "no Postgres is named: set {SERVER_VARIABLE}=postgres://user@host/database, or write Kit::postgres().url(\"postgres://..\")"
+                "no Postgres server is configured. Set {SERVER_VARIABLE}=postgres://user@host/database, or \
+                 call Kit::postgres().url(\"postgres://..\")"
             ))
         })
     }
@@ -51,7 +52,8 @@ impl PostgresTarget {
 
     async fn connection(url: &str) -> Result<PgConnection, Failure> {
         let options: PgConnectOptions = url.parse().map_err(Failure::from)?;
-        let at = format!("no connection to {}:{}, {CONNECTION_HINT}", options.get_host(), options.get_port());
+        let at =
+            format!("cannot connect to {}:{}, {CONNECTION_HINT}", options.get_host(), options.get_port());
         let connecting = options.disable_statement_logging().connect().await;
         connecting.map_err(|error| Failure::from(error).context(&at))
     }
