@@ -22,6 +22,7 @@ mod json_file;
 mod logging;
 mod offline;
 mod operated;
+mod operated_entries;
 mod operated_kafka;
 mod options;
 mod output;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink::config::{Environment, SinkSection};
+use oncesink::entries::TargetCheck;
 use oncesink::letters::Replayable;
 use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::offsets::{self, SinkTransactionSql, SqlControls, SqlLetters};
@@ -25,6 +26,8 @@ use oncesink::{Class, Failure, TopicPartition};
 use crate::overview::observer::StoreObserver;
 
 /// A store that can be operated from the command line.
+///
+/// It is implemented for every [`EntryStore`](oncesink::entries::EntryStore).
 ///
 /// A custom store needs only its URL schemes, an example URL and [`Operated::of`]. With these, `run`,
 /// `check`, `preview` and the metrics work. The other commands are refused until the store implements their
@@ -103,6 +106,12 @@ pub trait Operated: Store + Sized {
     #[doc(hidden)]
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         Ok((self.preflight().await?, None))
+    }
+
+    /// Returns the warnings and notes that `check` prints in addition to the result of `preflight`.
+    #[doc(hidden)]
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        Ok(TargetCheck::default())
     }
 
     /// Creates or upgrades oncesink's internal tables. Returns one line of text for each change.

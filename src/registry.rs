@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicU64;
 
 use async_trait::async_trait;
 use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
+use oncesink::entries::TargetCheck;
 use oncesink::id_paths::{self, StoredIds};
 use oncesink::inbox::{self, Dedupe, SeenIds};
 use oncesink::kafka::Monitor;
@@ -411,6 +412,7 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn preflight(&self) -> Result<Preflight, Failure> {
         Ok(self.preflight_with_cause().await?.0)
     }
+    async fn advice(&self) -> Result<TargetCheck, Failure>;
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError>;
     async fn migration_text(&self) -> Result<String, CommandError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
@@ -456,6 +458,10 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
             found.problems.extend(ids.problem().await?);
         }
         Ok((found, cause))
+    }
+
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        self.0.advice().await
     }
 
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {

@@ -44,7 +44,8 @@
 //!
 //! - [`Sink`] is the trait that a connector implements.
 //! - [`decode`] deserializes JSON, Avro, Protobuf and Debezium records into your own types.
-//! - [`store::Store`] stores the offsets. Implement it for a target other than the built-in databases.
+//! - [`entries::EntryTarget`] is the small trait that a new kind of target implements.
+//! - [`store::Store`] is the larger trait for targets with sessions and locks, such as SQL databases.
 //! - `testing`, enabled by the feature of that name, tests that a connector writes exactly once.
 //! - [`config`] reads the configuration file.
 //! - [`plan`] and [`value`] map records to table rows, for connectors to SQL databases.
@@ -108,7 +109,7 @@ pub use oncesink_engine::{FailureCause, host_name, id_paths, refuse_swapped, reh
 #[doc(hidden)]
 pub use oncesink_engine::{Promise, TopicIds};
 #[doc(inline)]
-pub use oncesink_engine::{inbox, letters, schemas, tables};
+pub use oncesink_engine::{entries, inbox, letters, schemas, tables};
 #[doc(hidden)]
 pub use oncesink_sql::{TableSink, offsets, verify};
 #[doc(inline)]

@@ -309,11 +309,14 @@ async fn check_target(
 ) -> Result<Option<String>, CliError> {
     let shown = sink.target.shown();
     let preflight = match context.store(sink) {
-        Ok(store) => store.preflight_with_cause().await.map_err(|failure| failure.to_string()),
+        Ok(store) => {
+            let found = async { Ok((store.preflight_with_cause().await?, store.advice().await?)) };
+            found.await.map_err(|failure: oncesink::Failure| failure.to_string())
+        }
         Err(failed) => Err(failed.message),
     };
-    let (preflight, offsets_problem) = match preflight {
-        Ok(preflight) => preflight,
+    let ((preflight, offsets_problem), advice) = match preflight {
+        Ok(found) => found,
         Err(problem) => {
             findings.checks.push(CheckFinding::new("target", shown, Err(problem)));
             return Ok(None);
@@ -328,7 +331,7 @@ async fn check_target(
         });
     findings.checks.push(CheckFinding::new(
         "target",
-        shown,
+        &shown,
         match &targets {
             Ok(targets) => {
                 let rows: Vec<String> =
@@ -340,6 +343,12 @@ async fn check_target(
             Err(error) => Err(error.to_string()),
         },
     ));
+    findings
+        .checks
+        .extend(advice.notes.into_iter().map(|note| CheckFinding::new("target", &shown, Ok(note))));
+    findings
+        .checks
+        .extend(advice.warnings.into_iter().map(|text| CheckFinding::warning("target", &shown, text)));
     if promised.is_some() && targets.is_ok() {
         for topic in topics {
             findings.checks.extend(mapping(context, sink, topic).await);

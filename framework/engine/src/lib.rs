@@ -48,9 +48,9 @@ pub use runtime::supervisor::{Promise, TopicIds};
 #[doc(hidden)]
 pub use runtime::supervisor::{refuse_swapped, rehearse};
 pub use runtime::writer::ConfigSource;
+pub use services::{entries, letters, relay};
 #[doc(hidden)]
 pub use services::{id_paths, verify};
-pub use services::{letters, relay};
 pub use util::command_hints;
 #[doc(hidden)]
 pub use util::host::host_name;

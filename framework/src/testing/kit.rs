@@ -260,6 +260,14 @@ impl Kit<super::SqliteTarget> {
     }
 }
 
+impl<F: super::EntryFixture> Kit<super::EntryKitTarget<F>> {
+    /// Creates a kit for an [`EntryTarget`](crate::entries::EntryTarget). Before the scenarios, it also tests
+    /// the contract of that trait.
+    pub fn entries(fixture: F) -> Self {
+        Self::of(super::EntryKitTarget::new(fixture))
+    }
+}
+
 impl Kit<super::KafkaTarget> {
     /// Creates a kit for a Kafka target. Set the cluster with [`brokers`](Kit::brokers) or the environment
     /// variable `ONCESINK_TEST_KAFKA`. The kit creates and deletes its own topics. The input topic gets a

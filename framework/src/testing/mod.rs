@@ -82,4 +82,4 @@ pub use target::MysqlTarget;
 pub use target::PostgresTarget;
 #[cfg(feature = "sqlite")]
 pub use target::SqliteTarget;
-pub use target::{KafkaTarget, SqlTarget, Target};
+pub use target::{EntryFixture, EntryKitTarget, KafkaTarget, SqlTarget, Target};

@@ -4,6 +4,8 @@ use async_trait::async_trait;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, TopicPartition};
 
+mod entries;
+pub use entries::{EntryFixture, EntryKitTarget};
 mod kafka;
 pub use kafka::KafkaTarget;
 #[cfg(feature = "mysql")]

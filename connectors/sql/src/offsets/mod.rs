@@ -46,7 +46,7 @@ pub use self::operator::{reset, resume, skip, take_over};
 pub use self::partition_state::{forward, let_go, note_epoch, note_state, record};
 pub use self::rows::{rows, state_reason};
 pub use self::status::status;
-pub use self::survey::{DeadLetterCount, OffsetsSnapshot, PlainOffsetRow, survey};
+pub use self::survey::{DeadLetterCount, OffsetsSnapshot, PlainOffsetRow, survey, survey_entries};
 pub use self::table_owners::table_id;
 pub(crate) use self::topics::STARTED;
 pub use self::topics::{recorded, register};

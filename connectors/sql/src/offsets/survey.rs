@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use oncesink_engine::entries::{EntrySurvey, GroupEntries};
 use oncesink_engine::store::controls::{Event, EventFilter};
 use oncesink_engine::store::operator_rules::StatusRow;
 use oncesink_engine::store::pauses::Pauses;
@@ -61,6 +62,15 @@ pub struct DeadLetterCount {
     pub reason: String,
     /// The number of dead letters.
     pub count: i64,
+}
+
+/// Like [`survey`], for a target that keeps entries instead of tables.
+pub async fn survey_entries(entries: &GroupEntries, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
+    let EntrySurvey { rows, dead_letters, events, pauses, recorded, .. } =
+        entries.survey(group, EVENTS).await?;
+    let count = |((group, topic, reason), count)| DeadLetterCount { group, topic, reason, count };
+    let dead_letters = dead_letters.into_iter().map(count).collect();
+    Ok(OffsetsSnapshot { rows, dead_letters, events, pauses, recorded, ..OffsetsSnapshot::default() })
 }
 
 /// Reads the rows of one consumer group, or of all groups.

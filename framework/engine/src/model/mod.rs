@@ -4,6 +4,7 @@
 pub(crate) mod accounting;
 pub(crate) mod answers;
 pub(crate) mod batch;
+pub(crate) mod commit_refusal;
 pub(crate) mod dead_letter;
 pub(crate) mod error;
 pub mod inbox;

@@ -1,6 +1,7 @@
 //! The highest layer: the features that are built on sinks, such as the outbox relay and the replay of dead
 //! letters.
 
+pub mod entries;
 #[doc(hidden)]
 pub mod id_paths;
 pub mod letters;

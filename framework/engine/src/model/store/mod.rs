@@ -296,6 +296,12 @@ pub trait Store: Send + Sync + 'static {
         Ok(())
     }
 
+    /// Returns the largest number of records that a batch may have, if there is a limit. It takes precedence
+    /// over a larger `batch.rows`.
+    fn batch_records_max(&self) -> Option<usize> {
+        None
+    }
+
     /// Returns the server's id of a session.
     fn session_id(session: &Self::Session) -> Self::SessionId;
 
@@ -387,7 +393,8 @@ pub trait Store: Send + Sync + 'static {
     /// its own COMMIT. It also checks deferred constraints.
     async fn guard(&self, tx: &mut Self::Tx) -> Result<(), Failure>;
 
-    /// Sends COMMIT exactly once, and never resends it.
+    /// Sends COMMIT exactly once, and never resends it. A store that checks offsets or records only now
+    /// reports the result with [`CommitFailure::fenced`] or [`CommitFailure::bad_records`].
     async fn commit(&self, tx: Self::Tx) -> Result<Self::Session, CommitFailure>;
 
     /// Rolls back, and returns the session if it is still usable.

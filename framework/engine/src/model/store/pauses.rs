@@ -22,7 +22,7 @@ pub enum Scope {
     Sink,
     /// Every partition of a topic, including those that are added later.
     Topic(Arc<str>),
-    /// What the supervisor knows about one assigned partition.
+    /// One partition.
     Partition(TopicPartition),
 }
 
@@ -97,6 +97,11 @@ impl Pauses {
     /// Returns the reason if the scope is paused, by itself or as part of a wider one.
     pub fn reason(&self, scope: &Scope) -> Option<&str> {
         self.0.iter().rev().find(|(other, _)| other.covers(scope))?.1.as_deref()
+    }
+
+    /// Returns the paused scopes and those that are exempt from a wider pause, the widest first.
+    pub(crate) fn with_exemptions(&self) -> impl Iterator<Item = (&Scope, Option<&str>)> {
+        self.0.iter().map(|(scope, reason)| (scope, reason.as_deref()))
     }
 
     /// Returns the paused scopes with their reasons, the widest first.

@@ -159,6 +159,8 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     schema_wait: Option<SchemaWait>,
     /// When the current series of database failures began, and the kinds that have been logged.
     database_failures: Option<(Instant, Vec<FailureKind>)>,
+    /// The number of commits that have had a conflict since the last one that succeeded.
+    conflicts: u32,
     /// The message of the last failure that concerned a single table or other object.
     last_object_error: String,
     /// The SQLSTATE of that failure.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::model::accounting::{TopicCounts, Written};
+use crate::model::commit_refusal::CommitRefusal;
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
 use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
@@ -106,9 +107,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
     took.commit = began.elapsed();
     match answer {
         Ok(Ok(session)) => (TransactionOutcome::Committed(topic_counts), Some(session)),
-        Ok(Err(CommitFailure::RolledBack(failure))) => {
-            (TransactionOutcome::RolledBack(WriteAttempt::<S, K>::during("COMMIT", failure)), None)
-        }
+        Ok(Err(CommitFailure::RolledBack(failure))) => (attempt.refused_commit(failure), None),
         Ok(Err(CommitFailure::InDoubt(failure))) => {
             (TransactionOutcome::InDoubt(failure.context("COMMIT"), Some(topic_counts.into())), None)
         }
@@ -239,6 +238,19 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             Err(failure) => {
                 Err(EarlyEnd::Write(TransactionOutcome::RolledBack(inbox::of_the_table(failure))))
             }
+        }
+    }
+
+    /// Returns the outcome of a COMMIT that the store has refused.
+    fn refused_commit(&self, failure: Failure) -> TransactionOutcome {
+        match failure.commit_refusal() {
+            Some(CommitRefusal::Fenced(lost)) if self.steps.iter().any(|step| lost.contains(&step.place)) => {
+                TransactionOutcome::NotMine(
+                    self.steps.iter().map(|step| !lost.contains(&step.place)).collect(),
+                )
+            }
+            Some(CommitRefusal::Bad(records)) => TransactionOutcome::Bad(records.clone()),
+            _ => TransactionOutcome::RolledBack(Self::during("COMMIT", failure)),
         }
     }
 

@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use super::replay::{DeadLetterReplay, PartitionReplay};
 use super::{Content, Obstacle, REPLAYED, Selection, records};
 use crate::model::batch::Batch;
+use crate::model::commit_refusal::CommitRefusal;
 use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
 use crate::model::inbox::{self, BatchIds, DedupePlan};
 use crate::model::position::{Interval, after};
@@ -142,7 +143,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         };
         match &written {
             Ok(true) => {
-                self.commit(tx, offsets).await?;
+                self.commit(tx, offsets).await.map_err(|failure| match failure.commit_refusal() {
+                    Some(CommitRefusal::Bad(records)) => SinkError::Bad(dedupe_plan.certain(records.clone())),
+                    _ => failure.into(),
+                })?;
                 pass.history.replays += 1;
             }
             // Part of a reply may be left on the connection, so it is closed, which rolls back.

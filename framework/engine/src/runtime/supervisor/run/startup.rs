@@ -32,8 +32,10 @@ impl<S: Store> Supervisor<S> {
         let (consumer, queues) =
             kafka::start_mirrored(&consumer, settings.writers, events, store.seat(), mirror.clone())
                 .map_err(|error| Failure::fatal(error.to_string()))?;
+        let mut batch = settings.batch;
+        batch.rows = store.batch_records_max().map_or(batch.rows, |most| batch.rows.min(most.max(1)));
         let writer_settings = WriterSettings {
-            batch: settings.batch,
+            batch,
             ahead: settings.payload_share(),
             call_max: settings.call_max(),
             group: Arc::clone(&settings.group),

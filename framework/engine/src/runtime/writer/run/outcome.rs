@@ -6,7 +6,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::*;
 use crate::Account;
+use crate::model::commit_refusal::CommitRefusal;
 use crate::model::record::Record;
+
+/// A commit conflict is normal, so only a longer series of them is reported as a failure of the database.
+const UNREPORTED_CONFLICTS: u32 = 5;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     pub(super) fn ended(&mut self, ended: Result<EndedAttempt<S, K>, tokio::task::JoinError>) {
@@ -112,6 +116,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
         }
         self.account(batch);
+        self.conflicts = 0;
         self.report_database_up();
     }
 
@@ -206,6 +211,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if let Some((suspicion, code)) = failure.suspicion() {
                 let code = code.to_owned();
                 return self.suspect(failure, suspicion, code);
+            }
+        }
+        if matches!(failure.commit_refusal(), Some(CommitRefusal::Conflict)) {
+            self.conflicts = self.conflicts.saturating_add(1);
+            if self.conflicts <= UNREPORTED_CONFLICTS {
+                return WriterEvent::RolledBack { class };
             }
         }
         match class {

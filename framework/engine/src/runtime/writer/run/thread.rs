@@ -72,6 +72,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         wake_at: None,
         schema_wait: None,
         database_failures: None,
+        conflicts: 0,
         last_object_error: String::new(),
         last_object_sql_state: None,
         logged_errors: HashSet::new(),

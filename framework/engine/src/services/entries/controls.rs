@@ -1,0 +1,152 @@
+//! Pausing partitions, topics and sinks, and the other [`Controls`].
+//!
+//! A pause raises the fence of each partition, so every transaction has either committed before it or is
+//! refused. A partition without an entry is covered by the group's list of pauses, which the change that
+//! creates the entry expects to be unchanged.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use super::change::Change;
+use super::stored::{PartitionEntry, StoredPause};
+use super::{GroupEntries, keys};
+use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
+use crate::model::store::controls::{Controls, DeadLetterRanges, Event, EventFilter};
+use crate::model::store::operator_rules::{CommandError, Moved};
+use crate::model::store::pauses::{PAUSED, Pauses, RESUMED, Scope, stored_reason};
+
+pub(super) fn to_pauses(stored: Vec<StoredPause>) -> Pauses {
+    let mut pauses = Pauses::default();
+    for StoredPause { topic, partition, reason } in stored {
+        pauses.set(&Scope::from_stored(TopicPartition::new(topic, partition)), reason);
+    }
+    pauses
+}
+
+impl Change {
+    /// Loads the pauses that apply to partitions without an entry.
+    pub(super) async fn read_pauses(&mut self) -> Result<Pauses, Failure> {
+        let key = self.entries.keys.pauses();
+        Ok(to_pauses(self.read(&key).await?.unwrap_or_default()))
+    }
+
+    /// Pauses the scopes, or resumes them if there is no reason. Returns an event for each that changed.
+    pub(super) async fn set_pauses(
+        &mut self,
+        scopes: &[Scope],
+        reason: Option<&str>,
+    ) -> Result<Vec<Moved>, Failure> {
+        let mut pauses = self.read_pauses().await?;
+        let changed = scopes.iter().filter(|scope| pauses.set(scope, reason.map(str::to_owned)));
+        let events =
+            Vec::from_iter(changed.map(|scope| Moved { place: scope.stored(), old: None, new: None }));
+        if !events.is_empty() {
+            let stored = pauses.with_exemptions().map(|(scope, reason)| {
+                let TopicPartition { topic, partition } = scope.stored();
+                StoredPause { topic: topic.to_string(), partition, reason: reason.map(str::to_owned) }
+            });
+            self.put(self.entries.keys.pauses(), &Vec::from_iter(stored))?;
+        }
+        Ok(events)
+    }
+}
+
+impl GroupEntries {
+    /// Adds the scopes to the list of pauses, apart from single partitions that have an entry.
+    async fn pause_future_partitions(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure> {
+        let mut change = self.change();
+        loop {
+            let mut listed = Vec::new();
+            for scope in scopes {
+                // The entry is not loaded, because a busy writer would cause needless conflicts.
+                let has_entry = match scope {
+                    Scope::Partition(place) => {
+                        self.read::<PartitionEntry>(self.keys.partition(place)).await?.is_some()
+                    }
+                    _ => false,
+                };
+                listed.extend((!has_entry).then(|| scope.clone()));
+            }
+            let events = change.set_pauses(&listed, Some(&stored_reason(&self.who, reason))).await?;
+            change.add_events(PAUSED, reason, &events).await?;
+            if change.commit().await? {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn pause_stored_partitions(&self, scopes: &[Scope], reason: &str) -> Result<Vec<Moved>, Failure> {
+        let mut places = self.stored_partitions(None).await?;
+        places.retain(|place| scopes.iter().any(|scope| scope.contains(place)));
+        let (mut change, state_reason) = (self.change(), stored_reason(&self.who, reason));
+        loop {
+            change.load_partitions(&places).await?;
+            let (mut all, mut changed) = (Vec::new(), Vec::new());
+            for place in &places {
+                let Some(mut entry) = change.partition(place)? else { continue };
+                let moved = Moved { place: place.clone(), old: Some(entry.offset), new: Some(entry.offset) };
+                if !entry.has_state(PAUSED) || entry.state_reason.as_ref() != Some(&state_reason) {
+                    entry.raise_fence();
+                    entry.set_state(PAUSED, Some(&state_reason));
+                    change.put_partition(place, &entry)?;
+                    changed.push(moved.clone());
+                }
+                all.push(moved);
+            }
+            change.add_events(PAUSED, reason, &changed).await?;
+            if change.commit().await? {
+                return Ok(all);
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl DeadLetterRanges for GroupEntries {
+    async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
+        let entries = self.read_range::<PartitionEntry>(self.keys.all(keys::PARTITION)).await?;
+        let ranges = entries.iter().filter_map(|(key, entry)| Some((key, entry.dead_letter_until?)));
+        ranges.map(|(key, until)| Ok((keys::partition_of(key)?, until))).collect()
+    }
+}
+
+#[async_trait]
+impl Controls for GroupEntries {
+    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<Event>, Failure> {
+        self.of_group(filter.group.as_deref().unwrap_or(&self.group)).recent_events(filter, limit).await
+    }
+
+    async fn pauses(&self) -> Result<Pauses, Failure> {
+        self.change().read_pauses().await
+    }
+
+    /// An entry that is created after the first step is paused from the start. The second step finds all
+    /// others.
+    async fn pause(&self, scopes: &[Scope], _: &[Arc<str>], reason: &str) -> Result<Vec<Moved>, Failure> {
+        self.pause_future_partitions(scopes, reason).await?;
+        self.pause_stored_partitions(scopes, reason).await
+    }
+
+    async fn end_pauses(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure> {
+        let mut change = self.change();
+        loop {
+            let events = change.set_pauses(scopes, None).await?;
+            change.add_events(RESUMED, reason, &events).await?;
+            if change.commit().await? {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn resume_with_dead_letters(
+        &self,
+        place: &TopicPartition,
+        until: i64,
+        reason: Option<&str>,
+    ) -> Result<Moved, CommandError> {
+        self.resume(place, Some(until), reason).await
+    }
+}

@@ -1,0 +1,131 @@
+//! Exactly-once delivery to any storage system that can compare and write several keys atomically.
+//!
+//! A connector implements [`EntryTarget`], which only stores *entries*: keys with values that this module
+//! defines. [`EntryStore`] turns such a target into a [`Store`](crate::store::Store), with claims, fencing,
+//! the resolution of commits in doubt, dead letters, event ids for `dedupe` and the operator commands.
+//!
+//! Every change reads some entries, decides, and writes only if those entries are still the same. A
+//! transaction expects the entry of each of its partitions to be unchanged. That entry has the offset and the
+//! owner's fencing token, so a transaction fails once another process has claimed the partition.
+
+mod change;
+mod controls;
+mod events;
+mod inbox;
+mod keys;
+mod letters;
+mod operator;
+mod partitions;
+mod store;
+mod stored;
+mod survey;
+mod target;
+mod transaction;
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use serde::de::DeserializeOwned;
+
+pub use self::store::EntryStore;
+#[doc(hidden)]
+pub use self::survey::EntrySurvey;
+pub use self::target::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
+pub use self::transaction::EntryTx;
+use self::{change::Change, keys::GroupKeys};
+use crate::model::error::Failure;
+
+/// The number of entries that one call of [`EntryTarget::scan`] asks for.
+const PAGE: usize = 500;
+
+/// The methods of [`EntryTarget`] that do not involve a sink's data, as a trait object.
+#[async_trait]
+trait EntryAccess: Send + Sync {
+    async fn get(&self, keys: &[String]) -> Result<Vec<Option<String>>, Failure>;
+    async fn scan(&self, keys: &Range<String>, limit: usize) -> Result<Vec<(String, String)>, Failure>;
+    async fn replace(&self, update: &EntryUpdate) -> Result<bool, Failure>;
+}
+
+#[async_trait]
+impl<T: EntryTarget> EntryAccess for T {
+    async fn get(&self, keys: &[String]) -> Result<Vec<Option<String>>, Failure> {
+        let values = if keys.is_empty() { Vec::new() } else { EntryTarget::get(self, keys).await? };
+        if values.len() != keys.len() {
+            let message = format!("the target returned {} values for {} keys", values.len(), keys.len());
+            return Err(Failure::fatal(message));
+        }
+        Ok(values)
+    }
+
+    async fn scan(&self, keys: &Range<String>, limit: usize) -> Result<Vec<(String, String)>, Failure> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        EntryTarget::scan(self, &keys.start, &keys.end, limit).await
+    }
+
+    async fn replace(&self, update: &EntryUpdate) -> Result<bool, Failure> {
+        EntryTarget::replace(self, update).await
+    }
+}
+
+/// The entries of one consumer group, and all operations on them. It is not generic, so that its code is
+/// compiled once for all targets.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct GroupEntries {
+    access: Arc<dyn EntryAccess>,
+    group: Arc<str>,
+    keys: GroupKeys,
+    /// The user and host that events name as their author.
+    who: Arc<str>,
+}
+
+impl GroupEntries {
+    /// Returns the entries of another consumer group in the same target.
+    fn of_group(&self, group: &str) -> Self {
+        Self { group: group.into(), keys: GroupKeys::new(group), ..self.clone() }
+    }
+
+    /// Begins a change, which has read and written nothing yet.
+    fn change(&self) -> Change {
+        Change::new(self.clone())
+    }
+
+    /// Reads entries from one committed state.
+    async fn read_many<V: DeserializeOwned>(&self, keys: &[String]) -> Result<Vec<Option<V>>, Failure> {
+        let values = keys.iter().zip(self.access.get(keys).await?);
+        values.map(|(key, value)| value.map(|value| stored::parse(key, &value)).transpose()).collect()
+    }
+
+    async fn read<V: DeserializeOwned>(&self, key: String) -> Result<Option<V>, Failure> {
+        Ok(self.read_many(&[key]).await?.pop().flatten())
+    }
+
+    /// Reads the first entries of a range, and removes their keys from the range. Returns an empty list at
+    /// the end of the range.
+    async fn next_page<V: DeserializeOwned>(
+        &self,
+        range: &mut Range<String>,
+    ) -> Result<Vec<(String, V)>, Failure> {
+        let page = self.access.scan(range, PAGE).await?;
+        range.start = match page.last() {
+            Some((last, _)) if page.len() >= PAGE => keys::after(last),
+            _ => range.end.clone(),
+        };
+        page.into_iter().map(|(key, value)| stored::parse(&key, &value).map(|value| (key, value))).collect()
+    }
+
+    /// Reads all entries of a range. They may come from different committed states.
+    async fn read_range<V: DeserializeOwned>(
+        &self,
+        mut range: Range<String>,
+    ) -> Result<Vec<(String, V)>, Failure> {
+        let mut all = Vec::new();
+        while !range.is_empty() {
+            all.extend(self.next_page(&mut range).await?);
+        }
+        Ok(all)
+    }
+}

@@ -1,0 +1,110 @@
+//! Implements the operator commands for every target that keeps entries.
+
+use async_trait::async_trait;
+use oncesink::config::SinkSection;
+use oncesink::entries::{EntryStore, EntryTarget, GroupEntries, TargetCheck};
+use oncesink::letters::Replayable;
+use oncesink::offsets::{self, OffsetsSnapshot};
+use oncesink::plan::capability::Choice;
+use oncesink::store::TopicIdentity;
+use oncesink::store::controls::Controls;
+use oncesink::store::operator_rules::{CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow};
+use oncesink::{Failure, TopicPartition};
+
+use crate::operated::Operated;
+use crate::overview::observer::StoreObserver;
+
+#[async_trait]
+impl<T: EntryTarget> Operated for EntryStore<T> {
+    const SCHEMES: &'static [&'static str] = T::SCHEMES;
+    const EXAMPLE: &'static str = T::EXAMPLE;
+    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> =
+        Some(|store| Box::new(store.entries().clone()));
+
+    fn check_url(url: &str) -> Result<(), String> {
+        T::check_url(url)
+    }
+
+    fn refuses(choice: Choice) -> Option<&'static str> {
+        T::refuses(choice)
+    }
+
+    fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
+        if let Some(why) = T::refuses(Choice::Password).filter(|_| sink.target.password.is_some()) {
+            return Err(Failure::configuration(format!("sinks.{}.target.password: {why}", sink.name)));
+        }
+        Ok(Self::new(T::new(sink)?, group, who))
+    }
+
+    async fn preflight(&self) -> Result<Preflight, Failure> {
+        let found = self.check().await?;
+        let scheme = T::SCHEMES.first().copied().unwrap_or("unknown");
+        Ok(Preflight {
+            server_version: found.server_version.unwrap_or_else(|| format!("a {scheme} target")),
+            offsets: found.entries.unwrap_or_default(),
+            role: found.user,
+            encryption: found.encryption,
+            problems: found.problems,
+        })
+    }
+
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        self.check().await
+    }
+
+    /// Changes nothing, because entries are created when they are needed.
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
+        if adopt.is_some() {
+            let why = "this kind of target has no offsets table that could be adopted";
+            return Err(CommandError::Unsupported(why.to_owned()));
+        }
+        oncesink::store::Store::verify(self).await?;
+        Ok(Vec::new())
+    }
+
+    /// Returns a SQL comment, because the text is printed among the SQL of other sinks.
+    async fn migration_text(&self) -> Result<String, CommandError> {
+        Ok("-- nothing to do".to_owned())
+    }
+
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
+        Ok(self.entries().status(group).await?)
+    }
+
+    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
+        Ok(Box::new(self.entries().clone()))
+    }
+
+    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+        Some(Box::new(self.entries().clone()))
+    }
+
+    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
+        self.entries().skip(place, expect, reason).await
+    }
+
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+        self.entries().resume(place, None, reason).await
+    }
+
+    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+        self.entries().reset(reset).await
+    }
+
+    async fn take_over(
+        &self,
+        _: &str,
+        topic: &TopicIdentity,
+        cluster_id: &str,
+        reason: &str,
+    ) -> Result<Vec<Moved>, CommandError> {
+        self.entries().take_over(topic, cluster_id, reason).await
+    }
+}
+
+#[async_trait]
+impl StoreObserver for GroupEntries {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
+        Ok(offsets::survey_entries(self, group).await?)
+    }
+}
