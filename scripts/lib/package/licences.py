@@ -10,7 +10,7 @@ from pathlib import Path
 
 from program import printed
 
-PERMISSIVE = {"Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "ISC", "MIT", "Unicode-3.0", "Zlib"}
+PERMISSIVE = {"Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "BSL-1.0", "ISC", "MIT", "Unicode-3.0", "Zlib"}
 NOTICE = re.compile(r"(LICEN[CS]E|COPYING|COPYRIGHT|NOTICE)", re.IGNORECASE)
 HEAD = """oncesink contains the following software. Where there is a choice of licences, as for Zstandard,
 it is used under the permissive one. SQLite and the data of time zones are in the public domain.
