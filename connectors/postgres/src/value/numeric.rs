@@ -87,8 +87,6 @@ pub(super) fn key_form(encoded: &[u8], out: &mut Vec<u8>) {
 }
 
 fn header(digits: u16, weight: i16, sign: u16, scale: u16, out: &mut Vec<u8>) {
-    out.extend_from_slice(&digits.to_be_bytes());
-    out.extend_from_slice(&weight.to_be_bytes());
-    out.extend_from_slice(&sign.to_be_bytes());
-    out.extend_from_slice(&scale.to_be_bytes());
+    let words = [digits.to_be_bytes(), weight.to_be_bytes(), sign.to_be_bytes(), scale.to_be_bytes()];
+    out.extend_from_slice(words.as_flattened());
 }

@@ -22,6 +22,7 @@ impl Group {
     }
 
     /// Returns the number of rows, including those that later rows supersede.
+    #[inline]
     pub fn len(&self) -> usize {
         self.starts.len()
     }
@@ -37,6 +38,7 @@ impl Group {
     }
 
     /// Returns the tuple of one row.
+    #[inline]
     pub fn row(&self, row: usize) -> &[u8] {
         let Some(start) = self.starts.get(row) else { return &[] };
         let end = self.starts.get(row + 1).copied().unwrap_or(self.bytes.len());
@@ -44,11 +46,13 @@ impl Group {
     }
 
     /// Returns the cells of one row, in the order of [`Group::columns`]. `None` stands for NULL.
+    #[inline]
     pub fn cells(&self, row: usize) -> Cells<'_> {
         Cells { rest: self.row(row).get(2..).unwrap_or_default() }
     }
 
     /// Begins a row. The caller then appends one cell per column, or calls [`Group::drop_row`].
+    #[inline]
     pub(crate) fn begin_row(&mut self) {
         self.starts.push(self.bytes.len());
         self.bytes.extend_from_slice(&(self.columns.len() as i16).to_be_bytes());
@@ -62,6 +66,7 @@ impl Group {
     }
 
     /// Appends a null.
+    #[inline]
     pub(crate) fn null(&mut self) {
         self.bytes.extend_from_slice(&(-1_i32).to_be_bytes());
     }
@@ -100,6 +105,7 @@ pub struct Cells<'g> {
 impl<'g> Iterator for Cells<'g> {
     type Item = Option<&'g [u8]>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         let (length, rest) = self.rest.split_first_chunk::<4>()?;
         match usize::try_from(i32::from_be_bytes(*length)) {
@@ -149,6 +155,7 @@ impl Groups {
         &self.groups
     }
 
+    #[inline]
     pub(crate) fn group_mut(&mut self, index: usize) -> &mut Group {
         &mut self.groups[index]
     }
@@ -195,6 +202,7 @@ impl Groups {
     }
 
     /// Returns the cell that a row has in a column.
+    #[inline]
     pub(crate) fn cell(&self, at: RowAt, column: usize) -> Option<&[u8]> {
         let group = self.groups.get(at.group)?;
         group.cells(at.row).nth(group.columns.binary_search(&column).ok()?).flatten()

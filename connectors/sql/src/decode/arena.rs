@@ -63,6 +63,7 @@ impl RecordArena {
         Value::Invalid(self.faults.alloc(fault))
     }
 
+    #[inline]
     pub(crate) fn is_full(&self) -> bool {
         self.size.get() >= FULL
     }

@@ -75,6 +75,7 @@ impl<'b> RegistryDecoder<'b> {
 
     /// Returns whether a registry is configured. Without one, a leading zero byte does not name a schema,
     /// since a key may well begin with it.
+    #[inline]
     pub(super) fn has_registry(&self, record: &Record<'_>) -> bool {
         !self.schemas.is_empty() || record.has_registry()
     }

@@ -110,12 +110,14 @@ fn digits(bytes: &[u8], first: usize, size: &mut i64) -> Option<usize> {
 #[inline(always)]
 fn plain_end(bytes: &[u8], mut at: usize) -> usize {
     const EACH: u64 = u64::MAX / 255;
-    while let Some(eight) = bytes.get(at..).and_then(<[u8]>::first_chunk) {
+    for eight in bytes.get(at..).unwrap_or_default().as_chunks().0 {
         let word = u64::from_le_bytes(*eight);
         // Subtracting sets the high bit of each byte that was smaller. A borrow can only falsify the bytes
         // after the first such byte, and those are ignored.
-        let equal = |byte: u8| (word ^ (EACH * u64::from(byte))).wrapping_sub(EACH);
-        let found = (equal(b'"') | equal(b'\\') | word.wrapping_sub(EACH * 0x20)) & !word & (EACH << 7);
+        let backslash = (word ^ (EACH * u64::from(b'\\'))).wrapping_sub(EACH);
+        // Flipping this bit swaps the quote with the space, which directly follows the control characters.
+        let quote_or_control = (word ^ (EACH * 2)).wrapping_sub(EACH * 0x21);
+        let found = (backslash | quote_or_control) & !word & (EACH << 7);
         if found != 0 {
             return at + found.trailing_zeros() as usize / 8;
         }
@@ -185,6 +187,25 @@ fn nested_end(bytes: &[u8], mut at: usize) -> Option<usize> {
             expect(bytes, &mut at, b'"')?;
             at = string_end(bytes, at)?;
             expect(bytes, &mut at, b':')?;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_quote_a_backslash_or_a_control_character_ends_plain_text() {
+        for (byte, other) in
+            (0..=u8::MAX).flat_map(|byte| [b' ', b'!', b'#', b']', 0xff].map(|other| (byte, other)))
+        {
+            for at in 0..20 {
+                let mut bytes = [other; 20];
+                bytes[at] = byte;
+                let expected = if matches!(byte, b'"' | b'\\' | ..0x20) { at } else { bytes.len() };
+                assert_eq!(plain_end(&bytes, 0), expected, "{bytes:?}");
+            }
         }
     }
 }

@@ -182,10 +182,36 @@ impl ColumnConverter {
         field: &FieldValue<'b>,
         context: ConversionContext<'_, 'b>,
     ) -> Value<'b> {
-        if field.schema.is_none() && self.is_idle && !context.source.is_debezium() {
-            return field.value;
+        if self.leaves_unchanged(field, context.source) {
+            field.value
+        } else {
+            self.apply_rules(field, context)
         }
-        self.apply_rules(field, context)
+    }
+
+    /// Returns whether it is certain that no rule changes a value. This test only saves time.
+    #[inline(always)]
+    pub(crate) fn leaves_unchanged(&self, field: &FieldValue<'_>, source: SourceKind<'_, '_>) -> bool {
+        if field.schema.is_none() && !source.is_debezium() {
+            return self.is_idle;
+        }
+        let fits_column = matches!(
+            (&field.value, self.class),
+            (Value::Quoted(_) | Value::Text(_), Class::Text)
+                | (Value::Number(..) | Value::Int(_), Class::Integer | Class::Decimal)
+        );
+        let is_plain = |schema: &Schema| {
+            matches!(schema.encoding, Encoding::Plain)
+                && !matches!(
+                    schema.logical_type,
+                    LogicalType::Float32 | LogicalType::Float64 | LogicalType::Year
+                )
+        };
+        fits_column
+            && self.is_idle
+            && self.takes_typed
+            && !self.detail.is_parsed
+            && field.schema.is_none_or(is_plain)
     }
 
     #[inline(never)]

@@ -148,10 +148,22 @@ impl<'b> RowBuilder<'b> {
             self.shared.clear();
         }
         self.is_partial = false;
-        for (column, source) in mapping.sources.iter().enumerate() {
+        let may_copy = writes && mapping.section.text.is_none();
+        for (column, (source, converter)) in mapping.sources.iter().zip(&mapping.converters).enumerate() {
+            // Fast path: most columns take a top-level field as it is. Copying it directly is much cheaper
+            // than returning it from `field_cell`.
+            if may_copy
+                && let Some(ColumnSource::Field(slot)) = source
+                && let Some(field) = &self.fields.values[*slot]
+                && converter.leaves_unchanged(field, context.source)
+                && mapping.deleted_field != Some(*slot)
+                && !mapping.is_left_out(&field.value, self.arena)
+            {
+                self.cells[column] = Some(field.value);
+                continue;
+            }
             self.cells[column] = match source {
                 None => None,
-                // Fast path: most columns take a top-level field.
                 Some(ColumnSource::Field(slot)) if writes => self.field_cell(mapping, column, *slot, context),
                 Some(source) if !is_first && !source.is_in_row() => continue,
                 // A delete needs only its key and its version, so an error in any other field does not

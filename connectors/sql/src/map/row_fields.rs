@@ -108,7 +108,12 @@ impl<'b> RowFields<'b> {
         }
         let assignment = &self.assignments[0];
         for (slot, field) in self.values.iter_mut().zip(&assignment.fields) {
-            *slot = field.map(|nth| FieldValue { value: row.values[nth], schema: row.list.schemas[nth] });
+            match *field {
+                Some(nth) => {
+                    *slot = Some(FieldValue { value: row.values[nth], schema: row.list.schemas[nth] })
+                }
+                None => *slot = None,
+            }
         }
         self.unmapped.clear();
         for nth in &assignment.unmapped {

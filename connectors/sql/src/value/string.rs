@@ -69,11 +69,19 @@ impl TextRule {
 /// searches them byte by byte.
 #[inline(always)]
 fn contains_byte(text: &[u8], wanted: u8) -> bool {
-    let within = |eight: &[u8; 8]| eight.iter().fold(false, |found, byte| found | (*byte == wanted));
-    match text.last_chunk() {
-        Some(last) => within(last) || text.as_chunks().0.iter().any(within),
-        None => text.contains(&wanted),
+    const EACH: u64 = u64::MAX / 255;
+    // The result has a high bit set if one of the bytes is the wanted one.
+    let search = |eight: &[u8; 8]| {
+        let word = u64::from_ne_bytes(*eight) ^ (EACH * u64::from(wanted));
+        word.wrapping_sub(EACH) & !word & (EACH << 7)
+    };
+    let Some(last) = text.last_chunk() else { return text.contains(&wanted) };
+    for eight in text.as_chunks().0 {
+        if search(eight) != 0 {
+            return true;
+        }
     }
+    search(last) != 0
 }
 
 /// Returns the number of characters in a UTF-8 text.

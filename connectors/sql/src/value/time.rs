@@ -239,8 +239,14 @@ fn text(raw: &str) -> Result<std::borrow::Cow<'_, str>, Fault> {
     if raw.starts_with('"') { string::unescape(raw) } else { Err(wrong_type(raw)) }
 }
 
+#[inline(always)]
 fn parse(raw: &str) -> Result<ParsedTimestamp, Fault> {
-    ParsedTimestamp::parse(&text(raw)?).ok_or_else(not_a_time)
+    // A valid timestamp has no backslash, so escapes need to be looked for only after a failure.
+    let content = raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"'));
+    match content.and_then(ParsedTimestamp::parse) {
+        Some(parsed) => Ok(parsed),
+        None => ParsedTimestamp::parse(&text(raw)?).ok_or_else(not_a_time),
+    }
 }
 
 /// Truncates microseconds to `digits` fractional digits of a second, because the database would round them.

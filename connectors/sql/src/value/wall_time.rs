@@ -46,6 +46,7 @@ impl ParsedTimestamp {
 
 /// Parses `hh:mm[:ss[.digits]]`. Returns the seconds since midnight, the microseconds of the second, and the
 /// remaining bytes.
+#[inline(always)]
 pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
     let ([h1, h2, b':', m1, m2], rest) = bytes.split_first_chunk::<5>()? else {
         return None;
@@ -64,6 +65,7 @@ pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
 }
 
 /// Reads `YYYY-MM-DD`. A year outside 0001 to 9999 needs a sign, and can have up to seven digits.
+#[inline(always)]
 pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
     let [year @ .., b'-', m1, m2, b'-', d1, d2] = bytes else {
         return None;
@@ -110,18 +112,18 @@ fn two_digits(tens: u8, ones: u8) -> Option<i32> {
 }
 
 /// Parses an optional `.digits`. Returns the microseconds and the remaining bytes.
+#[inline(always)]
 fn fraction(bytes: &[u8]) -> Option<(i64, &[u8])> {
     let [b'.', rest @ ..] = bytes else {
         return Some((0, bytes));
     };
-    let length = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    if length == 0 {
-        return None;
+    const MICROS_OF_DIGIT: [i64; 6] = [100_000, 10_000, 1000, 100, 10, 1];
+    let (mut micros, mut length) = (0, 0);
+    while let Some(digit @ b'0'..=b'9') = rest.get(length) {
+        micros += i64::from(digit - b'0') * MICROS_OF_DIGIT.get(length).unwrap_or(&0);
+        length += 1;
     }
-    let (digits, rest) = rest.split_at(length);
-    let micros = (0..6)
-        .fold(0, |micros, index| micros * 10 + digits.get(index).map_or(0, |digit| i64::from(digit - b'0')));
-    Some((micros, rest))
+    (length > 0).then_some((micros, &rest[length..]))
 }
 
 /// Parses the end of a time, which is empty, `Z`, or an offset in hours with optional minutes and seconds.

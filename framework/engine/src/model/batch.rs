@@ -27,6 +27,7 @@ pub(crate) struct ArenaSpan {
 }
 
 impl ArenaSpan {
+    #[inline]
     pub(crate) fn of<'a>(&self, arena: &'a [u8]) -> &'a [u8] {
         arena.get(self.start as usize..self.end as usize).unwrap_or_default()
     }

@@ -212,11 +212,13 @@ impl<'a> Headers<'a> {
     }
 
     /// Returns the value of the last header with this name, or `None` if it is absent or null.
+    #[inline]
     pub fn last(&self, name: &str) -> Option<&'a [u8]> {
         self.find(name).flatten()
     }
 
     /// Returns the value of the last header with this name. `Some(None)` means that the value is null.
+    #[inline]
     pub fn find(&self, name: &str) -> Option<Option<&'a [u8]>> {
         let Self { arena, spans } = *self;
         let found = spans.iter().rev().find(|span| span.name.of(arena) == name.as_bytes());

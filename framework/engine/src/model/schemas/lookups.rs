@@ -106,6 +106,7 @@ pub(crate) fn are_unfetched(parts: &[Part]) -> bool {
 
 impl Record<'_> {
     /// Returns whether this record has a schema registry, or fixed schemas or files that replace one.
+    #[inline]
     pub fn has_registry(&self) -> bool {
         let served = self.lookups.served.get();
         served.is_some_and(|(schemas, _)| schemas.has_registry || !schemas.all_known().is_empty())
