@@ -1,251 +1,147 @@
-//! Reads the newest manifest in the directory, and creates the next one.
+//! The target: a directory in which each commit is one numbered file, such as `00000000000000000007.jsonl`.
 //!
-//! Invariant: manifest N+1 is derived only from manifest N. It is created only if no N+1 exists, and only
-//! after every file that it names has been synced. A writer that was overtaken therefore finds the number
-//! taken and reads again, no matter where or how long it was frozen.
+//! The first line of a file lists the entries that the commit wrote, and the other lines are the sink's data.
+//! A commit writes its file under a temporary name and then hard-links it to the next number. The link fails
+//! if that number is taken, so only one of two concurrent commits succeeds. A rename would replace the other
+//! file instead. For the same reason, a numbered file must never be deleted.
 
-use std::collections::BTreeSet;
-use std::fs;
-use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use oncesink::{Class, Failure, Uuid, command_hints};
+use oncesink::config::SinkSection;
+use oncesink::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
+use oncesink::{Class, Failure, Uuid, async_trait};
 
-use super::disk::Disk;
-use super::manifest::{Manifest, ManifestAdditions};
+pub(crate) struct Directory {
+    pub(crate) path: PathBuf,
+    log: Arc<Mutex<CommitLog>>,
+}
 
-/// A directory of manifests and data files.
-pub(super) struct Directory {
+/// The entries as of the latest commit that this process has read.
+#[derive(Default)]
+struct CommitLog {
     path: PathBuf,
-    pub(super) disk: Disk,
-    /// The newest manifest read so far, or `None` before the first read. The lock is held during an update,
-    /// so the updates of one process run one at a time.
-    seen: Mutex<Option<ManifestId>>,
+    commits: u64,
+    entries: BTreeMap<String, String>,
+    has_lines: bool,
 }
 
-type ManifestId = (u64, Uuid);
-
-/// A failure to create the next manifest.
-pub(super) enum ManifestWriteError {
-    /// The manifest was certainly not created.
-    NotWritten(Failure),
-    /// The manifest may have been created. Reading the newest manifest shows whether it was.
-    InDoubt(Failure),
-}
-
-impl From<ManifestWriteError> for Failure {
-    fn from(error: ManifestWriteError) -> Self {
-        match error {
-            ManifestWriteError::NotWritten(failure) | ManifestWriteError::InDoubt(failure) => failure,
-        }
-    }
+/// An open transaction, which collects its lines in memory.
+pub(crate) struct Lines {
+    pub(crate) text: String,
+    /// Whether the directory had any lines when the transaction began.
+    pub(crate) follows_others: bool,
 }
 
 impl Directory {
-    pub(super) fn new(path: PathBuf, disk: Disk) -> Self {
-        Self { path, disk, seen: Mutex::new(None) }
+    pub(crate) fn at(path: PathBuf) -> Self {
+        let log = CommitLog { path: path.clone(), ..CommitLog::default() };
+        Self { path, log: Arc::new(Mutex::new(log)) }
     }
 
-    pub(super) fn display_path(&self) -> String {
-        self.path.display().to_string()
-    }
-
-    fn folder(&self, name: &str) -> PathBuf {
-        self.path.join(name)
-    }
-
-    pub(super) fn data_file(&self, name: &str) -> PathBuf {
-        self.folder("data").join(name)
-    }
-
-    fn manifest(&self, number: u64) -> PathBuf {
-        self.folder("manifests").join(format!("{number:020}.json"))
-    }
-
-    /// Creates the folders and the first manifest if they are missing. Returns whether it created the
-    /// manifest.
-    pub(super) fn initialize(&self) -> Result<bool, Failure> {
-        for name in ["manifests", "data", "pending"] {
-            fs::create_dir_all(self.folder(name)).map_err(|error| failed(&self.folder(name), error))?;
-        }
-        for folder in [Some(&*self.path), self.path.parent()].into_iter().flatten() {
-            let folder = if folder == Path::new("") { Path::new(".") } else { folder };
-            self.disk.sync_folder(folder).map_err(|error| failed(folder, error))?;
-        }
-        let first = Manifest { number: 1, attempt: Uuid::new_v4(), ..Manifest::default() };
-        Ok(self.create(&first)?)
-    }
-
-    /// Checks that the directory exists and is writable.
-    pub(super) fn verify(&self) -> Result<(), Failure> {
-        self.newest()?;
-        for name in ["data", "pending"] {
-            // A leftover probe file looks like a pending manifest with an old number, so it gets collected.
-            let path = self.folder(name).join(format!("0-probe-{}", Uuid::new_v4()));
-            let probed = self.disk.write(&path, b"").and_then(|()| self.disk.remove(&path));
-            probed.map_err(|error| Failure {
-                class: Class::Fatal,
-                ..failed(&path, error).context("the directory cannot be written by this user")
-            })?;
-        }
-        Ok(())
-    }
-
-    /// Returns the newest manifest.
-    pub(super) fn newest(&self) -> Result<Manifest, Failure> {
-        self.read_newest(&mut self.seen.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    /// Finds the newest manifest by reading forward from the last one seen. If that one is gone or was
-    /// replaced, the directory was restored from a backup, and the search starts with a new listing.
-    fn read_newest(&self, seen: &mut Option<ManifestId>) -> Result<Manifest, Failure> {
-        let known = match seen.take() {
-            Some((number, attempt)) => self.read(number)?.filter(|current| current.attempt == attempt),
-            None => None,
-        };
-        let mut newest = match known {
-            Some(known) => known,
-            None => self.list_newest()?,
-        };
-        while let Some(next) = self.read(newest.number + 1)? {
-            newest = next;
-        }
-        *seen = Some((newest.number, newest.attempt));
-        Ok(newest)
-    }
-
-    /// Finds the newest manifest by listing the folder, and checks that no earlier one is missing.
-    fn list_newest(&self) -> Result<Manifest, Failure> {
-        let none = || {
-            Failure::fatal(format!(
-                "{}: no manifest is there. Run: {}",
-                self.display_path(),
-                command_hints::command("migrate")
-            ))
-        };
-        let numbers = match self.list("manifests") {
-            Ok(names) => names.iter().filter_map(|name| name.strip_suffix(".json")?.parse().ok()).collect(),
-            Err(error) if error.kind() == ErrorKind::NotFound => BTreeSet::<u64>::new(),
-            Err(error) => return Err(failed(&self.folder("manifests"), error)),
-        };
-        let last = numbers.last().copied().ok_or_else(none)?;
-        if numbers.len() as u64 != last {
-            return Err(Failure::fatal(format!(
-                "{}: a manifest below number {last} is missing: restore the directory as a whole",
-                self.display_path()
-            )));
-        }
-        self.read(last)?.ok_or_else(none)
-    }
-
-    pub(super) fn read(&self, number: u64) -> Result<Option<Manifest>, Failure> {
-        let path = self.manifest(number);
-        let bytes = match fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(failed(&path, error)),
-        };
-        match serde_json::from_slice::<Manifest>(&bytes) {
-            Ok(manifest) if manifest.number == number => Ok(Some(manifest)),
-            _ => Err(Failure::fatal(format!(
-                "{} is damaged: restore the directory as a whole, with its offsets",
-                path.display()
-            ))),
-        }
-    }
-
-    /// Creates the next manifest by applying `change` to the newest one. If another writer gets there first,
-    /// `change` is called again on that writer's manifest. No manifest is created if `change` returns an
-    /// error or changes nothing.
-    pub(super) fn update_manifest<T, E>(
+    /// Reads the commits of other processes and then runs `call`, on a thread that may block.
+    async fn with_log<R: Send + 'static>(
         &self,
-        mut change: impl FnMut(&mut Manifest) -> Result<T, E>,
-    ) -> Result<Result<T, E>, ManifestWriteError> {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        call: impl FnOnce(&mut CommitLog) -> io::Result<R> + Send + 'static,
+    ) -> Result<R, Failure> {
+        let log = Arc::clone(&self.log);
+        let task = tokio::task::spawn_blocking(move || {
+            let mut log = log.lock().unwrap_or_else(PoisonError::into_inner);
+            let result = log.catch_up().and_then(|()| call(&mut log));
+            result.map_err(|error| format!("{}: {error}", log.path.display()))
+        });
+        let result = task.await.unwrap_or_else(|error| Err(error.to_string()));
+        result.map_err(|message| Failure::new(Class::Transient, message))
+    }
+}
+
+impl CommitLog {
+    fn next_file(&self) -> PathBuf {
+        self.path.join(format!("{:020}.jsonl", self.commits + 1))
+    }
+
+    fn catch_up(&mut self) -> io::Result<()> {
         loop {
-            let current = self.read_newest(&mut seen).map_err(ManifestWriteError::NotWritten)?;
-            let number = current.number + 1;
-            let mut next = Manifest { added: ManifestAdditions::default(), ..current };
-            let unchanged = next.clone();
-            let answer = match change(&mut next) {
-                Err(refused) => return Ok(Err(refused)),
-                Ok(answer) if next == unchanged => return Ok(Ok(answer)),
-                Ok(answer) => answer,
+            let mut file = match File::open(self.next_file()) {
+                Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+                opened => BufReader::new(opened?),
             };
-            (next.number, next.attempt) = (number, Uuid::new_v4());
-            if self.create(&next)? {
-                return Ok(Ok(answer));
+            let mut first_line = String::new();
+            file.read_line(&mut first_line)?;
+            for (key, value) in serde_json::from_str::<Vec<(String, Option<String>)>>(&first_line)? {
+                match value {
+                    Some(value) => self.entries.insert(key, value),
+                    None => self.entries.remove(&key),
+                };
             }
+            self.has_lines |= !file.fill_buf()?.is_empty();
+            self.commits += 1;
         }
     }
 
-    /// Writes a manifest under its number. Returns `false` if another writer has taken the number.
-    fn create(&self, manifest: &Manifest) -> Result<bool, ManifestWriteError> {
-        let name = self.manifest(manifest.number);
-        let pending = self.folder("pending").join(format!("{:020}-{}", manifest.number, manifest.attempt));
-        let before = |error| ManifestWriteError::NotWritten(failed(&pending, error));
-        let bytes = serde_json::to_vec(manifest).map_err(|error| before(error.into()))?;
-        self.disk.write(&pending, &bytes).map_err(before)?;
-        let unknown = |error| ManifestWriteError::InDoubt(failed(&name, error));
-        let linked = self.disk.link(&pending, &name).map_err(unknown)?;
-        // A network file system may retry a successful link, and then report that the name exists.
-        let mine = linked || {
-            let current = self.read(manifest.number).map_err(ManifestWriteError::InDoubt)?;
-            current.is_some_and(|current| current.attempt == manifest.attempt)
-        };
-        if mine {
-            self.disk.sync_folder(&self.folder("manifests")).map_err(unknown)?;
-        }
-        // If the removal fails, the file is collected at the next startup.
-        let _ = self.disk.remove(&pending);
-        Ok(mine)
-    }
-
-    /// Removes the files that killed processes left: data files that no manifest will ever name, and pending
-    /// manifests whose number is taken. This is safe while other processes write. The name of a data file
-    /// contains its owner's token, and that token is in the newest manifest for as long as the owner can
-    /// commit.
-    pub(super) fn collect_garbage(&self) -> Result<usize, Failure> {
-        let listed = |folder: &str| self.list(folder).map_err(|error| failed(&self.folder(folder), error));
-        // List the files before reading the manifests, so that files created later are left alone.
-        let (data, pending) = (listed("data")?, listed("pending")?);
-        let newest = self.newest()?;
-        let mut named = BTreeSet::new();
-        if data.iter().any(|name| !may_commit(&newest, name)) {
-            for number in 1..=newest.number {
-                named.extend(
-                    self.read(number)?.and_then(|manifest| manifest.added.file).map(|file| file.name),
-                );
+    fn commit(&mut self, lines: &str, update: &EntryUpdate) -> io::Result<CommitOutcome> {
+        // A process that is killed leaves this file behind. Readers ignore it, and it can be deleted.
+        let temporary = self.path.join(format!("{}.tmp", Uuid::new_v4()));
+        let outcome = File::create_new(&temporary).and_then(|mut file| {
+            file.write_all(format!("{}\n{lines}", serde_json::to_string(&update.writes)?).as_bytes())?;
+            file.sync_all()?;
+            while update.expected.iter().all(|(key, value)| self.entries.get(key) == value.as_ref()) {
+                match fs::hard_link(&temporary, self.next_file()) {
+                    Err(error) if error.kind() == ErrorKind::AlreadyExists => self.catch_up()?,
+                    linked => return linked.map(|()| CommitOutcome::Committed),
+                }
             }
-        }
-        let orphans = data.iter().filter(|name| !may_commit(&newest, name) && !named.contains(*name));
-        let late = |name: &&String| {
-            let number = name.split('-').next().and_then(|number| number.parse::<u64>().ok());
-            number.is_some_and(|number| number <= newest.number)
-        };
-        let gone: Vec<PathBuf> = orphans
-            .map(|name| self.data_file(name))
-            .chain(pending.iter().filter(late).map(|name| self.folder("pending").join(name)))
-            .collect();
-        for path in &gone {
-            self.disk.remove(path).map_err(|error| failed(path, error))?;
-        }
-        Ok(gone.len())
-    }
-
-    fn list(&self, folder: &str) -> io::Result<Vec<String>> {
-        let names = fs::read_dir(self.folder(folder))?.map(|entry| Ok(entry?.file_name().into_string().ok()));
-        names.filter_map(io::Result::transpose).collect()
+            Ok(CommitOutcome::Conflict)
+        });
+        let _ = fs::remove_file(&temporary);
+        File::open(&self.path)?.sync_all()?;
+        outcome
     }
 }
 
-/// Returns whether the owner that wrote a data file can still commit it.
-fn may_commit(newest: &Manifest, name: &str) -> bool {
-    name.get(..36).is_some_and(|token| newest.has_owner_token(token))
-}
+#[async_trait]
+impl EntryTarget for Directory {
+    const SCHEMES: &'static [&'static str] = &["lines"];
+    const EXAMPLE: &'static str = "lines:///srv/archive";
+    type Tx = Lines;
 
-/// Converts an I/O error to a transient failure, since a full disk or a network share may recover.
-pub(super) fn failed(path: &Path, error: io::Error) -> Failure {
-    Failure::new(Class::Transient, format!("{}: {error}", path.display())).with_source(error)
+    fn new(sink: &SinkSection) -> Result<Self, Failure> {
+        let url = sink.target.url.current().map_err(Failure::fatal)?;
+        Ok(Self::at(url.trim_start_matches("lines://").trim_start_matches("lines:").into()))
+    }
+
+    async fn get(&self, keys: &[String]) -> Result<Vec<Option<String>>, Failure> {
+        let keys = keys.to_vec();
+        self.with_log(move |log| Ok(keys.iter().map(|key| log.entries.get(key).cloned()).collect())).await
+    }
+
+    async fn scan(&self, from: &str, to: &str, limit: usize) -> Result<Vec<(String, String)>, Failure> {
+        let keys = from.to_owned()..to.to_owned();
+        let copy = |(key, value): (&String, &String)| (key.clone(), value.clone());
+        self.with_log(move |log| Ok(log.entries.range(keys).take(limit).map(copy).collect())).await
+    }
+
+    async fn begin(&self) -> Result<Lines, Failure> {
+        self.with_log(|log| Ok(Lines { text: String::new(), follows_others: log.has_lines })).await
+    }
+
+    async fn commit(&self, tx: Lines, update: &EntryUpdate) -> Result<CommitOutcome, Failure> {
+        let update = update.clone();
+        self.with_log(move |log| log.commit(&tx.text, &update)).await
+    }
+
+    async fn check(&self) -> Result<TargetCheck, Failure> {
+        let (path, mut found) = (&self.path, TargetCheck::default());
+        found.server_version = Some("a directory of lines".to_owned());
+        found.entries = Some(path.display().to_string());
+        if !path.is_dir() {
+            found.problems.push(format!("{} is not a directory; create it", path.display()));
+        } else if path.join("manifests").exists() {
+            found.problems.push("another program keeps its offsets here; use an empty directory".to_owned());
+        }
+        Ok(found)
+    }
 }

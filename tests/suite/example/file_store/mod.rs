@@ -1,23 +1,22 @@
-//! `examples/file_store`: its parts, killed and frozen before each call to the file system; and the program it is, on a real cluster.
+//! The example `file_store`, and with it everything that the framework builds on an `EntryTarget`.
 
-#[path = "../../../../examples/file_store/commands.rs"]
-mod commands;
 #[path = "../../../../examples/file_store/directory.rs"]
 mod directory;
-#[path = "../../../../examples/file_store/disk.rs"]
-mod disk;
-#[path = "../../../../examples/file_store/manifest.rs"]
-mod manifest;
+#[path = "../../../../examples/file_store/kit.rs"]
+mod kit;
 #[path = "../../../../examples/file_store/sink.rs"]
 mod sink;
-#[path = "../../../../examples/file_store/store.rs"]
-mod store;
-#[path = "../../../../examples/file_store/transaction.rs"]
-mod transaction;
 
 mod lines;
 
+mod commands;
 mod embedded;
-mod kit;
-mod points;
 mod program;
+mod races;
+
+#[test]
+fn the_example_has_at_most_300_lines() {
+    let files = std::fs::read_dir("examples/file_store").unwrap();
+    let lines = files.map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap().lines().count());
+    assert!((100..=300).contains(&lines.sum::<usize>()));
+}

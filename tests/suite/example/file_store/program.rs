@@ -1,40 +1,41 @@
 //! The program: a third party's kind and store beside the bundled ones, with every verb, killed and frozen as a process.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
+use oncesink::entries::EntryStore;
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
-use super::lines::{manifests, offsets, strays};
+use super::directory::Directory;
+use super::lines::offsets;
 use crate::command::{Ended, ended};
 use crate::harness::PATIENCE;
 
 /// A topic, a directory and the program between them.
-struct Stage {
-    kafka: &'static Kafka,
-    topic: String,
+pub(super) struct Stage {
+    pub(super) kafka: &'static Kafka,
+    pub(super) topic: String,
     folder: tempfile::TempDir,
     partitions: i32,
     kafka_lines: &'static str,
-    sink_lines: &'static str,
+    pub(super) sink_lines: &'static str,
     /// Further keys of the target, with a comma in front.
-    target: &'static str,
-    produced: i64,
+    pub(super) target: &'static str,
+    pub(super) produced: i64,
 }
 
 impl Stage {
-    async fn new(stem: &str, partitions: i32) -> Self {
+    pub(super) async fn new(stem: &str, partitions: i32) -> Self {
         let kafka = Servers::shared().await.kafka();
         let topic = kafka.topic(stem, partitions).await;
         let folder = tempfile::tempdir().expect("a folder");
         Self { kafka, topic, folder, partitions, kafka_lines: "", sink_lines: "", target: "", produced: 0 }
     }
 
-    fn directory(&self) -> PathBuf {
-        self.folder.path().join("archive")
+    pub(super) fn directory(&self) -> PathBuf {
+        self.folder.path().to_owned()
     }
 
     fn config(&self) -> String {
@@ -51,22 +52,22 @@ impl Stage {
         )
     }
 
-    fn launch(&self) -> Launch {
+    pub(super) fn launch(&self) -> Launch {
         Launch::new(super::super::example("file_store")).file("oncesink.toml", &self.config())
     }
 
-    /// Runs the program with this line to its end; `@` stands for the topic.
-    async fn verb(&self, line: &str) -> Ended {
-        let line = line.replace('@', &self.topic);
+    /// Runs the program with this line to its end. An `@` at the start of a word stands for the topic.
+    pub(super) async fn command(&self, line: &str) -> Ended {
+        let line = line.replace(" @", &format!(" {}", self.topic));
         ended(self.launch().args(line.split(' ')).run(PATIENCE).await)
     }
 
-    fn run(&self) -> Process {
+    pub(super) fn run(&self) -> Process {
         self.launch().args(["run"]).env("RUST_LOG", "info").start()
     }
 
     /// `count` records more for each partition.
-    async fn produce(&mut self, count: i64) {
+    pub(super) async fn produce(&mut self, count: i64) {
         let first = self.produced;
         self.produced += count;
         let records = (0..self.partitions)
@@ -74,16 +75,16 @@ impl Stage {
         self.kafka.produce(&self.topic, records).await;
     }
 
-    fn count(&self) -> i64 {
+    pub(super) fn count(&self) -> i64 {
         offsets(&self.directory()).values().map(|offsets| offsets.len() as i64).sum()
     }
 
-    async fn count_reaches(&self, count: i64) {
+    pub(super) async fn count_reaches(&self, count: i64) {
         eventually_within(PATIENCE, async || self.count(), |found| *found >= count).await;
     }
 
     /// Every record's line, once and in its partition's order.
-    fn each_once(&self) {
+    pub(super) fn each_once(&self) {
         let found = offsets(&self.directory());
         assert_eq!(found.len() as i32, self.partitions);
         for (partition, offsets) in found {
@@ -104,25 +105,13 @@ async fn lines_are_there_once_through_kills() {
     // A bearer of the same name has its partitions back at once, so that there is time for many kills.
     stage.kafka_lines = "group.instance.id = \"one\"";
     stage.sink_lines = "batch = { rows = 100 }";
-    stage.verb("migrate").await.done();
-    let mut inside = 0;
     for _ in 0..KILLS {
         stage.produce(2_000).await;
-        let (before, steps) = (stage.count(), manifests(&stage.directory()).len());
-        let process = stage.run();
+        let (before, process) = (stage.count(), stage.run());
         stage.count_reaches(before + 1).await;
-        // A file that is not named yet is a transaction under way.
-        let began = std::time::Instant::now();
-        while strays(&stage.directory()).is_empty() && began.elapsed() < Duration::from_secs(5) {}
         process.kill9();
-        inside += usize::from(!strays(&stage.directory()).is_empty());
-        assert!(manifests(&stage.directory()).len() > steps);
     }
-    stage.verb("run --until-end").await.done();
-    stage.each_once();
-    println!("{inside} of {KILLS} kills left something behind");
-    stage.verb("run --until-end").await.done();
-    assert_eq!(strays(&stage.directory()), [""; 0], "what killed processes left is collected");
+    stage.command("run --until-end").await.done();
     stage.each_once();
 }
 
@@ -132,7 +121,6 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
     let mut stage = Stage::new("filefrozen", 4).await;
     stage.kafka_lines = "session.timeout.ms = 6000";
     stage.sink_lines = "batch = { rows = 50 }";
-    stage.verb("migrate").await.done();
     stage.produce(3_000).await;
     let first = stage.run();
     stage.count_reaches(500).await;
@@ -145,11 +133,9 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
     first.thaw();
     // Both share the topic again, and write.
     let shared = async || {
-        let topics = manifests(&stage.directory()).pop().expect("a manifest");
-        let rows = topics["groups"][&stage.topic][&stage.topic]["rows"].clone();
-        let owners: std::collections::BTreeSet<String> =
-            rows.as_object().expect("rows").values().map(|row| row["owner"].to_string()).collect();
-        owners.len()
+        let store = EntryStore::new(Directory::at(stage.directory()), &stage.topic, "test");
+        let rows = store.entries().status(&stage.topic).await.expect("the status");
+        std::collections::BTreeSet::from_iter(rows.into_iter().map(|row| row.owner)).len()
     };
     eventually_within(PATIENCE, shared, |owners| *owners == 2).await;
     stage.produce(500).await;
@@ -159,11 +145,11 @@ async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_third_partys_program_has_every_verb() {
+async fn a_third_partys_program_has_every_command() {
     let mut stage = Stage::new("fileverbs", 1).await;
     // The bundled kinds are there as well, and its own keys are read like theirs.
     stage.target = ", larges_line = 5";
-    stage.verb("check").await.failed(
+    stage.command("check").await.failed(
         2,
         "unknown option \"larges_line\" in [sinks.archive.target]; did you mean \"largest_line\"?",
     );
@@ -173,19 +159,17 @@ async fn a_third_partys_program_has_every_verb() {
     let unknown = unknown.args(["check"]).run(PATIENCE).await;
     ended(unknown).failed(2, "did you mean \"lines\"?");
 
-    stage.verb("check").await.failed(3, "Run: file_store migrate");
-    stage.verb("run --until-end").await.failed(3, "Run: file_store migrate");
-    stage.verb("migrate --print").await.failed(1, "lines URLs does not support migrate --print");
-    let made = stage.verb("migrate").await.done();
-    assert!(made.contains("created ") && stage.directory().join("manifests").is_dir(), "{made}");
-    assert!(stage.verb("migrate").await.done().contains("nothing to do"));
+    let missing = stage.config().replace("lines:///", "lines:///missing/");
+    let missing = Launch::new(super::super::example("file_store")).file("oncesink.toml", &missing);
+    ended(missing.args(["check"]).run(PATIENCE).await).failed(3, "is not a directory; create it");
+    assert!(stage.command("migrate").await.done().contains("nothing to do"));
 
     let long = format!("{{\"n\":\"{}\"}}", "x".repeat(100));
     let records = ["{\"n\":0}", "{\"n\":\n1.00}", &long, "{\"n\":3}", "no JSON", "{\"n\":5}"];
     stage.kafka.produce(&stage.topic, records.map(|value| Record::to(0).value(value))).await;
-    let well = stage.verb("check").await.done();
+    let well = stage.command("check").await.done();
     assert!(well.contains("archive: exactly once into ") && well.contains("a directory of lines"), "{well}");
-    let shown = stage.verb("preview").await.done();
+    let shown = stage.command("preview").await.done();
     assert!(
         shown.contains("-> lines\n       line = ") && shown.contains("longer than largest_line"),
         "{shown}"
@@ -198,35 +182,31 @@ async fn a_third_partys_program_has_every_verb() {
     let scraped = http.scrape().await;
     let stored = scraped.samples.iter().find(|sample| sample.name == "oncesink_stored_offset");
     assert_eq!(stored.map(|sample| sample.value), Some(2.0));
-    let status = async || stage.verb("status").await.done();
+    let status = async || stage.command("status").await.done();
     let stopped = |status: &String| status.contains("stopped") && status.contains("largest_line");
     eventually_within(PATIENCE, status, stopped).await;
-    stage.verb("skip @/0 --expect 1 --reason no").await.failed(1, "is at offset 2, not at 1");
-    stage.verb("skip @/0 --expect 2 --reason known").await.done();
+    stage.command("skip @/0 --expect 1 --reason no").await.failed(1, "is at offset 2, not at 1");
+    stage.command("skip @/0 --expect 2 --reason known").await.done();
     says(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", stage.topic)).await;
     // The line in the log comes before the word in the store.
-    let status = async || stage.verb("status").await.done();
+    let status = async || stage.command("status").await.done();
     eventually_within(PATIENCE, status, |status: &String| status.contains("stopped")).await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     assert_eq!(offsets(&stage.directory())[&0], [0, 1, 3]);
 
-    stage.verb("resume @/0 --reason again").await.done();
+    stage.command("resume @/0 --reason again").await.done();
     stage.sink_lines = "on_bad_record = \"dead-letter\"";
-    stage.verb("run --until-end").await.done();
+    stage.command("run --until-end").await.done();
     assert_eq!(offsets(&stage.directory())[&0], [0, 1, 3, 5]);
-    assert!(stage.verb("status").await.done().contains("1 new dead letter"));
-    stage.verb("reset @/0 --to 5 --expect 6 --write-again --reason back").await.done();
-    stage.verb("run --until-end").await.done();
+    assert!(stage.command("status").await.done().contains("1 new dead letter"));
+    stage.command("reset @/0 --to 5 --expect 6 --write-again --reason back").await.done();
+    stage.command("run --until-end").await.done();
     assert_eq!(offsets(&stage.directory())[&0], [0, 1, 3, 5, 5], "again, as ordered");
-    stage.verb("reset @ --to latest --reason on").await.done();
-    let kinds: Vec<String> = manifests(&stage.directory())
-        .iter()
-        .flat_map(|manifest| manifest["added"]["events"].as_array().cloned().unwrap_or_default())
-        .map(|event| event["kind"].as_str().expect("a kind").to_owned())
-        .collect();
+    stage.command("reset @ --to latest --reason on").await.done();
+    let events = stage.command("events").await.done();
     for kind in ["skipped", "resumed", "reset"] {
-        assert!(kinds.iter().any(|found| found == kind), "{kind}: {kinds:?}");
+        assert!(events.contains(kind), "{kind}: {events}");
     }
     let line = super::lines::lines(&stage.directory()).swap_remove(1);
     assert!(line.ends_with("\"value\":{\"n\": 1.00}}"), "the value is as it was written: {line}");
@@ -236,9 +216,8 @@ async fn a_third_partys_program_has_every_verb() {
 #[tokio::test(flavor = "multi_thread")]
 async fn another_group_needs_a_word_before_it_writes_everything_again() {
     let mut stage = Stage::new("fileagain", 1).await;
-    stage.verb("migrate").await.done();
     stage.produce(5).await;
-    stage.verb("run --until-end").await.done();
+    stage.command("run --until-end").await.done();
     let renamed = stage.config().replace(&format!("group = \"{}\"", stage.topic), "group = \"another\"");
     let launch = |file: &str| {
         let launch = Launch::new(super::super::example("file_store")).file("oncesink.toml", file);
