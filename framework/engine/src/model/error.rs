@@ -129,7 +129,10 @@ impl Failure {
 
     /// Returns whether only a change of the configuration file can fix the failure.
     pub(crate) fn is_configuration_error(&self) -> bool {
-        self.has_cause(FailureCause::Configuration)
+        // Connectors for earlier releases say so by starting a fatal message with the section, and must keep
+        // working. Ours set the cause.
+        let names_section = || self.class == Class::Fatal && self.message.starts_with("[sinks.");
+        self.has_cause(FailureCause::Configuration) || names_section()
     }
 
     /// Prefixes the message with the operation that failed.
@@ -450,11 +453,9 @@ mod tests {
     fn a_configuration_error_is_recognized_whatever_its_message_says() {
         assert!(Failure::configuration("any text").context("while opening").is_configuration_error());
         assert!(!Failure::fatal("no table orders").is_configuration_error());
-        let message = "[sinks.<name>.target]: hook is empty";
-        assert!(!Failure::fatal(message).is_configuration_error());
-        let named = Failure::configuration(message).of_sink("s");
-        assert!(named.is_configuration_error());
-        assert_eq!(named.message, "[sinks.s.target]: hook is empty");
+        let third_party = Failure::fatal("[sinks.<name>.target]: hook is empty");
+        assert!(third_party.is_configuration_error());
+        assert_eq!(third_party.of_sink("s").message, "[sinks.s.target]: hook is empty");
     }
 
     #[test]
