@@ -6,7 +6,7 @@
 //! target = { kind = "totals", topic = "totals" }
 //! ```
 
-use oncesink::kafka::{Kafka, Outgoing, Tx};
+use oncesink::kafka::{Kafka, OutgoingRecord, Tx};
 use oncesink::{Batch, Sink, SinkError, Written, async_trait};
 use serde::Deserialize;
 
@@ -42,7 +42,7 @@ impl Sink<Kafka> for Totals {
             let total = order.cents.into_iter().try_fold(0, i64::checked_add);
             let total = total.ok_or_else(|| record.reject("its total is too large"))?.to_string();
             let (key, value) = (Some(order.customer.as_bytes()), Some(total.as_bytes()));
-            tx.send(Outgoing { topic: &self.topic, key, value, ..Outgoing::default() }).await?;
+            tx.send(OutgoingRecord { topic: &self.topic, key, value, ..OutgoingRecord::default() }).await?;
         }
         Ok(Written::records(batch.len()))
     }

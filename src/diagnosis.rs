@@ -9,10 +9,10 @@ pub(crate) mod pauses;
 use std::fmt;
 use std::time::Duration;
 
-use oncesink::kafka::{Ends, GroupMembers, TopicState};
+use oncesink::kafka::{GroupMembers, PartitionBounds, TopicState};
 use oncesink::store::halts::{HaltKind, NeededReset};
 use oncesink::store::operator_rules::{LockedRow, StatusRow, waits_at_record};
-use oncesink::store::pauses::{Pauses, Scope};
+use oncesink::store::pauses::{PauseScope, Pauses};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub(crate) struct PartitionFacts<'f> {
     pub(crate) configured: Option<&'f Topics>,
     pub(crate) topic: Option<&'f TopicState>,
     /// The ends must be read after the row, so that the lag is never negative.
-    pub(crate) ends: Option<&'f Ends>,
+    pub(crate) ends: Option<&'f PartitionBounds>,
     pub(crate) group: Option<&'f GroupMembers>,
     /// Set by an observer that has seen readable records wait this long without a commit, if it considers
     /// that too long.
@@ -259,7 +259,7 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
         alternatives: Vec::new(),
         is_wanted: true,
     };
-    let pause = facts.pauses.and_then(|pauses| pauses.reason(&Scope::Partition(facts.place.clone())));
+    let pause = facts.pauses.and_then(|pauses| pauses.reason(&PauseScope::Partition(facts.place.clone())));
     if facts.is_row_deleted {
         let reason = "its row was deleted from the offsets table, but the rows that it wrote are still in \
                       the target table";
@@ -291,7 +291,7 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
 fn needs_operator(
     facts: &PartitionFacts<'_>,
     row: &StatusRow,
-    ends: Option<&Ends>,
+    ends: Option<&PartitionBounds>,
     diagnosis: &mut PartitionDiagnosis,
 ) -> bool {
     let reason = row.state_reason.as_deref();

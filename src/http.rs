@@ -19,7 +19,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
-use oncesink::metrics::{Kind, LIST, Live, RELAY_METRICS};
+use oncesink::metrics::{LIST, LiveMetricsSource, MetricKind, RELAY_METRICS};
 use tokio::net::TcpListener;
 
 use self::first_zero::{FirstScrapeZero, SCRAPER};
@@ -42,7 +42,7 @@ pub(crate) fn recorder() -> Result<PrometheusHandle, CliError> {
 fn builder() -> Result<PrometheusBuilder, BuildError> {
     let mut builder = PrometheusBuilder::new();
     for metric in LIST.iter().chain(RELAY_METRICS) {
-        if let Kind::Histogram(bounds) = metric.kind {
+        if let MetricKind::Histogram(bounds) = metric.kind {
             builder = builder.set_buckets_for_metric(Matcher::Full(metric.name.to_owned()), bounds)?;
         }
     }
@@ -88,7 +88,7 @@ impl HttpServer {
     /// Serves the metrics, the health probes and the status page until `stop` completes.
     pub(crate) async fn serve(
         self,
-        live: Arc<dyn Live>,
+        live: Arc<dyn LiveMetricsSource>,
         recorded: PrometheusHandle,
         page: Router,
         stop: impl Future<Output = ()> + Send + 'static,
@@ -115,21 +115,21 @@ async fn run_upkeep(recorded: PrometheusHandle) {
 }
 
 #[derive(Clone)]
-struct ProbeSources {
-    live: Arc<dyn Live>,
+struct HealthProbeSources {
+    live: Arc<dyn LiveMetricsSource>,
     recorded: PrometheusHandle,
     first_zero: Arc<FirstScrapeZero>,
 }
 
-fn routes(live: Arc<dyn Live>, recorded: PrometheusHandle) -> Router {
+fn routes(live: Arc<dyn LiveMetricsSource>, recorded: PrometheusHandle) -> Router {
     Router::new()
         .route("/metrics", get(metrics))
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
-        .with_state(ProbeSources { live, recorded, first_zero: Arc::default() })
+        .with_state(HealthProbeSources { live, recorded, first_zero: Arc::default() })
 }
 
-async fn metrics(State(sources): State<ProbeSources>, headers: HeaderMap) -> impl IntoResponse {
+async fn metrics(State(sources): State<HealthProbeSources>, headers: HeaderMap) -> impl IntoResponse {
     let mut text = sources.recorded.render();
     if headers.contains_key(SCRAPER) {
         text = sources.first_zero.apply(&text);
@@ -139,11 +139,11 @@ async fn metrics(State(sources): State<ProbeSources>, headers: HeaderMap) -> imp
     ([(header::CONTENT_TYPE, TEXT)], text)
 }
 
-async fn healthz(State(sources): State<ProbeSources>) -> impl IntoResponse {
+async fn healthz(State(sources): State<HealthProbeSources>) -> impl IntoResponse {
     probe_response(sources.live.healthy(), &[])
 }
 
-async fn readyz(State(sources): State<ProbeSources>) -> impl IntoResponse {
+async fn readyz(State(sources): State<HealthProbeSources>) -> impl IntoResponse {
     probe_response(sources.live.ready(), &sources.live.standing())
 }
 
@@ -161,7 +161,7 @@ fn probe_response(answer: Result<(), String>, standing: &[String]) -> (StatusCod
 
 #[cfg(test)]
 mod tests {
-    use oncesink::metrics::PartitionSeries;
+    use oncesink::metrics::PartitionMetrics;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
     use tokio::sync::oneshot;
@@ -171,9 +171,9 @@ mod tests {
 
     struct OnePartitionSink;
 
-    impl Live for OnePartitionSink {
-        fn partition_series(&self) -> Vec<PartitionSeries> {
-            vec![PartitionSeries {
+    impl LiveMetricsSource for OnePartitionSink {
+        fn partition_series(&self) -> Vec<PartitionMetrics> {
+            vec![PartitionMetrics {
                 group: "g".into(),
                 topic: "t".into(),
                 partition: 0,

@@ -26,7 +26,7 @@ mod operated_entries;
 mod operated_kafka;
 mod options;
 mod output;
-pub use operated::Operated;
+pub use operated::OperableStore;
 mod commands;
 mod http;
 mod overview;
@@ -43,14 +43,20 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use oncesink::Sink;
-use oncesink::config::{Config, Environment, Known, Librdkafka, Resolved};
-use oncesink::plan::Keys;
+use oncesink::config::{
+    Config, Environment, LibrdkafkaValidator, ResolvedConfig, SupportedKindsAndProperties,
+};
+use oncesink::plan::ConfiguredTableMappings;
 
 use crate::arguments::{CliArguments, CliCommand};
 use crate::commands::CommandContext;
 use crate::exit::CliError;
 use crate::output::ResultPrinter;
 use crate::registry::ConnectorRegistry;
+
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::OperableStore as Operated;
 
 /// The `oncesink` command-line program, together with the connectors that it supports.
 #[derive(Default)]
@@ -66,14 +72,17 @@ impl Command {
         registry.add_relay::<oncesink::postgres::Postgres>();
         registry.add_relay::<oncesink::mysql::Mysql>();
         let mut command = Self { registry, environment: None }
-            .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>()
-            .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>()
-            .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>()
+            .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<ConfiguredTableMappings>>()
+            .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<ConfiguredTableMappings>>()
+            .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>()
             .with::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>();
         let registry = &mut command.registry;
-        registry.add_row_deleter::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<Keys>>();
-        registry.add_row_deleter::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<Keys>>();
-        registry.add_row_deleter::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<Keys>>();
+        registry.add_row_deleter::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<ConfiguredTableMappings>>();
+        registry
+            .add_row_deleter::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<ConfiguredTableMappings>>();
+        registry
+            .add_row_deleter::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>(
+            );
         command
     }
 
@@ -82,7 +91,7 @@ impl Command {
     #[must_use]
     pub fn with<S, K>(mut self) -> Self
     where
-        S: Operated,
+        S: OperableStore,
         K: Sink<S>,
     {
         self.registry.add::<S, K>();
@@ -123,7 +132,7 @@ impl Command {
         // commands, it applies only to the result.
         logging::start(json && matches!(command, CliCommand::Run { .. } | CliCommand::Monitor(_)))?;
         let kinds = self.registry.kinds();
-        let known = Known { kafka: &Librdkafka, kinds: &kinds };
+        let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         if let Some(program) = std::env::args_os().next() {
             oncesink::command_hints::name_program(program.as_ref());
         }
@@ -161,7 +170,7 @@ impl Command {
         self.registry.check(&config)?;
         oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
         if let CliCommand::Config { .. } = command {
-            let mut resolved = Resolved::parse(&text, &name, &environment, &known)?;
+            let mut resolved = ResolvedConfig::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {
                 if let Some(remark) = self.registry.connector(sink)?.left_open(sink, &environment) {
                     let [top, database] = sink.keys_in_file();
@@ -172,7 +181,7 @@ impl Command {
         }
         // `run --until-end` may run next to a regular sink that already listens on the default port.
         let any_port = matches!(command, CliCommand::Run { until_end: true })
-            && Resolved::parse(&text, &name, &environment, &known)?.is_default(&["http", "listen"]);
+            && ResolvedConfig::parse(&text, &name, &environment, &known)?.is_default(&["http", "listen"]);
         let context = CommandContext { config, registry: self.registry, output: ResultPrinter { json } };
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .enable_all()

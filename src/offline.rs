@@ -2,7 +2,7 @@
 
 use oncesink::Record;
 use oncesink::config::SinkSection;
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::plan::dry::{DeclaredTable, DryRun, OfflineConnector};
 
 use crate::exit::CliError;
@@ -26,7 +26,8 @@ pub(crate) fn trial(
     topic: &str,
     records: &[Record<'_>],
 ) -> Result<DryRun, CliError> {
-    let trial = connector(sink)?.trial(&sink.sink_config::<Keys>()?, tables, topic, records);
+    let trial =
+        connector(sink)?.trial(&sink.sink_config::<ConfiguredTableMappings>()?, tables, topic, records);
     trial
         .map_err(|why| CliError::configuration(oncesink::Failure::fatal(why).of_sink(&sink.name).to_string()))
 }

@@ -10,15 +10,16 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use oncesink::config::{Environment, SinkSection};
 use oncesink::entries::TargetCheck;
-use oncesink::letters::Replayable;
+use oncesink::letters::ReplayOperations;
 use oncesink::mysql::{Mysql, MysqlConfig};
-use oncesink::offsets::{self, SinkTransactionSql, SqlControls, SqlLetters};
-use oncesink::plan::capability::{self, Choice, Target};
+use oncesink::offsets::{self, SinkTransactionSql, SqlDeadLetterStore, SqlOperatorControls};
+use oncesink::plan::capability::{self, OptionalFeature, Target};
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlite::{Sqlite, SqliteConfig};
-use oncesink::store::controls::{Controls, DeadLetterRanges};
+use oncesink::store::controls::{DeadLetterRangeSource, OperatorControls};
 use oncesink::store::operator_rules::{
-    CommandError, Moved, OffsetMeaning, Preflight, Reset, ResetTo, StatusRow, StoreCheckWithCause, other_log,
+    CommandError, OffsetMeaning, OffsetMove, ResetRequest, ResetTarget, StatusRow, StoreCheckReport,
+    StoreCheckWithCause, other_log,
 };
 use oncesink::store::{Store, TopicIdentity};
 use oncesink::{Class, Failure, TopicPartition};
@@ -29,7 +30,7 @@ use crate::overview::observer::StoreObserver;
 ///
 /// It is implemented for every [`EntryStore`](oncesink::entries::EntryStore).
 ///
-/// A custom store needs only its URL schemes, an example URL and [`Operated::of`]. With these, `run`,
+/// A custom store needs only its URL schemes, an example URL and [`OperableStore::of`]. With these, `run`,
 /// `check`, `preview` and the metrics work. The other commands are refused until the store implements their
 /// methods. [`oncesink::store::operator_rules`] has the rules that these methods must apply.
 ///
@@ -38,7 +39,7 @@ use crate::overview::observer::StoreObserver;
 /// [`CommandError::Refused`], and change nothing, if the stored state is not what the operator expects. They
 /// return [`CommandError::Unsupported`] if the store does not implement the command.
 #[async_trait]
-pub trait Operated: Store + Sized {
+pub trait OperableStore: Store + Sized {
     /// The URL schemes that the store accepts, with the most common one first.
     const SCHEMES: &'static [&'static str];
 
@@ -71,9 +72,9 @@ pub trait Operated: Store + Sized {
     }
 
     /// Returns why this store does not support a connection option, such as `durability` or `pooler`. If it
-    /// returns `None`, [`Operated::of`] must apply the option. The default implementation refuses every
+    /// returns `None`, [`OperableStore::of`] must apply the option. The default implementation refuses every
     /// option.
-    fn refuses(choice: Choice) -> Option<&'static str> {
+    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
         let _ = choice;
         Some("its store does not support this option; remove it")
     }
@@ -86,8 +87,8 @@ pub trait Operated: Store + Sized {
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure>;
 
     /// Checks oncesink's internal tables. The default implementation calls [`Store::verify`].
-    async fn preflight(&self) -> Result<Preflight, Failure> {
-        let mut found = Preflight {
+    async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
+        let mut found = StoreCheckReport {
             server_version: format!("a store of {} URLs", scheme::<Self>()),
             offsets: format!("the offsets of {} URLs", scheme::<Self>()),
             role: None,
@@ -102,7 +103,7 @@ pub trait Operated: Store + Sized {
         Ok(found)
     }
 
-    /// Does the same as [`Operated::preflight`], and also returns why the offsets table cannot be used.
+    /// Does the same as [`OperableStore::preflight`], and also returns why the offsets table cannot be used.
     #[doc(hidden)]
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         Ok((self.preflight().await?, None))
@@ -120,7 +121,8 @@ pub trait Operated: Store + Sized {
         Err(unsupported::<Self>("migrate"))
     }
 
-    /// Returns the statements that [`Operated::migrate`] would run, so that an administrator can apply them.
+    /// Returns the statements that [`OperableStore::migrate`] would run, so that an administrator can apply
+    /// them.
     async fn migration_text(&self) -> Result<String, CommandError> {
         Err(unsupported::<Self>("migrate --print"))
     }
@@ -132,45 +134,50 @@ pub trait Operated: Store + Sized {
     }
 
     /// Returns access to the stored dead letters, for the `dead-letters` commands.
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
+    fn letters(&self) -> Result<Box<dyn ReplayOperations<Self::Tx> + '_>, CommandError> {
         Err(unsupported::<Self>("dead-letters"))
     }
 
     /// Returns the controls for `pause`, `events` and `resume --dead-letter`. Only the bundled databases have
     /// them.
     #[doc(hidden)]
-    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
         None
     }
 
     /// Skips the record at offset `expect`, at which the partition is stopped.
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError> {
         let _ = (place, expect, reason);
         Err(unsupported::<Self>("skip"))
     }
 
     /// Resumes a stopped or paused partition at its stored offset.
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
         let _ = (place, reason);
         Err(unsupported::<Self>("resume"))
     }
 
     /// Changes stored offsets, and assigns them to the current cluster, topic id and sink.
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         let _ = reset;
         Err(unsupported::<Self>("reset"))
     }
 
     /// Assigns the stored offsets of a topic to the current cluster and sink without changing them, as is
-    /// needed after a sink or its table was renamed. The default implementation calls [`Operated::status`],
-    /// and then [`Operated::reset`] for each partition.
+    /// needed after a sink or its table was renamed. The default implementation calls
+    /// [`OperableStore::status`], and then [`OperableStore::reset`] for each partition.
     async fn take_over(
         &self,
         group: &str,
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, CommandError> {
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         let mut rows = self.status(group).await?;
         rows.retain(|row| row.place.topic == topic.name);
         let other = |row: &StatusRow| {
@@ -182,8 +189,8 @@ pub trait Operated: Store + Sized {
         let mut moves = Vec::new();
         for row in rows {
             let to =
-                ResetTo::One { partition: row.place.partition, expect: Some(row.offset), to: row.offset };
-            moves.extend(self.reset(&Reset { topic, cluster_id, to, reason }).await?);
+                ResetTarget::One { partition: row.place.partition, expect: Some(row.offset), to: row.offset };
+            moves.extend(self.reset(&ResetRequest { topic, cluster_id, to, reason }).await?);
         }
         if moves.is_empty() {
             let why = format!("{} has no stored offset in group {group}", topic.name);
@@ -197,7 +204,7 @@ pub trait Operated: Store + Sized {
 pub(crate) struct StoreDeadLetterRanges<S>(pub(crate) Arc<S>);
 
 #[async_trait]
-impl<S: Operated> DeadLetterRanges for StoreDeadLetterRanges<S> {
+impl<S: OperableStore> DeadLetterRangeSource for StoreDeadLetterRanges<S> {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
         match self.0.controls() {
             Some(controls) => controls.dead_letter_ranges().await,
@@ -207,19 +214,19 @@ impl<S: Operated> DeadLetterRanges for StoreDeadLetterRanges<S> {
 }
 
 /// Returns the most common URL scheme of a store, for use in messages.
-fn scheme<S: Operated>() -> &'static str {
+fn scheme<S: OperableStore>() -> &'static str {
     S::SCHEMES.first().copied().unwrap_or("unknown")
 }
 
-fn unsupported<S: Operated>(command: &str) -> CommandError {
+fn unsupported<S: OperableStore>(command: &str) -> CommandError {
     CommandError::Unsupported(format!(
         "the store for {} URLs does not support {command}; nothing was done",
         scheme::<S>()
     ))
 }
 
-/// The parts of [`Operated`] in which the bundled SQL stores differ. The rest is implemented once for all
-/// stores that keep their offsets in SQL tables.
+/// The parts of [`OperableStore`] in which the bundled SQL stores differ. The rest is implemented once for
+/// all stores that keep their offsets in SQL tables.
 #[doc(hidden)]
 #[async_trait]
 pub trait BundledStore: SinkTransactionSql + Sized {
@@ -244,7 +251,8 @@ pub trait BundledStore: SinkTransactionSql + Sized {
     async fn print(&self) -> Result<String, Failure>;
 }
 
-/// The URL schemes, example URL and URL validator of a bundled store. See [`Operated`] for their meanings.
+/// The URL schemes, example URL and URL validator of a bundled store. See [`OperableStore`] for their
+/// meanings.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct StoreUrlRules {
@@ -254,10 +262,10 @@ pub struct StoreUrlRules {
 }
 
 #[async_trait]
-impl<S: BundledStore> Operated for S {
+impl<S: BundledStore> OperableStore for S {
     const SCHEMES: &'static [&'static str] = S::URLS.schemes;
     const EXAMPLE: &'static str = S::URLS.example;
-    const ONE_WRITER: bool = !capability::option(Choice::Writers).on(S::TARGET).holds();
+    const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(S::TARGET).holds();
     const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(S::into_observer);
 
     fn check_url(url: &str) -> Result<(), String> {
@@ -268,7 +276,7 @@ impl<S: BundledStore> Operated for S {
         <S as BundledStore>::left_open(url, environment)
     }
 
-    fn refuses(choice: Choice) -> Option<&'static str> {
+    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
         capability::option(choice).on(S::TARGET).refusal()
     }
 
@@ -276,7 +284,7 @@ impl<S: BundledStore> Operated for S {
         <S as BundledStore>::of(sink, group, who)
     }
 
-    async fn preflight(&self) -> Result<Preflight, Failure> {
+    async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         Ok(BundledStore::preflight_with_cause(self).await?.0)
     }
 
@@ -296,23 +304,28 @@ impl<S: BundledStore> Operated for S {
         Ok(offsets::status(self, Some(group)).await?)
     }
 
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
-        Ok(Box::new(SqlLetters(self)))
+    fn letters(&self) -> Result<Box<dyn ReplayOperations<Self::Tx> + '_>, CommandError> {
+        Ok(Box::new(SqlDeadLetterStore(self)))
     }
 
-    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
-        Some(Box::new(SqlControls(self)))
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
+        Some(Box::new(SqlOperatorControls(self)))
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError> {
         offsets::skip(self, place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
         offsets::resume(self, place, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         offsets::reset(self, reset).await
     }
 
@@ -322,7 +335,7 @@ impl<S: BundledStore> Operated for S {
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, CommandError> {
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         offsets::take_over(self, topic, cluster_id, reason).await
     }
 }
@@ -406,7 +419,7 @@ impl BundledStore for Sqlite {
     const TARGET: Target = Target::Sqlite;
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
-        let refused = capability::option(Choice::Password).on(Target::Sqlite).refusal();
+        let refused = capability::option(OptionalFeature::Password).on(Target::Sqlite).refusal();
         if let Some(why) = refused.filter(|_| sink.target.password.is_some()) {
             return Err(Failure::fatal(why));
         }

@@ -3,19 +3,21 @@
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::entries::{EntryStore, EntryTarget, GroupEntries, TargetCheck};
-use oncesink::letters::Replayable;
+use oncesink::letters::ReplayOperations;
 use oncesink::offsets::{self, OffsetsSnapshot};
-use oncesink::plan::capability::Choice;
+use oncesink::plan::capability::OptionalFeature;
 use oncesink::store::TopicIdentity;
-use oncesink::store::controls::Controls;
-use oncesink::store::operator_rules::{CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow};
+use oncesink::store::controls::OperatorControls;
+use oncesink::store::operator_rules::{
+    CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
+};
 use oncesink::{Failure, TopicPartition};
 
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 use crate::overview::observer::StoreObserver;
 
 #[async_trait]
-impl<T: EntryTarget> Operated for EntryStore<T> {
+impl<T: EntryTarget> OperableStore for EntryStore<T> {
     const SCHEMES: &'static [&'static str] = T::SCHEMES;
     const EXAMPLE: &'static str = T::EXAMPLE;
     const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> =
@@ -25,21 +27,21 @@ impl<T: EntryTarget> Operated for EntryStore<T> {
         T::check_url(url)
     }
 
-    fn refuses(choice: Choice) -> Option<&'static str> {
+    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
         T::refuses(choice)
     }
 
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
-        if let Some(why) = T::refuses(Choice::Password).filter(|_| sink.target.password.is_some()) {
+        if let Some(why) = T::refuses(OptionalFeature::Password).filter(|_| sink.target.password.is_some()) {
             return Err(Failure::configuration(format!("sinks.{}.target.password: {why}", sink.name)));
         }
         Ok(Self::new(T::new(sink)?, group, who))
     }
 
-    async fn preflight(&self) -> Result<Preflight, Failure> {
+    async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         let found = self.check().await?;
         let scheme = T::SCHEMES.first().copied().unwrap_or("unknown");
-        Ok(Preflight {
+        Ok(StoreCheckReport {
             server_version: found.server_version.unwrap_or_else(|| format!("a {scheme} target")),
             offsets: found.entries.unwrap_or_default(),
             role: found.user,
@@ -71,23 +73,28 @@ impl<T: EntryTarget> Operated for EntryStore<T> {
         Ok(self.entries().status(group).await?)
     }
 
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
+    fn letters(&self) -> Result<Box<dyn ReplayOperations<Self::Tx> + '_>, CommandError> {
         Ok(Box::new(self.entries().clone()))
     }
 
-    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
         Some(Box::new(self.entries().clone()))
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError> {
         self.entries().skip(place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
         self.entries().resume(place, None, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         self.entries().reset(reset).await
     }
 
@@ -97,7 +104,7 @@ impl<T: EntryTarget> Operated for EntryStore<T> {
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, CommandError> {
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         self.entries().take_over(topic, cluster_id, reason).await
     }
 }

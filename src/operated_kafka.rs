@@ -3,14 +3,16 @@
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::kafka::Kafka;
-use oncesink::letters::Replayable;
-use oncesink::store::operator_rules::{CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow};
+use oncesink::letters::ReplayOperations;
+use oncesink::store::operator_rules::{
+    CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
+};
 use oncesink::{Failure, SinkSettings, TopicPartition};
 
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 
 #[async_trait]
-impl Operated for Kafka {
+impl OperableStore for Kafka {
     const SCHEMES: &'static [&'static str] = &[];
     const EXAMPLE: &'static str = "";
 
@@ -19,7 +21,7 @@ impl Operated for Kafka {
         Self::new(&SinkSettings { group: group.into(), ..SinkSettings::for_store(kafka, sink) })
     }
 
-    async fn preflight(&self) -> Result<Preflight, Failure> {
+    async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         Self::preflight(self).await
     }
 
@@ -42,21 +44,26 @@ impl Operated for Kafka {
         Ok(Self::status(self).await?)
     }
 
-    fn letters(&self) -> Result<Box<dyn Replayable<Self::Tx> + '_>, CommandError> {
+    fn letters(&self) -> Result<Box<dyn ReplayOperations<Self::Tx> + '_>, CommandError> {
         let why = "its dead letters are in the topic <sink>.dead-letters, which you can read with any Kafka \
              consumer; nothing was done";
         Err(CommandError::Unsupported(why.to_owned()))
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError> {
         Self::skip(self, place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
         Self::resume(self, place, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         Self::reset(self, reset).await
     }
 }

@@ -161,7 +161,7 @@ mod tests {
             format!("[sinks.{name}]\ntopics = {topics}\ntarget = {{ kind = \"k\", url = \"k:x\" }}\n")
         });
         let text = format!("kafka.brokers = \"k\"\n{}", sinks.collect::<String>());
-        let kind = oncesink::config::Kind {
+        let kind = oncesink::config::SinkKind {
             name: "k",
             schemes: &["k"],
             example: "k:x",
@@ -169,7 +169,10 @@ mod tests {
             one_writer: false,
             refuses: |_| None,
         };
-        let known = oncesink::config::Known { kafka: &oncesink::config::Librdkafka, kinds: &[kind] };
+        let known = oncesink::config::SupportedKindsAndProperties {
+            kafka: &oncesink::config::LibrdkafkaValidator,
+            kinds: &[kind],
+        };
         Config::parse(&text, "f", &oncesink::config::Environment::default(), &known).unwrap()
     }
 

@@ -6,31 +6,33 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use async_trait::async_trait;
-use oncesink::config::{Config, ConfigError, Environment, KafkaSection, Kind, SinkSection};
+use oncesink::config::{Config, ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
 use oncesink::entries::TargetCheck;
-use oncesink::id_paths::{self, StoredIds};
-use oncesink::inbox::{self, Dedupe, SeenIds};
+use oncesink::id_paths::{self, StoredIdsAction};
+use oncesink::inbox::{self, DedupeOptions, SeenIds};
 use oncesink::kafka::Monitor;
-use oncesink::letters::{self, Letters, Permissions, Reading, Report, Selection};
+use oncesink::letters::{
+    self, AcceptedRisks, DeadLetterFilter, DeadLetterStore, RecordReadSettings, ReplayReport,
+};
 use oncesink::offsets::SqlStore;
 use oncesink::offsets::managed::DdlTransaction;
-use oncesink::offsets::undo::TracesRows;
+use oncesink::offsets::undo::FindRowsByOffset;
 use oncesink::plan::{Account, MappingSummary, Preview};
-use oncesink::relay::{OutboxStore, Published};
+use oncesink::relay::{OutboxStore, SqlOutbox};
 use oncesink::store::TopicIdentity;
-use oncesink::store::controls::{Controls, DeadLetterRanges};
+use oncesink::store::controls::{DeadLetterRangeSource, OperatorControls};
 use oncesink::store::operator_rules::{
-    CommandError, Moved, OffsetMeaning, Preflight, Reset, StatusRow, StoreCheckWithCause,
+    CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport, StoreCheckWithCause,
 };
-use oncesink::tables::{self, Alteration, Managed, Tables};
+use oncesink::tables::{self, Managed, TableAlteration, Tables};
 use oncesink::{
-    BadRecord, Checked, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask,
+    BadRecord, ConfigSource, Failure, Record, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
     TopicPartition,
 };
 
 use crate::commands::reset_rows::{RowDeleter, TableRowDeleter};
 use crate::exit::CliError;
-use crate::operated::{Operated, StoreDeadLetterRanges};
+use crate::operated::{OperableStore, StoreDeadLetterRanges};
 use crate::overview::observer::{SingleGroupObserver, StoreObserver};
 use crate::relays::{self, RelayFactory};
 
@@ -46,7 +48,7 @@ pub(crate) struct ConnectorRegistry {
 }
 
 impl ConnectorRegistry {
-    pub(crate) fn add<S: Operated, K: Sink<S>>(&mut self) {
+    pub(crate) fn add<S: OperableStore, K: Sink<S>>(&mut self) {
         self.sinks.retain(|kind| kind.kind().name != K::KIND);
         self.sinks.push(Box::new(TypedConnector::<S, K>(PhantomData)));
         self.row_deleters.retain(|(kind, _)| *kind != K::KIND);
@@ -55,8 +57,8 @@ impl ConnectorRegistry {
     /// Enables `reset --delete-rows` for a connector that has been added.
     pub(crate) fn add_row_deleter<S, K>(&mut self)
     where
-        S: Operated + SqlStore<Transaction: DdlTransaction>,
-        K: Sink<S> + TracesRows,
+        S: OperableStore + SqlStore<Transaction: DdlTransaction>,
+        K: Sink<S> + FindRowsByOffset,
     {
         self.row_deleters.push((K::KIND, Box::new(TableRowDeleter::<S, K>(PhantomData))));
     }
@@ -66,8 +68,8 @@ impl ConnectorRegistry {
         found.filter(|_| sink.relay().is_none()).map(|(_, deleter)| &**deleter)
     }
 
-    pub(crate) fn add_relay<S: Operated + OutboxStore>(&mut self) {
-        self.relays.push((Box::new(TypedConnector::<S, Published<S>>(PhantomData)), relays::make::<S>));
+    pub(crate) fn add_relay<S: OperableStore + OutboxStore>(&mut self) {
+        self.relays.push((Box::new(TypedConnector::<S, SqlOutbox<S>>(PhantomData)), relays::make::<S>));
     }
 
     /// Returns the connector and the factory for a relay's `source.kind`.
@@ -86,7 +88,7 @@ impl ConnectorRegistry {
     }
 
     /// Returns the descriptions of all connectors, which the configuration parser needs.
-    pub(crate) fn kinds(&self) -> Vec<Kind> {
+    pub(crate) fn kinds(&self) -> Vec<SinkKind> {
         self.sinks.iter().map(|kind| kind.kind()).collect()
     }
 
@@ -125,7 +127,7 @@ impl ConnectorRegistry {
 /// A connector, which is a sink type together with its store type, as a trait object.
 #[async_trait]
 pub(crate) trait AnyConnector: Send + Sync {
-    fn kind(&self) -> Kind;
+    fn kind(&self) -> SinkKind;
 
     /// Returns the type that implements [`Sink`].
     fn sink_type(&self) -> std::any::TypeId;
@@ -133,7 +135,7 @@ pub(crate) trait AnyConnector: Send + Sync {
     fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError>;
 
     /// Describes what affects the sink's connection besides the configuration file. See
-    /// [`Operated::left_open`].
+    /// [`OperableStore::left_open`].
     fn left_open(&self, sink: &SinkSection, environment: &Environment) -> Option<String>;
 
     /// Creates the store for a consumer group in the sink's database. The group need not be the sink's own.
@@ -160,10 +162,10 @@ pub(crate) trait AnyConnector: Send + Sync {
         kafka: &KafkaSection,
         sink: &SinkSection,
         who: &str,
-        selection: &Selection,
-        permissions: Permissions,
+        selection: &DeadLetterFilter,
+        permissions: AcceptedRisks,
         handled: Arc<AtomicU64>,
-    ) -> Result<Report, CommandError>;
+    ) -> Result<ReplayReport, CommandError>;
 
     /// Performs the startup checks of `run` once, without waiting for a server that is unavailable.
     async fn check_startup(
@@ -171,7 +173,7 @@ pub(crate) trait AnyConnector: Send + Sync {
         kafka: &KafkaSection,
         sink: &SinkSection,
         who: &str,
-    ) -> Result<Checked, Failure>;
+    ) -> Result<StartupCheckReport, Failure>;
 
     /// Opens the sink in a transaction that is rolled back, and returns the target of each topic.
     async fn targets(
@@ -216,16 +218,16 @@ pub(crate) struct TopicPreview {
     pub(crate) managed: Vec<Managed>,
     /// The statements that the sink would run on its tables first. The other fields assume that they have
     /// run.
-    pub(crate) alterations: Vec<Alteration>,
+    pub(crate) alterations: Vec<TableAlteration>,
 }
 
 /// Implements [`AnyConnector`] for the sink type `K` and the store type `S`.
 struct TypedConnector<S, K>(PhantomData<fn() -> (S, K)>);
 
 #[async_trait]
-impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
-    fn kind(&self) -> Kind {
-        Kind {
+impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
+    fn kind(&self) -> SinkKind {
+        SinkKind {
             name: K::KIND,
             schemes: S::SCHEMES,
             example: S::EXAMPLE,
@@ -277,7 +279,7 @@ impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let has_controls = store.controls().is_some();
         let ranges = has_controls
-            .then(|| Arc::new(StoreDeadLetterRanges(Arc::clone(&store))) as Arc<dyn DeadLetterRanges>);
+            .then(|| Arc::new(StoreDeadLetterRanges(Arc::clone(&store))) as Arc<dyn DeadLetterRangeSource>);
         Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end).dead_letter_ranges(ranges))
     }
 
@@ -286,13 +288,13 @@ impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         kafka: &KafkaSection,
         sink: &SinkSection,
         who: &str,
-        selection: &Selection,
-        permissions: Permissions,
+        selection: &DeadLetterFilter,
+        permissions: AcceptedRisks,
         handled: Arc<AtomicU64>,
-    ) -> Result<Report, CommandError> {
+    ) -> Result<ReplayReport, CommandError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         let (settings, config) = (SinkSettings::for_store(kafka, sink), config_source::<S, K>(sink));
-        let (kept, mut reading) = (store.letters()?, Reading::default());
+        let (kept, mut reading) = (store.letters()?, RecordReadSettings::default());
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
         reading.handled = handled;
         Ok(letters::replay::<S, K>(&settings, &reading, &store, &*kept, &config, selection, permissions)
@@ -304,7 +306,7 @@ impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         kafka: &KafkaSection,
         sink: &SinkSection,
         who: &str,
-    ) -> Result<Checked, Failure> {
+    ) -> Result<StartupCheckReport, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
         oncesink::rehearse::<S, K>(kafka, sink, &store, &config_source::<S, K>(sink)).await
     }
@@ -362,7 +364,7 @@ impl<S: Operated, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 }
 
-impl<S: Operated, K: Sink<S>> TypedConnector<S, K> {
+impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
     fn previewed(
         opened: &K,
         sink: &SinkSection,
@@ -400,16 +402,16 @@ impl<S: Operated, K: Sink<S>> TypedConnector<S, K> {
 
 /// Returns a function that parses the connector-specific options of a sink. It is called for each new
 /// connection.
-fn config_source<S: Operated, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
+fn config_source<S: OperableStore, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
     let section = sink.clone();
     Arc::new(move || section.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string())))
 }
 
-/// A store as a trait object. Most methods forward to [`Operated`].
+/// A store as a trait object. Most methods forward to [`OperableStore`].
 #[async_trait]
 pub(crate) trait AnyStore: Send + Sync {
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure>;
-    async fn preflight(&self) -> Result<Preflight, Failure> {
+    async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         Ok(self.preflight_with_cause().await?.0)
     }
     async fn advice(&self) -> Result<TargetCheck, Failure>;
@@ -417,40 +419,45 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn migration_text(&self) -> Result<String, CommandError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
-    fn letters(&self) -> Result<Box<dyn Letters + '_>, CommandError>;
-    fn controls(&self) -> Option<Box<dyn Controls + '_>>;
+    fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError>;
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
     async fn change_dedupe(
         &self,
         monitor: &Monitor,
         group: &str,
-        dedupe: &Dedupe,
-        stored: StoredIds,
+        dedupe: &DedupeOptions,
+        stored: StoredIdsAction,
         reason: &str,
     ) -> Result<u64, CommandError>;
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError>;
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError>;
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError>;
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError>;
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError>;
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError>;
     async fn take_over(
         &self,
         group: &str,
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, CommandError>;
+    ) -> Result<Vec<OffsetMove>, CommandError>;
 }
 
 /// Implements [`AnyStore`] for a store. The flag says whether the store's sink has the `dedupe` option.
 struct StoreAdapter<S>(S, bool);
 
-impl<S: Operated> StoreAdapter<S> {
+impl<S: OperableStore> StoreAdapter<S> {
     fn seen_ids(&self) -> Result<Option<Box<dyn SeenIds<S::Tx> + '_>>, Failure> {
         self.1.then(|| inbox::of(&self.0)).transpose()
     }
 }
 
 #[async_trait]
-impl<S: Operated> AnyStore for StoreAdapter<S> {
+impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         let ids = self.seen_ids()?;
         let (mut found, cause) = self.0.preflight_with_cause().await?;
@@ -486,7 +493,7 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         self.0.recorded(topics).await
     }
 
-    fn controls(&self) -> Option<Box<dyn Controls + '_>> {
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
         self.0.controls()
     }
 
@@ -498,26 +505,31 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         &self,
         monitor: &Monitor,
         group: &str,
-        dedupe: &Dedupe,
-        stored: StoredIds,
+        dedupe: &DedupeOptions,
+        stored: StoredIdsAction,
         reason: &str,
     ) -> Result<u64, CommandError> {
         id_paths::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
     }
 
-    fn letters(&self) -> Result<Box<dyn Letters + '_>, CommandError> {
+    fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError> {
         Ok(self.0.letters()?)
     }
 
-    async fn skip(&self, place: &TopicPartition, expect: i64, reason: &str) -> Result<Moved, CommandError> {
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError> {
         self.0.skip(place, expect, reason).await
     }
 
-    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
         self.0.resume(place, reason).await
     }
 
-    async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         self.0.reset(reset).await
     }
 
@@ -527,7 +539,7 @@ impl<S: Operated> AnyStore for StoreAdapter<S> {
         topic: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, CommandError> {
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         self.0.take_over(group, topic, cluster_id, reason).await
     }
 }

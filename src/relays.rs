@@ -3,47 +3,47 @@
 use async_trait::async_trait;
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::relay::dead_events::{self, DeadEvent};
-use oncesink::relay::{self, Inspection, OutboxKeys, OutboxStore, Published, Relay};
+use oncesink::relay::{self, OutboxSnapshot, OutboxStore, OutboxTableConfig, Relay, SqlOutbox};
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{Failure, Part, SinkTask};
 
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 
 /// A function that creates the relay for a configuration section. The last argument names the operator.
 pub(crate) type RelayFactory = fn(&KafkaSection, &SinkSection, &str) -> Result<Box<dyn AnyRelay>, Failure>;
 
-pub(crate) fn make<S: Operated + OutboxStore>(
+pub(crate) fn make<S: OperableStore + OutboxStore>(
     kafka: &KafkaSection,
     sink: &SinkSection,
     who: &str,
 ) -> Result<Box<dyn AnyRelay>, Failure> {
-    Ok(Box::new(Relay::<S, Published<S>>::new(kafka, sink, S::of(sink, &sink.group, who)?)?))
+    Ok(Box::new(Relay::<S, SqlOutbox<S>>::new(kafka, sink, S::of(sink, &sink.group, who)?)?))
 }
 
 /// A relay as a trait object. The methods forward to [`Relay`] and to the functions of its module.
 #[async_trait]
 pub(crate) trait AnyRelay: Send + Sync {
     fn task(self: Box<Self>, until_end: bool) -> SinkTask;
-    async fn inspect(&self, events: usize) -> Result<Inspection, Failure>;
+    async fn inspect(&self, events: usize) -> Result<OutboxSnapshot, Failure>;
     async fn ledger_head(&self) -> Result<Vec<Part>, Failure>;
     async fn owns(&self, head: &[Part]) -> Result<(), Failure>;
     async fn skip(&self, position: i64, reason: &str) -> Result<(), CommandError>;
     async fn check_skip(&self, position: i64) -> Result<(), CommandError>;
     async fn fence_producer(&self) -> Result<(), Failure>;
-    async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure>;
-    async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure>;
-    async fn dead_events(&self, keys: &OutboxKeys) -> Result<Vec<DeadEvent>, Failure>;
-    async fn dead_payload(&self, keys: &OutboxKeys, row: i64) -> Result<Option<Vec<u8>>, Failure>;
-    async fn replay(&self, keys: &OutboxKeys, rows: &[i64]) -> Result<usize, Failure>;
+    async fn migrate(&self, keys: &OutboxTableConfig) -> Result<Vec<String>, Failure>;
+    async fn migration_text(&self, keys: &OutboxTableConfig) -> Result<String, Failure>;
+    async fn dead_events(&self, keys: &OutboxTableConfig) -> Result<Vec<DeadEvent>, Failure>;
+    async fn dead_payload(&self, keys: &OutboxTableConfig, row: i64) -> Result<Option<Vec<u8>>, Failure>;
+    async fn replay(&self, keys: &OutboxTableConfig, rows: &[i64]) -> Result<usize, Failure>;
 }
 
 #[async_trait]
-impl<S: OutboxStore> AnyRelay for Relay<S, Published<S>> {
+impl<S: OutboxStore> AnyRelay for Relay<S, SqlOutbox<S>> {
     fn task(self: Box<Self>, until_end: bool) -> SinkTask {
         Relay::task(*self, until_end)
     }
 
-    async fn inspect(&self, events: usize) -> Result<Inspection, Failure> {
+    async fn inspect(&self, events: usize) -> Result<OutboxSnapshot, Failure> {
         Relay::inspect(self, events).await
     }
 
@@ -67,23 +67,23 @@ impl<S: OutboxStore> AnyRelay for Relay<S, Published<S>> {
         Relay::fence_producer(self).await
     }
 
-    async fn migrate(&self, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {
+    async fn migrate(&self, keys: &OutboxTableConfig) -> Result<Vec<String>, Failure> {
         relay::migrate(self.store(), keys).await
     }
 
-    async fn migration_text(&self, keys: &OutboxKeys) -> Result<String, Failure> {
+    async fn migration_text(&self, keys: &OutboxTableConfig) -> Result<String, Failure> {
         relay::migration_text(self.store(), keys).await
     }
 
-    async fn dead_events(&self, keys: &OutboxKeys) -> Result<Vec<DeadEvent>, Failure> {
+    async fn dead_events(&self, keys: &OutboxTableConfig) -> Result<Vec<DeadEvent>, Failure> {
         dead_events::all(self.store(), keys).await
     }
 
-    async fn dead_payload(&self, keys: &OutboxKeys, row: i64) -> Result<Option<Vec<u8>>, Failure> {
+    async fn dead_payload(&self, keys: &OutboxTableConfig, row: i64) -> Result<Option<Vec<u8>>, Failure> {
         dead_events::payload(self.store(), keys, row).await
     }
 
-    async fn replay(&self, keys: &OutboxKeys, rows: &[i64]) -> Result<usize, Failure> {
+    async fn replay(&self, keys: &OutboxTableConfig, rows: &[i64]) -> Result<usize, Failure> {
         dead_events::replay(self.store(), keys, rows).await
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink::config::SinkSection;
-use oncesink::kafka::{Ends, Monitor, MonitorError};
+use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::position::StartPolicy;
 use oncesink::{TopicPartition, Topics};
 
@@ -17,7 +17,7 @@ pub(crate) enum PredictedStart {
 }
 
 impl PredictedStart {
-    pub(crate) fn offset(self, ends: &Ends) -> i64 {
+    pub(crate) fn offset(self, ends: &PartitionBounds) -> i64 {
         match self {
             Self::Earliest => ends.log_start,
             Self::LastStable => ends.last_stable,

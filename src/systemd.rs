@@ -11,7 +11,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink::metrics::Live;
+use oncesink::metrics::LiveMetricsSource;
 use tokio::sync::watch;
 
 const NOTIFY_INTERVAL: Duration = Duration::from_millis(500);
@@ -20,7 +20,7 @@ const NOTIFY_INTERVAL: Duration = Duration::from_millis(500);
 const STATUS_MAX: usize = 500;
 
 /// Notifies systemd periodically until the process ends. Does nothing if `NOTIFY_SOCKET` is not set.
-pub(crate) async fn notify(live: Arc<dyn Live>, mut stopped: watch::Receiver<bool>) {
+pub(crate) async fn notify(live: Arc<dyn LiveMetricsSource>, mut stopped: watch::Receiver<bool>) {
     let Some(socket) = std::env::var("NOTIFY_SOCKET").ok().filter(|name| !name.is_empty()) else { return };
     let mut warned = false;
     loop {
@@ -38,7 +38,7 @@ pub(crate) async fn notify(live: Arc<dyn Live>, mut stopped: watch::Receiver<boo
     }
 }
 
-fn message(live: &dyn Live, is_stopping: bool) -> String {
+fn message(live: &dyn LiveMetricsSource, is_stopping: bool) -> String {
     let (state, status) = match live.ready() {
         _ if is_stopping => ("STOPPING", "stopping".to_owned()),
         Ok(()) => ("READY", [vec!["running".to_owned()], live.standing()].concat().join("\n")),
@@ -70,8 +70,8 @@ mod tests {
         hangs: bool,
     }
 
-    impl Live for UnreadySink {
-        fn partition_series(&self) -> Vec<oncesink::metrics::PartitionSeries> {
+    impl LiveMetricsSource for UnreadySink {
+        fn partition_series(&self) -> Vec<oncesink::metrics::PartitionMetrics> {
             Vec::new()
         }
 

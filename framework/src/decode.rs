@@ -6,7 +6,7 @@
 //!
 //! ```
 //! use oncesink::decode::Decode;
-//! use oncesink::schemas::{Id, Language, Registered, Schemas};
+//! use oncesink::schemas::{SchemaId, Language, RegisteredSchema, Schemas};
 //! use oncesink::{Part, SliceBuilder, TopicPartition};
 //!
 //! #[derive(Debug, PartialEq, serde::Deserialize)]
@@ -19,7 +19,7 @@
 //! let schema = r#"{"type": "record", "name": "Booking", "fields": [
 //!     {"name": "guest", "type": "string"},
 //!     {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "scale": 2}}]}"#;
-//! let schemas = Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, schema, Vec::new()))]);
+//! let schemas = Schemas::fixed([(SchemaId::Number(1), RegisteredSchema::new(Language::Avro, schema, Vec::new()))]);
 //! let mut slice = SliceBuilder::new(TopicPartition::new("bookings", 0), 0);
 //! slice.push(0, None, None, None, Some(br#"{"guest":"Oda","price":42.50}"#), []);
 //! slice.push(1, None, None, None, Some(b"\0\0\0\0\x01\x06Oda\x04\x10\x9a"), []);

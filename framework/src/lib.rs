@@ -99,15 +99,15 @@ pub use oncesink_engine::Sink;
 pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
 pub use oncesink_engine::{
-    BadRecord, Batch, BatchLimits, Checked, Class, CommitFailure, ConfigSource, Counts, DataError,
-    DeadLetter, Encoded, Ended, Failure, Headers, LiveSink, Part, Pattern, Reason, Record, Records,
-    SinkError, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, Statements, TopicPartition, Topics,
-    Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
+    BadRecord, Batch, BatchLimits, Class, CommitFailure, ConfigSource, Counts, DataError, DeadLetter,
+    Encoded, Failure, Headers, LiveSink, Part, Pattern, Reason, Record, RecordIter, SinkError, SinkOutcome,
+    SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, StartupCheckReport, Statements, TopicPartition,
+    Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(hidden)]
-pub use oncesink_engine::{FailureCause, host_name, id_paths, refuse_swapped, rehearse};
+pub use oncesink_engine::{DeliveryGuarantee, TopicIdSupport};
 #[doc(hidden)]
-pub use oncesink_engine::{Promise, TopicIds};
+pub use oncesink_engine::{FailureCause, host_name, id_paths, refuse_swapped, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{entries, inbox, letters, schemas, tables};
 #[doc(hidden)]
@@ -116,14 +116,18 @@ pub use oncesink_sql::{TableSink, offsets, verify};
 pub use oncesink_sql::{plan, value};
 
 /// The outbox relay, which publishes the events in an outbox table to Kafka exactly once. Create a task with
-/// `Relay::<Postgres, Published<_>>::new(..)?.task(false)`, and pass it to [`run`] like a sink.
+/// `Relay::<Postgres, SqlOutbox<_>>::new(..)?.task(false)`, and pass it to [`run`] like a sink.
 pub mod relay {
     #[doc(inline)]
     pub use oncesink_engine::relay::*;
     #[doc(hidden)]
     pub use oncesink_sql::outbox::{OutboxStore, dead_events};
     #[doc(inline)]
-    pub use oncesink_sql::outbox::{Published, migrate, migration_text};
+    pub use oncesink_sql::outbox::{SqlOutbox, migrate, migration_text};
+
+    // This name was released, and must keep working.
+    #[doc(hidden)]
+    pub use self::SqlOutbox as Published;
 }
 
 /// The configuration file, which defines the topics to read and the targets to write to.
@@ -206,3 +210,10 @@ pub use store::mysql;
 pub use store::postgres;
 #[cfg(feature = "sqlite")]
 pub use store::sqlite;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    DeliveryGuarantee as Promise, RecordIter as Records, SinkOutcome as Ended, StartupCheckReport as Checked,
+    TopicIdSupport as TopicIds,
+};

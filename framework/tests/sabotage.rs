@@ -11,7 +11,7 @@ use std::sync::Arc;
 use oncesink::sqlite::{Session, SessionId, Sqlite, Tx};
 use oncesink::sqlx;
 use oncesink::store::{Claim, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted};
-use oncesink::testing::{Kit, Report, Scenario, SqlTarget, SqliteTarget, Target, Verdict};
+use oncesink::testing::{Kit, Report, Scenario, ScenarioResult, SqlTarget, SqliteTarget, Target};
 use oncesink::{
     Batch, CommitFailure, DeadLetter, Failure, Sink, SinkError, Statements, TopicPartition, Written,
     async_trait,
@@ -316,7 +316,7 @@ async fn sabotaged<const BUG: u8>(broken: Broken, scenario: Scenario, says: &str
     let report: Report = kit(broken).run::<_, Numbers<BUG>>().await;
     println!("{broken:?}, connector's bug {BUG}: must fail in {scenario}\n{report}");
     match report.of(scenario) {
-        Some(Verdict::Failed(finding)) => {
+        Some(ScenarioResult::Failed(finding)) => {
             let told = finding.to_string();
             assert!(told.contains(says), "{scenario} failed, but not because of the sabotage: {told}");
         }
@@ -344,9 +344,9 @@ async fn a_declaration_that_is_not_needed_fails_and_one_that_is_needed_shows_wha
         .await;
     println!("{report}");
     assert!(
-        matches!(report.of(Scenario::SameStepTwice), Some(Verdict::Declared { finding, .. }) if finding.seen == "committed")
+        matches!(report.of(Scenario::SameStepTwice), Some(ScenarioResult::Declared { finding, .. }) if finding.seen == "committed")
     );
-    assert!(matches!(report.of(Scenario::OneBadRecord), Some(Verdict::Needless { .. })));
+    assert!(matches!(report.of(Scenario::OneBadRecord), Some(ScenarioResult::Needless { .. })));
     assert!(!report.all_passed());
 }
 

@@ -6,7 +6,7 @@ use oncesink::config::SinkSection;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
-use oncesink::{Promise, SinkError, TopicIds, Topics, command_hints};
+use oncesink::{DeliveryGuarantee, SinkError, TopicIdSupport, Topics, command_hints};
 use serde::Serialize;
 
 use super::check_records::{event_ids, ids_shared_by_topics, mapping};
@@ -152,7 +152,7 @@ async fn check_registry(context: &CommandContext) -> Vec<CheckFinding> {
     verdicts.into_iter().map(finding).collect()
 }
 
-type StartupCheckResult = Result<oncesink::Checked, oncesink::Failure>;
+type StartupCheckResult = Result<oncesink::StartupCheckReport, oncesink::Failure>;
 
 /// Runs the startup checks of `run`, which refuse, for example, to fill a table that already has rows.
 async fn check_startup(context: &CommandContext, sink: &SinkSection) -> Result<StartupCheckResult, CliError> {
@@ -195,13 +195,15 @@ async fn check_kafka(
     sink: &SinkSection,
     monitor: Result<Monitor, String>,
     topics: &Result<Vec<Arc<str>>, MonitorError>,
-) -> (CheckFinding, TopicIds) {
+) -> (CheckFinding, TopicIdSupport) {
     let section = &context.config.kafka;
     let monitor = match monitor {
         Ok(monitor) => monitor,
-        Err(error) => return (CheckFinding::new("kafka", section.brokers(), Err(error)), TopicIds::Untold),
+        Err(error) => {
+            return (CheckFinding::new("kafka", section.brokers(), Err(error)), TopicIdSupport::Untold);
+        }
     };
-    let mut ids = TopicIds::Told;
+    let mut ids = TopicIdSupport::Told;
     let verdict = async {
         let topics = topics.as_ref().map_err(|error| monitor.explain(error, section.brokers()))?;
         let cluster = monitor.cluster().await;
@@ -220,7 +222,7 @@ async fn check_kafka(
                 _ if now == StoredTopicStatus::Recreated => return Err(now.advice(&sink.name, &name)),
                 TopicState::Exists { id, partitions } => {
                     if id.is_none() {
-                        ids = TopicIds::Untold;
+                        ids = TopicIdSupport::Untold;
                     }
                     partitions
                 }
@@ -304,7 +306,7 @@ async fn check_target(
     context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
-    promised: Option<TopicIds>,
+    promised: Option<TopicIdSupport>,
     findings: &mut CheckReport,
 ) -> Result<Option<String>, CliError> {
     let shown = sink.target.shown();
@@ -385,7 +387,7 @@ async fn check_target(
     findings.checks.extend(checklist);
     if let (Some(ids), Ok(targets)) = (promised.filter(|_| !topics.is_empty()), targets) {
         let tables: Vec<&str> = targets.iter().map(|(_, target)| target.as_str()).collect();
-        let promise = Promise {
+        let promise = DeliveryGuarantee {
             sink: &sink.name,
             group: &sink.group,
             offsets: &offsets,

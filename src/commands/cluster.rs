@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Ends, Monitor, MonitorError, TopicFacts, TopicState};
+use oncesink::kafka::{Monitor, MonitorError, PartitionBounds, TopicFacts, TopicState};
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::Serialize;
@@ -102,7 +102,7 @@ pub(crate) async fn ends(
     monitor: &Monitor,
     kafka: &KafkaSection,
     places: &[TopicPartition],
-) -> Result<Vec<Ends>, CliError> {
+) -> Result<Vec<PartitionBounds>, CliError> {
     let begin = Instant::now();
     loop {
         let answers = match monitor.ends(places).await {
@@ -114,7 +114,7 @@ pub(crate) async fn ends(
             answers => answers.map_err(|error| kafka_error(kafka, &error))?,
         };
         let named = places.iter().zip(answers);
-        let ends: Result<Vec<Ends>, String> =
+        let ends: Result<Vec<PartitionBounds>, String> =
             named.map(|(place, answer)| answer.map_err(|reason| format!("{place}: {reason}"))).collect();
         match ends {
             Ok(ends) => return Ok(ends),

@@ -1,6 +1,6 @@
 //! `config`: prints the effective configuration, or the JSON Schema of the configuration file.
 
-use oncesink::config::{Resolved, ResolvedKey};
+use oncesink::config::{ResolvedConfig, ResolvedOption};
 use serde::Serialize;
 
 use crate::exit::{CliError, Exit};
@@ -15,12 +15,12 @@ struct ResolvedOptionJson<'r> {
 }
 
 impl<'r> ResolvedOptionJson<'r> {
-    fn new(key: &'r ResolvedKey) -> Self {
+    fn new(key: &'r ResolvedOption) -> Self {
         Self { path: &key.path, value: &key.value, from: &key.from }
     }
 }
 
-pub(crate) fn run(resolved: &Resolved, output: ResultPrinter) -> Result<Exit, CliError> {
+pub(crate) fn run(resolved: &ResolvedConfig, output: ResultPrinter) -> Result<Exit, CliError> {
     let keys: Vec<ResolvedOptionJson<'_>> = resolved.keys().iter().map(ResolvedOptionJson::new).collect();
     output.print(&keys, &resolved.toml())?;
     Ok(Exit::Done)

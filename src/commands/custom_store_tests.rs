@@ -1,11 +1,11 @@
-//! Tests the commands on a custom store that implements only the required items of `Operated`.
+//! Tests the commands on a custom store that implements only the required items of `OperableStore`.
 
 use std::sync::Arc;
 
 use clap::Parser;
-use oncesink::config::{Config, Environment, Known, Librdkafka, SinkSection};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkSection, SupportedKindsAndProperties};
 use oncesink::kafka::MockCluster;
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted};
 use oncesink::{
@@ -16,12 +16,12 @@ use oncesink_test_support::sqlite::File;
 use super::*;
 use crate::arguments::CliArguments;
 use crate::exit::Exit;
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 
 /// A custom store without optional operations. It uses SQLite for its data.
 struct MinimalStore(Sqlite);
 
-impl Operated for MinimalStore {
+impl OperableStore for MinimalStore {
     const SCHEMES: &'static [&'static str] = &["plain"];
     const EXAMPLE: &'static str = "plain:shop";
 
@@ -82,10 +82,10 @@ impl CommandFixture {
         );
         let registry = crate::Command::default()
             .with::<MinimalStore, NoOpSink>()
-            .with::<Sqlite, oncesink_sqlite::TableSink<Keys>>()
+            .with::<Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>()
             .registry;
         let kinds = registry.kinds();
-        let known = Known { kafka: &Librdkafka, kinds: &kinds };
+        let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
         registry.check(&config)?;
         let words = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();

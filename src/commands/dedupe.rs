@@ -1,6 +1,6 @@
 //! The `dedupe` command, which decides what happens to the stored event ids when the `dedupe` option changes.
 
-use oncesink::id_paths::StoredIds;
+use oncesink::id_paths::StoredIdsAction;
 use serde_json::json;
 
 use super::{CommandContext, cluster, store_result};
@@ -10,8 +10,8 @@ use crate::place;
 
 pub(crate) async fn run(context: &CommandContext, command: &DedupeCommand) -> Result<Exit, CliError> {
     let (stored, change) = match command {
-        DedupeCommand::KeepIds(change) => (StoredIds::Keep, change),
-        DedupeCommand::ForgetIds(change) => (StoredIds::Forget, change),
+        DedupeCommand::KeepIds(change) => (StoredIdsAction::Keep, change),
+        DedupeCommand::ForgetIds(change) => (StoredIdsAction::Forget, change),
     };
     let sink = place::sink(change.sink.as_deref(), &context.config)?;
     let name = &sink.name;
@@ -22,8 +22,8 @@ pub(crate) async fn run(context: &CommandContext, command: &DedupeCommand) -> Re
     let deleted =
         store_result(sink, store.change_dedupe(&monitor, &sink.group, dedupe, stored, &change.reason).await)?;
     let done = match stored {
-        StoredIds::Keep => "kept the stored event ids".to_owned(),
-        StoredIds::Forget => format!("deleted {deleted} event ids"),
+        StoredIdsAction::Keep => "kept the stored event ids".to_owned(),
+        StoredIdsAction::Forget => format!("deleted {deleted} event ids"),
     };
     let line = format!("{name}: {done}; the sink now writes {dedupe}");
     context.output.print(&json!({ "sink": name, "deleted_ids": deleted }), &line)?;

@@ -3,14 +3,14 @@
 //!
 //! This module must not contact a database or a broker. Its callers pass in the offsets.
 
-use oncesink::kafka::Ends;
+use oncesink::kafka::PartitionBounds;
 use oncesink::store::operator_rules::StatusRow;
 
 /// The planned change of one partition's offset in a `reset`.
 pub(super) struct PlannedOffsetMove<'m> {
     /// The next offset to read after the reset.
     pub(super) to: i64,
-    pub(super) ends: &'m Ends,
+    pub(super) ends: &'m PartitionBounds,
     /// The partition's current row in the offsets table, if it has one.
     pub(super) row: Option<&'m StatusRow>,
 }
@@ -65,7 +65,8 @@ mod tests {
 
     #[test]
     fn what_lies_between_the_new_place_and_the_stored_offset_is_written_again() {
-        let ends = Ends { log_start: 10, high_watermark: 100, last_stable: 90, leader_epoch: None };
+        let ends =
+            PartitionBounds { log_start: 10, high_watermark: 100, last_stable: 90, leader_epoch: None };
         let mine = |offset| Some(row(offset, Some("id")));
         for (row, to, trusts_operator, expected) in [
             (mine(80), 10, false, 70),

@@ -1,7 +1,7 @@
 //! `events`: lists who paused, resumed, skipped or reset what, and why.
 
 use oncesink::config::SinkSection;
-use oncesink::store::controls::{Event, EventFilter};
+use oncesink::store::controls::{EventFilter, StoredEvent};
 use serde::Serialize;
 
 use super::pause::unsupported;
@@ -32,7 +32,7 @@ pub(crate) struct EventsArgs {
 struct SinkEvent<'s> {
     sink: &'s str,
     #[serde(flatten)]
-    event: Event,
+    event: StoredEvent,
 }
 
 pub(crate) async fn run(context: &CommandContext, events: &EventsArgs) -> Result<Exit, CliError> {

@@ -35,7 +35,7 @@ pub(crate) mod verify;
 use oncesink::TopicPartition;
 use oncesink::command_hints;
 use oncesink::config::{Config, SinkSection};
-use oncesink::store::operator_rules::{CommandError, Moved};
+use oncesink::store::operator_rules::{CommandError, OffsetMove};
 use serde::Serialize;
 
 use crate::exit::CliError;
@@ -132,8 +132,8 @@ pub(crate) struct OffsetMoveJson {
     new_offset: Option<i64>,
 }
 
-impl From<&Moved> for OffsetMoveJson {
-    fn from(moved: &Moved) -> Self {
+impl From<&OffsetMove> for OffsetMoveJson {
+    fn from(moved: &OffsetMove) -> Self {
         Self {
             topic: moved.place.topic.to_string(),
             partition: moved.place.partition,
@@ -144,7 +144,7 @@ impl From<&Moved> for OffsetMoveJson {
 }
 
 /// Describes the old and the new offset of a partition, for text output.
-pub(crate) fn moved_line(moved: &Moved) -> String {
+pub(crate) fn moved_line(moved: &OffsetMove) -> String {
     let place = &moved.place;
     match (moved.old, moved.new) {
         (Some(old), Some(new)) if old == new => format!("{place}: stays at offset {new}"),
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn moves_read_as_sentences() {
-        let moved = |old, new| moved_line(&Moved { place: TopicPartition::new("t", 1), old, new });
+        let moved = |old, new| moved_line(&OffsetMove { place: TopicPartition::new("t", 1), old, new });
         assert_eq!(moved(Some(1), Some(2)), "t/1: from offset 1 to 2");
         assert_eq!(moved(Some(2), Some(2)), "t/1: stays at offset 2");
         assert_eq!(moved(None, Some(2)), "t/1: begins at offset 2");

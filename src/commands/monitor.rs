@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use oncesink::config::{Config, Environment, Known, Resolved};
+use oncesink::config::{Config, Environment, ResolvedConfig, SupportedKindsAndProperties};
 use oncesink::plan::dry::toml_string;
 use oncesink::store::operator_rules::OffsetMeaning;
 
@@ -71,7 +71,7 @@ pub(crate) fn configure(
     monitor: &MonitorArgs,
     path: &Path,
     environment: Environment,
-    known: &Known<'_>,
+    known: &SupportedKindsAndProperties<'_>,
 ) -> Result<(Config, SocketAddr), CliError> {
     let (text, name, environment) = match &monitor.target {
         Some(url) => {
@@ -85,7 +85,8 @@ pub(crate) fn configure(
         }
     };
     let config = Config::parse(&text, &name, &environment, known)?;
-    let is_default = Resolved::parse(&text, &name, &environment, known)?.is_default(&["http", "listen"]);
+    let is_default =
+        ResolvedConfig::parse(&text, &name, &environment, known)?.is_default(&["http", "listen"]);
     let listen =
         monitor.listen.unwrap_or(if is_default { DEFAULT_LISTEN.into() } else { config.http.listen });
     Ok((config, listen))

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use oncesink::config::{Config, SinkSection};
 use oncesink::store::halts::HaltKind;
-use oncesink::store::operator_rules::{CommandError, Moved};
-use oncesink::store::pauses::Scope;
+use oncesink::store::operator_rules::{CommandError, OffsetMove};
+use oncesink::store::pauses::PauseScope;
 use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
 
@@ -78,13 +78,13 @@ pub(crate) async fn run(context: &CommandContext, pause: &PauseArgs) -> Result<E
 }
 
 /// Returns the scopes that the places of a command line stand for. No place means the whole sink.
-pub(crate) fn scopes(places: &[PartitionSelector]) -> Vec<Scope> {
+pub(crate) fn scopes(places: &[PartitionSelector]) -> Vec<PauseScope> {
     let scope = |place: &PartitionSelector| match place.partition {
-        Some(partition) => Scope::Partition(TopicPartition::new(place.topic.as_str(), partition)),
-        None => Scope::Topic(place.topic.as_str().into()),
+        Some(partition) => PauseScope::Partition(TopicPartition::new(place.topic.as_str(), partition)),
+        None => PauseScope::Topic(place.topic.as_str().into()),
     };
     let scopes = Vec::from_iter(BTreeSet::from_iter(places.iter().map(scope)));
-    if scopes.is_empty() { vec![Scope::Sink] } else { scopes }
+    if scopes.is_empty() { vec![PauseScope::Sink] } else { scopes }
 }
 
 /// Returns the refusal of a store that does not have the controls.
@@ -133,22 +133,22 @@ async fn require_known(
     Ok(())
 }
 
-fn describe(sink: &SinkSection, scope: &Scope, paused: &[Moved]) -> String {
+fn describe(sink: &SinkSection, scope: &PauseScope, paused: &[OffsetMove]) -> String {
     let rows = Vec::from_iter(paused.iter().filter(|moved| scope.contains(&moved.place)));
     let detail = match (scope, rows.first().and_then(|moved| moved.new)) {
         _ if sink.relay().is_some() => return format!("{} is paused", label(sink)),
         (_, None) => "before its first run".to_owned(),
-        (Scope::Partition(_), Some(offset)) => format!("at offset {offset}"),
+        (PauseScope::Partition(_), Some(offset)) => format!("at offset {offset}"),
         (_, Some(_)) => format!("({})", counted(rows.len(), "partition")),
     };
     match scope {
-        Scope::Sink => format!("{} is paused {detail}", label(sink)),
+        PauseScope::Sink => format!("{} is paused {detail}", label(sink)),
         _ => with_sink(&sink.name, &scope.stored().topic, &format!("{scope} is paused {detail}")),
     }
 }
 
 /// Returns the command that resumes these scopes.
-pub(crate) fn resume_command(config: &Config, sink: &SinkSection, scopes: &[Scope]) -> String {
+pub(crate) fn resume_command(config: &Config, sink: &SinkSection, scopes: &[PauseScope]) -> String {
     pauses::resume_command(&sink.name, config.sinks.len() == 1, scopes)
 }
 
@@ -156,7 +156,7 @@ pub(crate) fn resume_command(config: &Config, sink: &SinkSection, scopes: &[Scop
 pub(crate) async fn still_paused(
     context: &CommandContext,
     sink: &SinkSection,
-    moved: &[Moved],
+    moved: &[OffsetMove],
 ) -> Result<Vec<String>, CliError> {
     let mut rows = match context.store(sink)?.status(&sink.group).await {
         Err(CommandError::Unsupported(_)) => return Ok(Vec::new()),
@@ -164,7 +164,7 @@ pub(crate) async fn still_paused(
     };
     let places = BTreeSet::from_iter(moved.iter().map(|moved| &moved.place));
     rows.retain(|row| places.contains(&row.place) && row.state.as_deref() == Some("paused"));
-    let line = |scope: Scope, state: Option<&str>, reason: Option<&str>| {
+    let line = |scope: PauseScope, state: Option<&str>, reason: Option<&str>| {
         let word = if HaltKind::of(state, reason) == Some(HaltKind::Paused) { "paused" } else { "stopped" };
         let reason = reason.map(|reason| format!(" ({})", escaped(reason))).unwrap_or_default();
         let command = resume_command(&context.config, sink, std::slice::from_ref(&scope));
@@ -174,7 +174,8 @@ pub(crate) async fn still_paused(
     let is_whole_topic = rows.len() > 1 && rows.len() == moved.len();
     let lines = rows.iter().take(if is_whole_topic { 1 } else { rows.len() }).map(|row| {
         let place = row.place.clone();
-        let scope = if is_whole_topic { Scope::Topic(place.topic) } else { Scope::Partition(place) };
+        let scope =
+            if is_whole_topic { PauseScope::Topic(place.topic) } else { PauseScope::Partition(place) };
         line(scope, row.state.as_deref(), row.state_reason.as_deref())
     });
     Ok(lines.collect())

@@ -1,12 +1,13 @@
 //! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Ends, Monitor};
-use oncesink::offsets::undo::{RowCounts, RowDeletion, TracedTable};
+use oncesink::kafka::{Monitor, PartitionBounds};
+use oncesink::offsets::undo::{RowCounts, RowDeletion, TableWithSourceOffsets};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
-    CommandError, LockedRow, Moved, Reset, ResetTo, StatusRow, other_log, reset_all, reset_one,
+    CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, StatusRow, other_log, reset_all,
+    reset_one,
 };
 use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
@@ -65,7 +66,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
                 let counts = deleter.count(sink, &place.topic, &moves, deletion).await?;
                 return Ok((moves, counts));
             }
-            match (to.map(|to| Reset { topic, cluster_id: &cluster_id, to, reason }), deleter) {
+            match (to.map(|to| ResetRequest { topic, cluster_id: &cluster_id, to, reason }), deleter) {
                 (Some(reset), Some(deleter)) => deleter.reset(sink, &reset, deletion).await,
                 (Some(reset), None) => Ok((store.reset(&reset).await?, RowCounts::new())),
                 (None, _) => {
@@ -157,11 +158,11 @@ struct PlannedReset {
     place: PartitionSelector,
     topic: TopicIdentity,
     partitions: Vec<TopicPartition>,
-    ends: Vec<Ends>,
+    ends: Vec<PartitionBounds>,
     /// The next offset to read after the reset, for each of `partitions`.
     to: Vec<i64>,
     /// The tables from which `--delete-rows` deletes.
-    tables: Vec<TracedTable>,
+    tables: Vec<TableWithSourceOffsets>,
 }
 
 impl PlannedReset {
@@ -191,10 +192,10 @@ impl PlannedReset {
         Ok(Self { place, topic, partitions, ends, to, tables: Vec::new() })
     }
 
-    fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTo<'_> {
+    fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTarget<'_> {
         match (self.place.partition, self.to.as_slice()) {
-            (Some(partition), [to]) => ResetTo::One { partition, expect, to: *to },
-            _ => ResetTo::All { to: &self.to, policy },
+            (Some(partition), [to]) => ResetTarget::One { partition, expect, to: *to },
+            _ => ResetTarget::All { to: &self.to, policy },
         }
     }
 
@@ -210,19 +211,19 @@ impl PlannedReset {
         &self,
         store: &dyn AnyStore,
         group: &str,
-        to: Option<&ResetTo<'_>>,
-    ) -> Result<Vec<Moved>, CommandError> {
+        to: Option<&ResetTarget<'_>>,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         let mut rows = store.status(group).await?;
         rows.retain(|row| row.place.topic == self.topic.name);
         match to {
-            Some(ResetTo::One { partition, expect, to }) => {
+            Some(ResetTarget::One { partition, expect, to }) => {
                 let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
                 let row = rows.into_iter().find(|row| row.place.partition == *partition);
                 let row = row.map(|row| LockedRow { offset: row.offset, state: row.state });
                 let place = TopicPartition::new(self.topic.name.clone(), *partition);
                 Ok(vec![reset_one(group, &place, *expect, *to, count, row.as_ref())?])
             }
-            Some(ResetTo::All { to, .. }) => {
+            Some(ResetTarget::All { to, .. }) => {
                 let offsets: Vec<_> = rows.iter().map(|row| (row.place.partition, row.offset)).collect();
                 Ok(reset_all(&self.topic, to, &offsets))
             }
@@ -234,8 +235,11 @@ impl PlannedReset {
                 Err(CommandError::Refused(other_log(&self.topic.name)))
             }
             None => {
-                let stays =
-                    |row: StatusRow| Moved { place: row.place, old: Some(row.offset), new: Some(row.offset) };
+                let stays = |row: StatusRow| OffsetMove {
+                    place: row.place,
+                    old: Some(row.offset),
+                    new: Some(row.offset),
+                };
                 Ok(rows.into_iter().map(stays).collect())
             }
         }
@@ -367,7 +371,7 @@ async fn positions(
     monitor: &Monitor,
     target: ResetPosition,
     places: &[TopicPartition],
-    ends: &[Ends],
+    ends: &[PartitionBounds],
 ) -> Result<Vec<i64>, CliError> {
     match target {
         ResetPosition::Policy(StartPolicy::Earliest) => Ok(ends.iter().map(|ends| ends.log_start).collect()),
@@ -391,7 +395,7 @@ async fn positions(
     }
 }
 
-fn check_in_range(place: &TopicPartition, offset: i64, ends: &Ends) -> Result<i64, CliError> {
+fn check_in_range(place: &TopicPartition, offset: i64, ends: &PartitionBounds) -> Result<i64, CliError> {
     if (ends.log_start..=ends.high_watermark).contains(&offset) {
         return Ok(offset);
     }
@@ -407,7 +411,7 @@ mod tests {
 
     #[test]
     fn an_offset_outside_the_log_is_refused() {
-        let ends = Ends { log_start: 10, high_watermark: 20, last_stable: 15, leader_epoch: None };
+        let ends = PartitionBounds { log_start: 10, high_watermark: 20, last_stable: 15, leader_epoch: None };
         let place = TopicPartition::new("t", 0);
         for (offset, possible) in [(9, false), (10, true), (17, true), (20, true), (21, false)] {
             assert_eq!(check_in_range(&place, offset, &ends).is_ok(), possible, "{offset}");

@@ -7,34 +7,38 @@ use oncesink::config::SinkSection;
 use oncesink::kafka::Monitor;
 use oncesink::offsets::SqlStore;
 use oncesink::offsets::managed::DdlTransaction;
-use oncesink::offsets::undo::{self, RowCounts, RowDeletion, TracedTable, TracesRows};
+use oncesink::offsets::undo::{self, FindRowsByOffset, RowCounts, RowDeletion, TableWithSourceOffsets};
 use oncesink::store::TopicIdentity;
-use oncesink::store::operator_rules::{CommandError, Moved, Reset, StatusRow};
+use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
 use oncesink::{Failure, Sink, SinkError};
 
 use super::{CommandContext, cluster, duplicates, operator_name};
 use crate::exit::CliError;
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 
 /// The operations of `reset --delete-rows`, for a connector whose rows can be deleted by offset.
 #[async_trait]
 pub(crate) trait RowDeleter: Send + Sync {
-    async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, CommandError>;
+    async fn tables(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+    ) -> Result<Vec<TableWithSourceOffsets>, CommandError>;
 
     async fn count(
         &self,
         sink: &SinkSection,
         topic: &str,
-        moves: &[Moved],
+        moves: &[OffsetMove],
         deletion: RowDeletion<'_>,
     ) -> Result<RowCounts, CommandError>;
 
     async fn reset(
         &self,
         sink: &SinkSection,
-        reset: &Reset<'_>,
+        reset: &ResetRequest<'_>,
         deletion: RowDeletion<'_>,
-    ) -> Result<(Vec<Moved>, RowCounts), CommandError>;
+    ) -> Result<(Vec<OffsetMove>, RowCounts), CommandError>;
 }
 
 /// Implements [`RowDeleter`] for the table sink `K` on the store `S`.
@@ -43,10 +47,14 @@ pub(crate) struct TableRowDeleter<S, K>(pub(crate) PhantomData<fn() -> (S, K)>);
 #[async_trait]
 impl<S, K> RowDeleter for TableRowDeleter<S, K>
 where
-    S: Operated + SqlStore<Transaction: DdlTransaction>,
-    K: Sink<S> + TracesRows,
+    S: OperableStore + SqlStore<Transaction: DdlTransaction>,
+    K: Sink<S> + FindRowsByOffset,
 {
-    async fn tables(&self, sink: &SinkSection, topic: &str) -> Result<Vec<TracedTable>, CommandError> {
+    async fn tables(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+    ) -> Result<Vec<TableWithSourceOffsets>, CommandError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, &operator_name())?;
         oncesink::refuse_swapped(&store, &sink.group, topic).await?;
@@ -64,7 +72,7 @@ where
         &self,
         sink: &SinkSection,
         topic: &str,
-        moves: &[Moved],
+        moves: &[OffsetMove],
         deletion: RowDeletion<'_>,
     ) -> Result<RowCounts, CommandError> {
         undo::count_rows(&S::of(sink, &sink.group, &operator_name())?, topic, moves, deletion).await
@@ -73,9 +81,9 @@ where
     async fn reset(
         &self,
         sink: &SinkSection,
-        reset: &Reset<'_>,
+        reset: &ResetRequest<'_>,
         deletion: RowDeletion<'_>,
-    ) -> Result<(Vec<Moved>, RowCounts), CommandError> {
+    ) -> Result<(Vec<OffsetMove>, RowCounts), CommandError> {
         undo::reset_and_delete(&S::of(sink, &sink.group, &operator_name())?, reset, deletion).await
     }
 }

@@ -6,7 +6,7 @@ use oncesink::config::SinkSection;
 use oncesink::position::StartPolicy;
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, LockedRow, StatusRow, resumed, standing};
-use oncesink::store::pauses::{Pauses, Scope};
+use oncesink::store::pauses::{PauseScope, Pauses};
 use oncesink::{TopicPartition, Topics};
 use serde_json::json;
 
@@ -60,7 +60,7 @@ pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result
     let (sink, places) = place::parse_selectors(&resume.places, &context.config)?;
     let (store, scopes) = (context.store(sink)?, scopes(&places));
     if matches!(resume.until, Some(DeadLetterRangeEnd::Offset(_)))
-        && !matches!(scopes[..], [Scope::Partition(_)])
+        && !matches!(scopes[..], [PauseScope::Partition(_)])
     {
         return Err(CliError::configuration("--until with an offset needs one partition: TOPIC/PARTITION"));
     }
@@ -77,7 +77,7 @@ pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result
     };
     let plan = match (store.status(&sink.group).await, &scopes[..]) {
         // The store itself checks whether the partition is stopped.
-        (Err(CommandError::Unsupported(_)), [Scope::Partition(place)]) => {
+        (Err(CommandError::Unsupported(_)), [PauseScope::Partition(place)]) => {
             ResumePlan { partitions: vec![(place.clone(), 0)], ..ResumePlan::default() }
         }
         (rows, _) => {
@@ -128,7 +128,7 @@ struct ResumePlan {
     /// The partitions with their stored offsets.
     partitions: Vec<(TopicPartition, i64)>,
     /// The scopes whose pauses end for partitions without a stored offset.
-    pauses: Vec<Scope>,
+    pauses: Vec<PauseScope>,
     /// A sentence for each partition that needs a reset instead.
     not_resumed: Vec<String>,
 }
@@ -136,7 +136,7 @@ struct ResumePlan {
 impl ResumePlan {
     fn new(
         sink: &SinkSection,
-        scopes: &[Scope],
+        scopes: &[PauseScope],
         rows: &[StatusRow],
         mut pauses: Pauses,
         has_controls: bool,
@@ -151,7 +151,7 @@ impl ResumePlan {
             let rows = Vec::from_iter(rows.iter().filter(|row| scope.contains(&row.place)));
             rows.iter().for_each(|row| plan.add(sink, row));
             // The pause of a partition that has a row ends with the event of that row.
-            let is_one_row = matches!(scope, Scope::Partition(_)) && plan.partitions.len() > resumable;
+            let is_one_row = matches!(scope, PauseScope::Partition(_)) && plan.partitions.len() > resumable;
             let ends_pause = pauses.set(scope, None) && !is_one_row;
             plan.pauses.extend(ends_pause.then(|| scope.clone()));
             if ends_pause || plan.partitions.len() > resumable {
@@ -159,13 +159,13 @@ impl ResumePlan {
             }
             return Err(CommandError::Refused(match (plan.not_resumed.get(hopeless), scope) {
                 (Some(why), _) => why.clone(),
-                (None, Scope::Sink) => "no partition is stopped or paused".to_owned(),
-                (None, Scope::Topic(topic)) => format!("no partition of {topic} is stopped or paused"),
+                (None, PauseScope::Sink) => "no partition is stopped or paused".to_owned(),
+                (None, PauseScope::Topic(topic)) => format!("no partition of {topic} is stopped or paused"),
                 // This store may have a better reason for refusing, such as a running process.
-                (None, Scope::Partition(place)) if !has_controls && scopes.len() == 1 => {
+                (None, PauseScope::Partition(place)) if !has_controls && scopes.len() == 1 => {
                     return Ok(Self { partitions: vec![(place.clone(), 0)], ..plan });
                 }
-                (None, Scope::Partition(place)) => {
+                (None, PauseScope::Partition(place)) => {
                     let row =
                         rows.first().map(|row| LockedRow { offset: row.offset, state: row.state.clone() });
                     resumed(place, &standing(row, &sink.group, place)?)?;
@@ -174,11 +174,11 @@ impl ResumePlan {
             }));
         }
         // Naming every topic of a sink is the same as naming the sink.
-        let is_named = |topic: &std::sync::Arc<str>| scopes.contains(&Scope::Topic(topic.clone()));
+        let is_named = |topic: &std::sync::Arc<str>| scopes.contains(&PauseScope::Topic(topic.clone()));
         let names_all = Topics::parse(&sink.topics)
             .is_ok_and(|topics| topics.patterns().is_empty() && topics.names().iter().all(is_named));
-        if names_all && pauses.reason(&Scope::Sink).is_some() {
-            plan.pauses = vec![Scope::Sink];
+        if names_all && pauses.reason(&PauseScope::Sink).is_some() {
+            plan.pauses = vec![PauseScope::Sink];
         }
         Ok(plan)
     }

@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink::metrics::{Live, PartitionSeries, SinkSeries};
-use oncesink::{Ended, LiveSink};
+use oncesink::metrics::{LiveMetricsSource, PartitionMetrics, SinkMetrics};
+use oncesink::{LiveSink, SinkOutcome};
 
 use super::{CommandContext, operator_name};
 use crate::exit::{CliError, Exit};
@@ -38,7 +38,7 @@ pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool
         let task = kind.task(&context.config.kafka, sink, &operator_name(), until_end);
         tasks.push(task.map_err(|failure| super::sink_error(sink, failure))?);
     }
-    let live = Arc::new(AllSinks(tasks.iter().map(oncesink::SinkTask::live).collect()));
+    let live = Arc::new(ProcessHealthAndMetrics(tasks.iter().map(oncesink::SinkTask::live).collect()));
     tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
     let sinks = live.0.clone();
     let groups = context.config.sinks.iter().map(|sink| sink.group.clone());
@@ -65,14 +65,14 @@ fn progress(sinks: &[Arc<LiveSink>]) -> (u64, Option<u64>) {
 
 /// Returns the exit code for the worst outcome among the sinks, even if the others succeeded, so that a
 /// process supervisor notices the failure. Each sink has already logged why it ended.
-fn exit_code(ended: &[(Arc<str>, Ended)]) -> Exit {
+fn exit_code(ended: &[(Arc<str>, SinkOutcome)]) -> Exit {
     let codes: Vec<Exit> = ended
         .iter()
         .map(|(_, ended)| match ended {
-            Ended::Stopped | Ended::Reached => Exit::Done,
-            Ended::DrainPassed => Exit::DrainPassed,
-            Ended::Refused(_) => Exit::Preflight,
-            Ended::Short(_) | Ended::Fatal(_) => Exit::Fatal,
+            SinkOutcome::Stopped | SinkOutcome::Reached => Exit::Done,
+            SinkOutcome::DrainPassed => Exit::DrainPassed,
+            SinkOutcome::Refused(_) => Exit::Preflight,
+            SinkOutcome::Short(_) | SinkOutcome::Fatal(_) => Exit::Fatal,
         })
         .collect();
     let worst = [Exit::DrainPassed, Exit::Fatal, Exit::Preflight];
@@ -80,10 +80,10 @@ fn exit_code(ended: &[(Arc<str>, Ended)]) -> Exit {
 }
 
 /// The combined health and metrics of all sinks in this process.
-struct AllSinks(Vec<Arc<LiveSink>>);
+struct ProcessHealthAndMetrics(Vec<Arc<LiveSink>>);
 
-impl Live for AllSinks {
-    fn partition_series(&self) -> Vec<PartitionSeries> {
+impl LiveMetricsSource for ProcessHealthAndMetrics {
+    fn partition_series(&self) -> Vec<PartitionMetrics> {
         self.0.iter().flat_map(|sink| sink.partition_series()).collect()
     }
 
@@ -100,7 +100,7 @@ impl Live for AllSinks {
         self.0.iter().flat_map(|sink| sink.standing()).collect()
     }
 
-    fn sink_series(&self) -> Vec<SinkSeries> {
+    fn sink_series(&self) -> Vec<SinkMetrics> {
         self.0.iter().flat_map(|sink| sink.sink_series()).collect()
     }
 }
@@ -113,22 +113,23 @@ mod tests {
 
     #[test]
     fn a_sink_that_ended_by_itself_counts_also_beside_one_that_did_its_work() {
-        let refused = || Ended::Refused(Failure::fatal("no table"));
-        let fatal = || Ended::Fatal(Failure::fatal("fenced"));
-        let short = || Ended::Short(Vec::new());
+        let refused = || SinkOutcome::Refused(Failure::fatal("no table"));
+        let fatal = || SinkOutcome::Fatal(Failure::fatal("fenced"));
+        let short = || SinkOutcome::Short(Vec::new());
         for (ended, expected) in [
-            (vec![Ended::Stopped, Ended::Reached], Exit::Done),
-            (vec![refused(), Ended::Stopped], Exit::Preflight),
-            (vec![Ended::Stopped, fatal(), fatal()], Exit::Fatal),
+            (vec![SinkOutcome::Stopped, SinkOutcome::Reached], Exit::Done),
+            (vec![refused(), SinkOutcome::Stopped], Exit::Preflight),
+            (vec![SinkOutcome::Stopped, fatal(), fatal()], Exit::Fatal),
             (vec![refused()], Exit::Preflight),
             (vec![fatal(), fatal()], Exit::Fatal),
             (vec![fatal(), refused()], Exit::Fatal),
             (vec![refused(), fatal()], Exit::Fatal),
-            (vec![Ended::Reached, short()], Exit::Fatal),
-            (vec![Ended::Stopped, Ended::DrainPassed, fatal()], Exit::DrainPassed),
+            (vec![SinkOutcome::Reached, short()], Exit::Fatal),
+            (vec![SinkOutcome::Stopped, SinkOutcome::DrainPassed, fatal()], Exit::DrainPassed),
         ] {
             let words = format!("{ended:?}");
-            let ended: Vec<(Arc<str>, Ended)> = ended.into_iter().map(|ended| ("s".into(), ended)).collect();
+            let ended: Vec<(Arc<str>, SinkOutcome)> =
+                ended.into_iter().map(|ended| ("s".into(), ended)).collect();
             assert_eq!(exit_code(&ended), expected, "{words}");
         }
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Ends, Monitor};
+use oncesink::kafka::{Monitor, PartitionBounds};
 use oncesink::position::StartPolicy;
 use oncesink::{Part, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;
@@ -47,9 +47,9 @@ impl TopicSample {
             true => start_offsets(monitor, kafka, sink, &logs).await?,
             false => stored.clone(),
         };
-        let from = |start: &dyn Fn(&TopicPartition, &Ends) -> i64| -> Vec<(TopicPartition, Ends)> {
-            let rest = |(place, ends): &(TopicPartition, Ends)| {
-                (place.clone(), Ends { log_start: start(place, ends).max(ends.log_start), ..*ends })
+        let from = |start: &dyn Fn(&TopicPartition, &PartitionBounds) -> i64| -> Vec<(TopicPartition, PartitionBounds)> {
+            let rest = |(place, ends): &(TopicPartition, PartitionBounds)| {
+                (place.clone(), PartitionBounds { log_start: start(place, ends).max(ends.log_start), ..*ends })
             };
             logs.iter().map(rest).collect()
         };
@@ -116,7 +116,7 @@ async fn start_offsets(
     monitor: &Monitor,
     kafka: &KafkaSection,
     sink: &SinkSection,
-    logs: &[(TopicPartition, Ends)],
+    logs: &[(TopicPartition, PartitionBounds)],
 ) -> Result<BTreeMap<TopicPartition, i64>, CliError> {
     let places: Vec<TopicPartition> = logs.iter().map(|(place, _)| place.clone()).collect();
     if let Some(group) = &sink.start_group {
@@ -132,7 +132,7 @@ async fn start_offsets(
             monitor.at_time(&places, time).await.map_err(|error| cluster::kafka_error(kafka, &error))?
         }
     };
-    let start = |((place, ends), found): (&(TopicPartition, Ends), Option<i64>)| {
+    let start = |((place, ends), found): (&(TopicPartition, PartitionBounds), Option<i64>)| {
         (place.clone(), found.unwrap_or(ends.last_stable))
     };
     Ok(logs.iter().zip(found).map(start).collect())
@@ -161,7 +161,7 @@ pub(crate) async fn records_at(
     if offset >= ends.last_stable {
         return Err(missing(format!("the committed records end before offset {}", ends.last_stable)));
     }
-    let wanted = [(place.clone(), Ends { log_start: offset, ..*ends })];
+    let wanted = [(place.clone(), PartitionBounds { log_start: offset, ..*ends })];
     let parts = monitor.first_records(&sink.group, &wanted, limit).await;
     let parts = parts.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let first = parts.iter().flat_map(Part::records).next().map(|record| record.offset());
@@ -200,7 +200,7 @@ async fn partitions(
     monitor: &Monitor,
     kafka: &KafkaSection,
     topic: &str,
-) -> Result<Option<(Arc<str>, Vec<(TopicPartition, Ends)>)>, CliError> {
+) -> Result<Option<(Arc<str>, Vec<(TopicPartition, PartitionBounds)>)>, CliError> {
     let facts = monitor.topics(&[topic.into()]).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
     let Some((id, count)) =
         facts.into_iter().next().and_then(|facts| cluster::id_and_partition_count(facts).ok())

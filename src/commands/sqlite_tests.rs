@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use clap::Parser;
-use oncesink::config::{Config, Environment, Known, Librdkafka};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsAndProperties};
 use oncesink::kafka::MockCluster;
 use oncesink::position::StartPolicy;
 use oncesink::sqlite::{Sqlite, SqliteConfig, Tx};
@@ -72,7 +72,7 @@ impl CommandFixture {
         let mut registry = ConnectorRegistry::default();
         registry.add::<Sqlite, NoOpSink>();
         let kinds = registry.kinds();
-        let known = Known { kafka: &Librdkafka, kinds: &kinds };
+        let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
         registry.check(&config)?;
         let words = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();

@@ -3,8 +3,8 @@
 //! This module must not create or alter a table.
 
 use oncesink::config::SinkSection;
-use oncesink::plan::Keys;
-use oncesink::tables::{Alteration, none_dropped};
+use oncesink::plan::ConfiguredTableMappings;
+use oncesink::tables::{TableAlteration, none_dropped};
 use oncesink::{Part, Record, command_hints};
 use serde::Serialize;
 
@@ -50,7 +50,7 @@ pub(super) async fn preview(
     }
     let (mut all, mut text) = (Vec::<TableDdl>::new(), String::new());
     for sink in sinks {
-        let (dry, keys) = (crate::offline::connector(sink)?, sink.sink_config::<Keys>()?);
+        let (dry, keys) = (crate::offline::connector(sink)?, sink.sink_config::<ConfiguredTableMappings>()?);
         for (topic, parts) in samples(context, sink).await? {
             let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
             let tables = sink.schemas.answer(&records, || dry.ddl(&keys, &topic, &records)).await;
@@ -86,7 +86,7 @@ pub(super) async fn preview(
 /// if Kafka is unavailable.
 pub(super) async fn migration_text(context: &CommandContext, sink: &SinkSection) -> Option<String> {
     crate::offline::connector(sink).ok()?;
-    sink.sink_config::<Keys>().ok().filter(Keys::manage_tables)?;
+    sink.sink_config::<ConfiguredTableMappings>().ok().filter(ConfiguredTableMappings::manage_tables)?;
     let text = pending_statements(context, sink).await.unwrap_or_else(|failed| {
         let ddl = command_hints::command("preview --ddl");
         comment(&format!(
@@ -103,7 +103,7 @@ pub(super) async fn migration_text(context: &CommandContext, sink: &SinkSection)
 }
 
 async fn pending_statements(context: &CommandContext, sink: &SinkSection) -> Result<String, CliError> {
-    let (mut printed, mut text) = (Vec::<Alteration>::new(), String::new());
+    let (mut printed, mut text) = (Vec::<TableAlteration>::new(), String::new());
     for (topic, parts) in samples(context, sink).await? {
         let previewed = previewed(context, sink, &topic, &parts).await?;
         if previewed.alterations.is_empty() {

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use oncesink::config::{KafkaSection, OnBadRecord, SinkSection};
 use oncesink::kafka::producer::TRANSACTION_TIMEOUT;
 use oncesink::kafka::{
-    IdAnswer, Monitor, MonitorError, Output, Right, Transactions, dead_letter_topic, target_topics,
-    transactional_prefix,
+    Monitor, MonitorError, ProducerPermission, TopicWritability, TransactionContents,
+    TransactionalIdResponse, dead_letter_topic, target_topics, transactional_prefix,
 };
 
 use super::check::CheckFinding;
@@ -33,7 +33,7 @@ type CheckAttempt = Result<CheckOutcome, MonitorError>;
 /// `topics` are the output topics.
 pub(crate) async fn checklist(
     kafka: &KafkaSection,
-    kind: Transactions,
+    kind: TransactionContents,
     id: &str,
     group: &str,
     topics: &[String],
@@ -76,7 +76,7 @@ pub(crate) async fn checklist_for_sink(
         targets.iter().flat_map(|(_, target)| target_topics(target)).map(str::to_owned).collect();
     topics.extend((sink.on_bad_record == OnBadRecord::DeadLetter).then(|| dead_letter_topic(&sink.name)));
     let ids = format!("{}*", transactional_prefix(&sink.group));
-    checklist(kafka, Transactions::RecordsAndOffsets, &ids, &sink.group, &Vec::from_iter(topics)).await
+    checklist(kafka, TransactionContents::RecordsAndOffsets, &ids, &sink.group, &Vec::from_iter(topics)).await
 }
 
 /// A connection to the Kafka cluster whose support for transactions is checked.
@@ -88,7 +88,7 @@ struct TransactionChecker {
 
 impl TransactionChecker {
     /// Fails if the brokers do not answer or have no transactions, since no other check makes sense then.
-    async fn connect(kafka: &KafkaSection, kind: Transactions) -> Result<Self, String> {
+    async fn connect(kafka: &KafkaSection, kind: TransactionContents) -> Result<Self, String> {
         let properties = kafka.current()?;
         let monitor = Monitor::new(&properties).map_err(|error| error.to_string())?;
         let brokers =
@@ -113,8 +113,10 @@ impl TransactionChecker {
              a cluster of at least three brokers. If the transaction log already exists, change it \
              with kafka-reassign-partitions.sh and kafka-configs.sh";
         let counts = match (self.monitor.output(TRANSACTION_LOG).await?, wanted) {
-            (Output::Writable { replicas, in_sync, .. }, _) => ReplicaCounts { replicas, in_sync, min_isr },
-            (Output::Missing, Some(wanted)) if wanted > self.brokers => {
+            (TopicWritability::Writable { replicas, in_sync, .. }, _) => {
+                ReplicaCounts { replicas, in_sync, min_isr }
+            }
+            (TopicWritability::Missing, Some(wanted)) if wanted > self.brokers => {
                 return Ok(Fix(format!(
                     "it cannot be created, so no transaction can begin: \
                      transaction.state.log.replication.factor is {wanted}, but the number of live \
@@ -134,15 +136,15 @@ impl TransactionChecker {
         Ok(counts.verdict("leave a transaction partly committed", remedy))
     }
 
-    async fn timeout(&self, tried: &IdAnswer) -> CheckAttempt {
+    async fn timeout(&self, tried: &TransactionalIdResponse) -> CheckAttempt {
         let (key, ours) = ("transaction.max.timeout.ms", TRANSACTION_TIMEOUT.as_millis());
         let most = self.min_broker_setting(c"transaction.max.timeout.ms").await?;
-        Ok(if *tried == IdAnswer::TooLong || most.is_some_and(|most| (most as u128) < ours) {
+        Ok(if *tried == TransactionalIdResponse::TooLong || most.is_some_and(|most| (most as u128) < ours) {
             Fix(format!(
                 "{key} is below the {ours} ms that oncesink needs, so no transaction can begin. Raise \
                  it on every broker"
             ))
-        } else if *tried == IdAnswer::Given || most.is_some() {
+        } else if *tried == TransactionalIdResponse::Given || most.is_some() {
             Pass(format!("{key} allows the {ours} ms that oncesink needs"))
         } else {
             Warn(format!(
@@ -151,16 +153,18 @@ impl TransactionChecker {
         })
     }
 
-    async fn id(&self, id: &str, tried: &IdAnswer) -> CheckAttempt {
+    async fn id(&self, id: &str, tried: &TransactionalIdResponse) -> CheckAttempt {
         let (right, may) = match (tried, id.strip_suffix('*')) {
-            (IdAnswer::Failed(why), _) => {
+            (TransactionalIdResponse::Failed(why), _) => {
                 return Ok(Fix(format!(
                     "could not get a producer id: {why}. The transaction log must exist, and each of \
                      its partitions must have a leader"
                 )));
             }
-            (_, Some(prefix)) => (Right::IdsFrom(prefix), Some(*tried != IdAnswer::Refused)),
-            (_, None) => (Right::Id(id), self.monitor.may_have_id(id).await?),
+            (_, Some(prefix)) => {
+                (ProducerPermission::IdsFrom(prefix), Some(*tried != TransactionalIdResponse::Refused))
+            }
+            (_, None) => (ProducerPermission::Id(id), self.monitor.may_have_id(id).await?),
         };
         Ok(match may {
             Some(true) => Pass("may be used".to_owned()),
@@ -179,13 +183,13 @@ impl TransactionChecker {
         Ok(if may {
             Pass("may be used".to_owned())
         } else {
-            Fix(Right::Group(group).missing(&self.properties))
+            Fix(ProducerPermission::Group(group).missing(&self.properties))
         })
     }
 
     /// Warns if the records of a transaction cannot be read back from a topic that can be written.
     async fn unreadable(&self, group: &str, topic: &str) -> Option<CheckAttempt> {
-        if !matches!(self.monitor.output(topic).await, Ok(Output::Writable { .. })) {
+        if !matches!(self.monitor.output(topic).await, Ok(TopicWritability::Writable { .. })) {
             return None;
         }
         let why = match self.monitor.may_read(group, topic).await {
@@ -200,11 +204,11 @@ impl TransactionChecker {
 
     async fn topic(&self, topic: &str) -> CheckAttempt {
         Ok(match self.monitor.output(topic).await? {
-            Output::Missing => {
+            TopicWritability::Missing => {
                 Fix("it does not exist, and oncesink does not create output topics. Create it".to_owned())
             }
-            Output::Refused => Fix(Right::Topic(topic).missing(&self.properties)),
-            Output::Writable { replicas, in_sync, .. } => {
+            TopicWritability::Refused => Fix(ProducerPermission::Topic(topic).missing(&self.properties)),
+            TopicWritability::Writable { replicas, in_sync, .. } => {
                 let min_isr = self.monitor.topic_number(topic, c"min.insync.replicas").await?;
                 let remedy = "Give it 3 replicas (kafka-reassign-partitions.sh) and min.insync.replicas = 2 (kafka-configs.sh)";
                 ReplicaCounts { replicas, in_sync, min_isr }.verdict("lose committed records", remedy)

@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use oncesink::config::{Config, Environment, Known, Librdkafka};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsAndProperties};
 use oncesink::plan::dry::{self, ProposalRequest, TableProposal};
 use oncesink::{Part, Record, SinkError, SliceBuilder, TopicPartition};
 use oncesink_sqlite::DRY;
@@ -146,7 +146,7 @@ fn single_row_values<'e>(
         &text,
         file::CONFIGURATION,
         &Environment::default(),
-        &Known { kafka: &Librdkafka, kinds: &kinds },
+        &SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds },
     )?;
     let tables = dry::tables(sql, file::DATABASE, DRY.target()).map_err(CliError::preflight)?;
     let mut values = Vec::new();

@@ -1,6 +1,6 @@
 //! Pauses of whole topics and sinks, and the commands that end pauses.
 
-use oncesink::store::pauses::{Pauses, Scope};
+use oncesink::store::pauses::{PauseScope, Pauses};
 use oncesink::{TopicPartition, command_hints};
 use serde::{Deserialize, Serialize};
 
@@ -21,9 +21,9 @@ impl TopicOrSinkPause {
     pub(crate) fn all(pauses: &Pauses, sink: &str, is_only_sink: bool) -> Vec<Self> {
         let wide = pauses.iter().filter_map(|(scope, reason)| {
             let topic = match scope {
-                Scope::Sink => None,
-                Scope::Topic(topic) => Some(topic.to_string()),
-                Scope::Partition(_) => return None,
+                PauseScope::Sink => None,
+                PauseScope::Topic(topic) => Some(topic.to_string()),
+                PauseScope::Partition(_) => return None,
             };
             let command = resume_command(sink, is_only_sink, std::slice::from_ref(scope));
             Some(Self { topic, reason: reason.to_owned(), command })
@@ -48,11 +48,11 @@ impl TopicOrSinkPause {
 }
 
 /// Returns the command that resumes these scopes.
-pub(crate) fn resume_command(sink: &str, is_only_sink: bool, scopes: &[Scope]) -> String {
+pub(crate) fn resume_command(sink: &str, is_only_sink: bool, scopes: &[PauseScope]) -> String {
     let places = Vec::from_iter(scopes.iter().filter_map(|scope| match scope {
-        Scope::Sink => None,
-        Scope::Topic(topic) => Some(topic.to_string()),
-        Scope::Partition(place) => Some(place.to_string()),
+        PauseScope::Sink => None,
+        PauseScope::Topic(topic) => Some(topic.to_string()),
+        PauseScope::Partition(place) => Some(place.to_string()),
     }));
     // The name of the only sink could be read as the topic of the same name, so it is left out. But a first
     // word that equals the sink's name is taken for the sink if other words follow.

@@ -2,7 +2,8 @@ use oncesink::kafka::GroupMember;
 
 use super::*;
 
-const ENDS: Ends = Ends { log_start: 5, high_watermark: 20, last_stable: 20, leader_epoch: None };
+const ENDS: PartitionBounds =
+    PartitionBounds { log_start: 5, high_watermark: 20, last_stable: 20, leader_epoch: None };
 
 fn place() -> TopicPartition {
     TopicPartition::new("t", 0)
@@ -123,7 +124,7 @@ fn each_kind_of_halt_gets_the_command_that_ends_it() {
 #[test]
 fn a_partition_that_was_paused_with_its_topic_is_resumed_with_it() {
     let (place, mut pauses) = (place(), Pauses::default());
-    pauses.set(&Scope::Topic("t".into()), Some("migration".to_owned()));
+    pauses.set(&PauseScope::Topic("t".into()), Some("migration".to_owned()));
     let wide_pauses = TopicOrSinkPause::all(&pauses, "s", false);
     let facts = PartitionFacts {
         sink: Some("s"),

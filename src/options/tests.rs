@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use oncesink::config::{Config, Environment, Known, Librdkafka, REFERENCE, RELAY_REFERENCE};
+use oncesink::config::{
+    Config, Environment, LibrdkafkaValidator, REFERENCE, RELAY_REFERENCE, SupportedKindsAndProperties,
+};
 use oncesink_test_support::documents;
 use toml::{Table, Value};
 
@@ -67,7 +69,7 @@ fn load(place: &str, lines: &str) -> Result<Config, String> {
     }
     merge(&mut file, toml::from_str(&format!("{header}\n{lines}")).map_err(|error| error.to_string())?);
     let registry = crate::Command::bundled().registry;
-    let known = Known { kafka: &Librdkafka, kinds: &registry.kinds() };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &registry.kinds() };
     let environment: Environment = [("SECRET".to_owned(), "secret".to_owned())].into_iter().collect();
     let config = Config::parse(&file.to_string(), "test", &environment, &known).map_err(|e| e.to_string())?;
     registry.check(&config).map_err(|failed| failed.message)?;
@@ -206,7 +208,8 @@ fn table_mappings_have_exactly_the_described_options_and_values() {
     let options = options();
     let accepted = |mapping: &str| -> BTreeSet<String> {
         let keys = format!(r#"{{"table":{mapping}}}"#);
-        let error = serde_json::from_str::<oncesink::plan::Keys>(&keys).unwrap_err().to_string();
+        let error =
+            serde_json::from_str::<oncesink::plan::ConfiguredTableMappings>(&keys).unwrap_err().to_string();
         let (_, list) = error.split_once("expected").expect(&error);
         list.split(['`', '"']).skip(1).step_by(2).map(str::to_owned).collect()
     };

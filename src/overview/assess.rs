@@ -9,7 +9,7 @@ use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics};
 
 use super::brokers::ClusterView;
-use super::databases::StoredGroup;
+use super::databases::StoredGroupState;
 use super::history::{self, LagHistory, LagReading};
 use super::problems;
 use super::snapshot::{
@@ -32,7 +32,7 @@ pub(super) type ProcessStalls = Vec<(Option<TopicPartition>, String)>;
 pub(super) struct RawObservation {
     pub(super) at_ms: i64,
     pub(super) connections: Vec<ConnectionStatus>,
-    pub(super) groups: Vec<StoredGroup>,
+    pub(super) groups: Vec<StoredGroupState>,
     /// `None` if the brokers did not answer.
     pub(super) cluster: Option<ClusterView>,
     /// By consumer group. It has an entry for every sink that runs in this process.
@@ -149,7 +149,7 @@ impl StallTimer<'_> {
 /// Returns each partition of a group with its row, and the offset at which the group reads next. A partition
 /// without a row is included, because a sink that is down cannot add the rows of new partitions.
 pub(super) fn positions<'s>(
-    stored: &'s StoredGroup,
+    stored: &'s StoredGroupState,
     cluster: &ClusterView,
 ) -> Vec<(TopicPartition, Option<&'s StatusRow>, Option<i64>)> {
     let rows = stored.rows.as_deref().unwrap_or_default();
@@ -170,7 +170,7 @@ pub(super) fn positions<'s>(
     all.into_iter().map(|(place, (row, offset))| (place, row, offset)).collect()
 }
 
-fn sink(stored: &StoredGroup, cluster: &ClusterView, clock: &mut StallTimer<'_>) -> SinkStatus {
+fn sink(stored: &StoredGroupState, cluster: &ClusterView, clock: &mut StallTimer<'_>) -> SinkStatus {
     let positions = positions(stored, cluster).into_iter();
     let name = stored.name.as_deref();
     let pauses = TopicOrSinkPause::all(
@@ -253,7 +253,7 @@ fn oldest(lags: impl Iterator<Item = (Option<i64>, Option<f64>)> + Clone) -> Opt
 /// Completes the facts of a partition and diagnoses it. Returns `None` for the remaining offset of a topic
 /// that the sink is not expected to read any more.
 fn partition(
-    stored: &StoredGroup,
+    stored: &StoredGroupState,
     cluster: &ClusterView,
     clock: &mut StallTimer<'_>,
     facts: &PartitionFacts<'_>,

@@ -7,9 +7,11 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use oncesink::TopicPartition;
 use oncesink::config::KafkaSection;
-use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, NextRecord, RecordTimes, TopicState};
+use oncesink::kafka::{
+    GroupMembers, Monitor, MonitorError, NextRecord, PartitionBounds, RecordTimeReader, TopicState,
+};
 
-use super::databases::StoredGroup;
+use super::databases::StoredGroupState;
 use super::snapshot::GroupKind;
 use crate::commands::cluster;
 use crate::start_positions::{self, PredictedStart};
@@ -28,7 +30,7 @@ pub(super) struct ClusterView {
     /// The topics of each consumer group, including configured ones that have no stored offset yet.
     pub(super) subscriptions: HashMap<String, BTreeSet<Arc<str>>>,
     pub(super) topics: HashMap<Arc<str>, TopicState>,
-    pub(super) ends: HashMap<TopicPartition, Result<Ends, String>>,
+    pub(super) ends: HashMap<TopicPartition, Result<PartitionBounds, String>>,
     pub(super) members: HashMap<String, Result<GroupMembers, String>>,
     /// For each configured group, where its partitions without a stored offset are going to start.
     pub(super) starts: HashMap<String, Result<BTreeMap<TopicPartition, PredictedStart>, String>>,
@@ -36,7 +38,7 @@ pub(super) struct ClusterView {
 }
 
 impl ClusterView {
-    pub(super) fn ends_of(&self, place: &TopicPartition) -> Option<&Ends> {
+    pub(super) fn ends_of(&self, place: &TopicPartition) -> Option<&PartitionBounds> {
         self.ends.get(place)?.as_ref().ok()
     }
 
@@ -56,7 +58,7 @@ impl ClusterView {
     }
 
     /// Returns what must stay the same for an earlier lookup to remain valid.
-    fn version(&self, place: &TopicPartition, found: NextRecord) -> LookupValidity {
+    fn version(&self, place: &TopicPartition, found: NextRecord) -> RecordTimeCacheValidity {
         let end = self.ends_of(place).filter(|_| found == NextRecord::Nothing).map(|ends| ends.last_stable);
         match self.topics.get(&place.topic) {
             Some(TopicState::Exists { id, .. }) => (id.clone(), end),
@@ -66,15 +68,15 @@ impl ClusterView {
 }
 
 /// The id of the topic and, if no record was found, the last stable offset.
-type LookupValidity = (Option<String>, Option<i64>);
+type RecordTimeCacheValidity = (Option<String>, Option<i64>);
 
 /// The Kafka clients of the snapshot collector, which are created when they are first needed.
 #[derive(Default)]
 pub(super) struct BrokerClients {
     monitor: Option<Monitor>,
-    times: Option<RecordTimes>,
+    times: Option<RecordTimeReader>,
     /// A partition that does not move is fetched only once.
-    looked_up: HashMap<PartitionOffset, (NextRecord, LookupValidity)>,
+    looked_up: HashMap<PartitionOffset, (NextRecord, RecordTimeCacheValidity)>,
 }
 
 impl BrokerClients {
@@ -90,7 +92,7 @@ impl BrokerClients {
     pub(super) async fn read(
         &mut self,
         kafka: &KafkaSection,
-        groups: &[StoredGroup],
+        groups: &[StoredGroupState],
     ) -> Result<ClusterView, String> {
         let monitor = match &mut self.monitor {
             Some(monitor) => monitor,
@@ -137,14 +139,17 @@ impl BrokerClients {
         cluster.next_records = self.looked_up.iter().map(|(at, (next, _))| (at.clone(), *next)).collect();
     }
 
-    fn connect_consumer(&self, group: &str) -> Option<RecordTimes> {
+    fn connect_consumer(&self, group: &str) -> Option<RecordTimeReader> {
         let times = self.monitor.as_ref()?.record_times(group);
         times.inspect_err(|error| tracing::warn!("the lag in seconds is unknown: {error}")).ok()
     }
 }
 
 /// A consumer has one position in each partition, so groups that share a partition need several passes.
-fn look_up(times: &mut RecordTimes, mut missing: Vec<PartitionOffset>) -> Vec<(PartitionOffset, NextRecord)> {
+fn look_up(
+    times: &mut RecordTimeReader,
+    mut missing: Vec<PartitionOffset>,
+) -> Vec<(PartitionOffset, NextRecord)> {
     let deadline = Instant::now() + TIMESTAMPS_LIMIT;
     let mut found = Vec::new();
     while !missing.is_empty() && Instant::now() < deadline {
@@ -158,7 +163,7 @@ fn look_up(times: &mut RecordTimes, mut missing: Vec<PartitionOffset>) -> Vec<(P
     found
 }
 
-async fn describe(monitor: &Monitor, groups: &[StoredGroup]) -> Result<ClusterView, MonitorError> {
+async fn describe(monitor: &Monitor, groups: &[StoredGroupState]) -> Result<ClusterView, MonitorError> {
     let mut found = ClusterView::default();
     for stored in groups {
         let Some(rows) = &stored.rows else { continue };
@@ -197,7 +202,7 @@ async fn describe(monitor: &Monitor, groups: &[StoredGroup]) -> Result<ClusterVi
 
 async fn members(
     monitor: &Monitor,
-    groups: &[StoredGroup],
+    groups: &[StoredGroupState],
 ) -> BTreeMap<String, Result<GroupMembers, String>> {
     let names: Vec<String> =
         groups.iter().filter(|stored| !stored.is_unnamed).map(|stored| stored.group.clone()).collect();

@@ -7,13 +7,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use oncesink::LiveSink;
 use oncesink::config::SinkSection;
-use oncesink::metrics::{Live, PartitionSeries};
+use oncesink::metrics::{LiveMetricsSource, PartitionMetrics};
 use oncesink::store::operator_rules::OffsetMeaning;
 use tokio::time::Instant;
 
 use super::assess::{RawObservation, SnapshotBuilder, positions};
 use super::brokers::BrokerClients;
-use super::databases::{OffsetsSource, StoredGroup};
+use super::databases::{OffsetsSource, StoredGroupState};
 use super::history::LagReading;
 use super::latest_snapshot::LatestSnapshot;
 use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind, StatusSnapshot};
@@ -57,7 +57,7 @@ impl MonitorScope {
         }
     }
 
-    pub(super) fn local_partitions(&self, group: &str) -> Vec<PartitionSeries> {
+    pub(super) fn local_partitions(&self, group: &str) -> Vec<PartitionMetrics> {
         let sink = self.live_sinks().iter().find(|(own, _)| own == group);
         sink.map(|(_, sink)| sink.partition_series()).unwrap_or_default()
     }
@@ -168,7 +168,7 @@ impl SnapshotCollector {
         seen.connections
             .insert(0, ConnectionStatus { side: ConnectionKind::Kafka, target, up: error.is_none(), error });
         if let Ok(mut cluster) = answer {
-            let unread = |stored: &StoredGroup| {
+            let unread = |stored: &StoredGroupState| {
                 let positions = positions(stored, &cluster).into_iter();
                 Vec::from_iter(positions.filter_map(|(place, _, offset)| cluster.unread(&place, offset?)))
             };

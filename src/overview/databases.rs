@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(8);
 
 /// What the database says about one consumer group.
 #[derive(Debug, Default)]
-pub(super) struct StoredGroup {
+pub(super) struct StoredGroupState {
     pub(super) group: String,
     /// Whether `group` is only a label, because a plain table does not name its consumer group.
     pub(super) is_unnamed: bool,
@@ -43,7 +43,7 @@ pub(super) struct StoredGroup {
 /// Everything that was read from one offsets table.
 pub(super) struct OffsetsTableContents {
     pub(super) connection: ConnectionStatus,
-    pub(super) groups: Vec<StoredGroup>,
+    pub(super) groups: Vec<StoredGroupState>,
     pub(super) dead_letters: Vec<DeadLetterCount>,
     pub(super) events: Vec<OperatorEvent>,
 }
@@ -138,12 +138,12 @@ impl OffsetsSource {
             dead_letters.retain(|found| groups.contains_key(&found.group));
             events.retain(|event| groups.contains_key(&event.group));
         }
-        let remember = |(group, stored): (&String, &StoredGroup)| {
+        let remember = |(group, stored): (&String, &StoredGroupState)| {
             (group.clone(), (stored.name.clone(), stored.kind, stored.is_unnamed))
         };
         self.known = groups.iter().map(remember).collect();
         let target = &connection.target;
-        let groups = groups.into_iter().map(|(group, stored)| StoredGroup {
+        let groups = groups.into_iter().map(|(group, stored)| StoredGroupState {
             recorded: recorded.remove(&group).unwrap_or_default(),
             pauses: pauses.remove(&group).unwrap_or_default(),
             group,
@@ -176,14 +176,18 @@ impl OffsetsSource {
         }
     }
 
-    fn known_groups(&self) -> BTreeMap<String, StoredGroup> {
-        let stored =
-            |(name, kind, is_unnamed)| StoredGroup { name, kind, is_unnamed, ..StoredGroup::default() };
+    fn known_groups(&self) -> BTreeMap<String, StoredGroupState> {
+        let stored = |(name, kind, is_unnamed)| StoredGroupState {
+            name,
+            kind,
+            is_unnamed,
+            ..StoredGroupState::default()
+        };
         self.known.iter().map(|(group, known)| (group.clone(), stored(known.clone()))).collect()
     }
 
-    fn groups_of(&self, survey: OffsetsSnapshot, scope: &MonitorScope) -> BTreeMap<String, StoredGroup> {
-        let mut groups: BTreeMap<String, StoredGroup> = BTreeMap::new();
+    fn groups_of(&self, survey: OffsetsSnapshot, scope: &MonitorScope) -> BTreeMap<String, StoredGroupState> {
+        let mut groups: BTreeMap<String, StoredGroupState> = BTreeMap::new();
         for row in survey.rows.into_iter().filter(|row| scope.includes(&row.group)) {
             let stored = groups.entry(row.group.clone()).or_default();
             if row.place.topic.starts_with(LEDGER_PREFIX) {

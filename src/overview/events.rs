@@ -8,8 +8,8 @@ use super::snapshot::OperatorEvent;
 const ONE_COMMAND_MS: i64 = 3000;
 
 /// Combines the events of each command into one. The input and the output have the newest first.
-pub(super) fn combined(events: &[controls::Event]) -> Vec<OperatorEvent> {
-    let mut commands: Vec<Vec<&controls::Event>> = Vec::new();
+pub(super) fn combined(events: &[controls::StoredEvent]) -> Vec<OperatorEvent> {
+    let mut commands: Vec<Vec<&controls::StoredEvent>> = Vec::new();
     for event in events {
         match commands.iter_mut().rfind(|command| belongs_to(event, command)) {
             Some(command) => command.push(event),
@@ -19,7 +19,7 @@ pub(super) fn combined(events: &[controls::Event]) -> Vec<OperatorEvent> {
     commands.iter().filter_map(|command| summary(command)).collect()
 }
 
-fn belongs_to(event: &controls::Event, command: &[&controls::Event]) -> bool {
+fn belongs_to(event: &controls::StoredEvent, command: &[&controls::StoredEvent]) -> bool {
     let is_similar = command.last().is_some_and(|next| {
         (&next.group, &next.kind, &next.who, &next.reason)
             == (&event.group, &event.kind, &event.who, &event.reason)
@@ -29,7 +29,7 @@ fn belongs_to(event: &controls::Event, command: &[&controls::Event]) -> bool {
         && command.iter().all(|other| (&other.topic, other.partition) != (&event.topic, event.partition))
 }
 
-fn summary(command: &[&controls::Event]) -> Option<OperatorEvent> {
+fn summary(command: &[&controls::StoredEvent]) -> Option<OperatorEvent> {
     let (newest, is_combined) = (command.first()?, command.len() > 1);
     let topic = newest.topic.as_ref().filter(|_| command.iter().all(|event| event.topic == newest.topic));
     let place = match (topic, newest.partition) {
@@ -57,7 +57,7 @@ mod tests {
     #[test]
     fn the_events_of_one_command_are_shown_as_one() {
         let event = |(at_ms, kind, partition): (i64, &str, Option<i32>)| {
-            let mut event = controls::Event::default();
+            let mut event = controls::StoredEvent::default();
             (event.at_ms, event.kind, event.partition) = (at_ms, kind.to_owned(), partition);
             (event.topic, event.old_offset) = (Some("t".to_owned()), partition.map(i64::from));
             event

@@ -5,11 +5,11 @@ use oncesink::Failure;
 use oncesink::mysql::Mysql;
 use oncesink::offsets::{self, OffsetsSnapshot};
 use oncesink::postgres::Postgres;
-use oncesink::relay::{Backlog, OutboxKeys, Published};
+use oncesink::relay::{Backlog, OutboxTableConfig, SqlOutbox};
 use oncesink::sqlite::Sqlite;
 use oncesink::store::operator_rules::CommandError;
 
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 
 /// Reads a store without changing it.
 #[doc(hidden)]
@@ -19,7 +19,7 @@ pub trait StoreObserver: Send + Sync {
     async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError>;
 
     /// Counts the events in the outbox of a relay.
-    async fn backlog(&self, _: &OutboxKeys) -> Result<Backlog, Failure> {
+    async fn backlog(&self, _: &OutboxTableConfig) -> Result<Backlog, Failure> {
         Err(Failure::fatal("this database cannot have an outbox"))
     }
 }
@@ -30,8 +30,8 @@ impl StoreObserver for Postgres {
         Ok(offsets::survey(self, group).await?)
     }
 
-    async fn backlog(&self, keys: &OutboxKeys) -> Result<Backlog, Failure> {
-        Published::count_events(self, keys).await
+    async fn backlog(&self, keys: &OutboxTableConfig) -> Result<Backlog, Failure> {
+        SqlOutbox::count_events(self, keys).await
     }
 }
 
@@ -41,8 +41,8 @@ impl StoreObserver for Mysql {
         Ok(offsets::survey(self, group).await?)
     }
 
-    async fn backlog(&self, keys: &OutboxKeys) -> Result<Backlog, Failure> {
-        Published::count_events(self, keys).await
+    async fn backlog(&self, keys: &OutboxTableConfig) -> Result<Backlog, Failure> {
+        SqlOutbox::count_events(self, keys).await
     }
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct SingleGroupObserver<S> {
 }
 
 #[async_trait]
-impl<S: Operated> StoreObserver for SingleGroupObserver<S> {
+impl<S: OperableStore> StoreObserver for SingleGroupObserver<S> {
     async fn survey(&self, _: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
         let mut survey = OffsetsSnapshot::default();
         survey.rows = self.store.status(&self.group).await?;

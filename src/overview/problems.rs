@@ -7,7 +7,7 @@ use oncesink::{TopicPartition, command_hints};
 
 use super::assess::ProcessStalls;
 use super::brokers::ClusterView;
-use super::databases::StoredGroup;
+use super::databases::StoredGroupState;
 use super::snapshot::{
     ConnectionKind, ConnectionStatus, LagTrend, PartitionStatus, Severity, SinkStatus, StatusProblem,
 };
@@ -32,7 +32,7 @@ pub(super) fn of_connections(connections: &[ConnectionStatus]) -> Vec<StatusProb
 /// `cluster` is `None` if the brokers did not answer, and `stalls` if the sink does not run in this process.
 pub(super) fn of_sink(
     sink: &SinkStatus,
-    stored: &StoredGroup,
+    stored: &StoredGroupState,
     cluster: Option<&ClusterView>,
     stalls: Option<&ProcessStalls>,
 ) -> Vec<StatusProblem> {

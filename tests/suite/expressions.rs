@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use oncesink::plan::{Cell, Column, Config, Keys, Mapping, Table, TableKeys};
-use oncesink::value::{Fault, Form};
+use oncesink::plan::{Cell, Column, Config, ConfiguredTableMappings, Mapping, Table, TableSinkConfig};
+use oncesink::value::{ColumnReadOptions, ConversionError};
 use oncesink_test_support::kafka::Record;
 use serde_json::{Value, json};
 
@@ -244,7 +244,13 @@ impl Table for ForeignTable {
         &[]
     }
 
-    fn encode(&self, _: usize, _: Cell<'_>, _: &Form, _: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        _: usize,
+        _: Cell<'_>,
+        _: &ColumnReadOptions,
+        _: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         Ok(())
     }
 
@@ -260,7 +266,8 @@ impl Table for ForeignTable {
 #[test]
 fn other_connectors_reject_an_expression() {
     let options = r#"{"table":{"columns":{"n":{"sql":":a"}}}}"#;
-    let (_, section) = serde_json::from_str::<Keys>(options).unwrap().sections("t").remove(0);
+    let (_, section) =
+        serde_json::from_str::<ConfiguredTableMappings>(options).unwrap().sections("t").remove(0);
     for error in [
         Mapping::of(section, Arc::new(ForeignTable)).unwrap_err(),
         serde_json::from_str::<Config>(options).unwrap_err().to_string(),

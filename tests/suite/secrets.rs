@@ -3,7 +3,9 @@
 use std::error::Error;
 use std::fmt::Write as _;
 
-use oncesink::config::{Config, Environment, Known, Librdkafka, Resolved, Secret};
+use oncesink::config::{
+    Config, Environment, LibrdkafkaValidator, ResolvedConfig, Secret, SupportedKindsAndProperties,
+};
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::Store;
 use oncesink::{SinkSettings, kafka};
@@ -185,7 +187,7 @@ async fn tell_nothing(cases: &[(&str, String, i32)]) {
 async fn c141_no_debug_and_no_chain_of_errors_tells_a_secret_on_postgres() {
     let text = "[kafka]\nbrokers = \"127.0.0.1:1\"\nsasl.password = \"S3cr3t-k\"\nssl.key.password = \"S3cr3t-kk\"\n[sinks.o]\ntopics = [\"t\"]\n\
                 target = { kind = \"postgres\", url = \"postgres://app:S3cr3t-x@127.0.0.1:1/d?password=S3cr3t-y\" }\n";
-    let kinds = [oncesink::config::Kind {
+    let kinds = [oncesink::config::SinkKind {
         name: "postgres",
         schemes: &["postgres"],
         example: "postgres://app@localhost/shop",
@@ -193,10 +195,11 @@ async fn c141_no_debug_and_no_chain_of_errors_tells_a_secret_on_postgres() {
         one_writer: false,
         refuses: |_| None,
     }];
-    let known = Known { kafka: &Librdkafka, kinds: &kinds };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
     let environment = Environment::default();
     let config = Config::parse(text, "oncesink.toml", &environment, &known).expect("a configuration");
-    let resolved = Resolved::parse(text, "oncesink.toml", &environment, &known).expect("a configuration");
+    let resolved =
+        ResolvedConfig::parse(text, "oncesink.toml", &environment, &known).expect("a configuration");
     let sink = &config.sinks[0];
     let settings = SinkSettings::for_store(&config.kafka, sink);
     let mut postgres = PostgresConfig::new(sink.target.url.clone());

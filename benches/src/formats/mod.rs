@@ -7,7 +7,7 @@ mod order;
 use std::hint::black_box;
 use std::sync::Arc;
 
-use oncesink::schemas::{Id, Language, Registered, Schemas};
+use oncesink::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use oncesink::{Batch, Part, SliceBuilder, TopicPartition};
 use oncesink_test_support::database::Database;
 use oncesink_test_support::kafka::{Kafka, Record};
@@ -58,8 +58,11 @@ impl Format {
         eprintln!("{} ...", self.encode);
         let bench = Bench::with_columns(postgres, self.encode, order::COLUMNS).await;
         let batches = [batch(|order| framed(1, &(self.bytes)(order))), batch(Order::json)];
-        Schemas::fixed([(Id::Number(1), Registered::new(self.language, self.schema, Vec::new()))])
-            .serve(batches[0].parts());
+        Schemas::fixed([(
+            SchemaId::Number(1),
+            RegisteredSchema::new(self.language, self.schema, Vec::new()),
+        )])
+        .serve(batches[0].parts());
         let [one, other] = batches.each_ref().map(|batch| {
             let planned = bench.sink.mappings().encode(batch).expect("good records");
             planned.targets[0].1.groups().flat_map(|chosen| chosen.group.bytes()).copied().collect::<Vec<_>>()

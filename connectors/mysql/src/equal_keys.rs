@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write;
 
 use oncesink_engine::SinkError;
-use oncesink_sql::plan::{EqualKeys, SelectedRows, Target};
+use oncesink_sql::plan::{EqualKeys, SelectedRows, WriteTarget};
 use sqlx::Row;
 
 use crate::catalog::{Collation, ColumnType, Table};
@@ -25,7 +25,7 @@ const QUERY_BYTES: usize = 256 * 1024;
 /// Returns the classified database error.
 pub(crate) async fn find(
     tx: &mut Tx,
-    targets: &[Target<Table>],
+    targets: &[WriteTarget<Table>],
     plan: &BatchChanges,
 ) -> Result<EqualKeys, SinkError> {
     let mut same = EqualKeys::default();
@@ -85,7 +85,7 @@ fn is_uncertain(work: &TableChanges) -> bool {
 }
 
 /// Returns the distinct keys of a target, in the normalized form that a batch compares.
-fn keys(plan: &BatchChanges, index: usize, target: &Target<Table>) -> Vec<Vec<u8>> {
+fn keys(plan: &BatchChanges, index: usize, target: &WriteTarget<Table>) -> Vec<Vec<u8>> {
     let mut keys: Vec<Vec<u8>> = Vec::new();
     for chosen in plan.work.iter().filter(|work| work.target == index).flat_map(chosen) {
         for row in chosen.rows {
@@ -103,7 +103,7 @@ fn keys(plan: &BatchChanges, index: usize, target: &Target<Table>) -> Vec<Vec<u8
 /// group.
 async fn alike<'k>(
     tx: &mut Tx,
-    target: &Target<Table>,
+    target: &WriteTarget<Table>,
     keys: &'k [Vec<u8>],
 ) -> Result<Vec<Vec<&'k Vec<u8>>>, SinkError> {
     if keys.len() < 2 {
@@ -120,7 +120,11 @@ async fn alike<'k>(
 
 /// Asks the server whether the two keys of each pair are equal. The weights are not enough, because some
 /// collations give different characters the same weight.
-async fn equal(tx: &mut Tx, target: &Target<Table>, pairs: &[[&Vec<u8>; 2]]) -> Result<Vec<bool>, SinkError> {
+async fn equal(
+    tx: &mut Tx,
+    target: &WriteTarget<Table>,
+    pairs: &[[&Vec<u8>; 2]],
+) -> Result<Vec<bool>, SinkError> {
     let columns = texts(target).map(|(nth, collation)| {
         let [one, other] = [0, 1].map(|key| collated(&alias(key, nth), collation));
         format!("{one} = {other}")
@@ -133,7 +137,7 @@ async fn equal(tx: &mut Tx, target: &Target<Table>, pairs: &[[&Vec<u8>; 2]]) -> 
 /// Has the server evaluate an expression for each row of keys.
 async fn evaluate<T, const KEYS: usize>(
     tx: &mut Tx,
-    target: &Target<Table>,
+    target: &WriteTarget<Table>,
     expression: &str,
     rows: &[[&Vec<u8>; KEYS]],
 ) -> Result<Vec<T>, SinkError>
@@ -185,7 +189,7 @@ fn weights(keys: &[Vec<u8>]) -> usize {
 }
 
 /// Returns the text columns of a key, each with its position in the key and its collation.
-fn texts(target: &Target<Table>) -> impl Iterator<Item = (usize, &Collation)> {
+fn texts(target: &WriteTarget<Table>) -> impl Iterator<Item = (usize, &Collation)> {
     target.key.iter().enumerate().filter_map(|(nth, column)| match target.table.kind(*column) {
         Some(ColumnType::Text(text)) => Some((nth, text.collation.as_ref()?)),
         _ => None,
@@ -208,7 +212,7 @@ fn collated(place: &str, collation: &Collation) -> String {
 /// Texts that are too long for the server to weigh all get the same digest. A text with characters outside
 /// the character set would turn into question marks, so its bytes are hashed instead. It is rejected when it
 /// is written.
-fn digest(target: &Target<Table>, weights: usize) -> String {
+fn digest(target: &WriteTarget<Table>, weights: usize) -> String {
     let mut columns: Vec<String> =
         (0..target.key.len()).map(|nth| format!("SHA2({}, 256)", alias(0, nth))).collect();
     for (nth, collation) in texts(target) {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Column, Mapping, Mappings, Section, Takes};
+use oncesink_sql::plan::{AcceptedValueKind, Column, Mapping, TableMappingSection, TopicMappings};
 
 use crate::Tables;
 use crate::catalog::{CatalogColumnType, ColumnType, NAMES, Table, UniqueIndex};
@@ -18,8 +18,8 @@ const FURTHER: [&str; 4] = ["bigint unsigned", "decimal unsigned", "double unsig
 /// # Errors
 /// Fails like [`Mapping::compile`].
 #[doc(hidden)]
-pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
-    let mut mappings = Mappings::default();
+pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
+    let mut mappings = TopicMappings::default();
     let section = section.into();
     let table = Arc::new(table(section.key()));
     mappings.add(topic, Mapping::of(section, table)?);
@@ -44,7 +44,7 @@ fn table(key: &[String]) -> Table {
         table.columns.push(Column {
             name: name.to_owned(),
             type_name: name.to_owned(),
-            takes: kind.as_ref().map_or(Takes::Unsupported, ColumnType::takes),
+            takes: kind.as_ref().map_or(AcceptedValueKind::Unsupported, ColumnType::takes),
             // One column is NOT NULL, so that this check is tested too.
             not_null: name == "tinyint(1)",
             required: false,

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::TableFactory;
-use oncesink_sql::plan::{Config, EqualKeys, Mappings, RecordAt, Section, TableName};
+use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
@@ -34,7 +34,12 @@ impl Database for Mysql {
     type Table = Table;
     type Plan = BatchChanges;
 
-    async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
+    async fn read(
+        tx: &mut Tx,
+        name: &TableName,
+        section: &str,
+        keys: &TableMappingSection,
+    ) -> Result<Table, SinkError> {
         catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await
     }
 
@@ -54,7 +59,7 @@ impl Database for Mysql {
         Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
     }
 
-    fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordAt)> {
+    fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordPosition)> {
         plan.truncates()
     }
 
@@ -67,14 +72,14 @@ impl Database for Mysql {
         Ok(sqlx::query_scalar(&look).fetch_one(tx.sql()).await.map_err(Failure::from)?)
     }
 
-    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {
+    fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {
         BatchChanges::new(mappings, batch, &EqualKeys::default())
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        mappings: &Mappings<Table>,
+        mappings: &TopicMappings<Table>,
         plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;

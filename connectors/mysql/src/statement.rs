@@ -8,7 +8,7 @@
 use std::fmt::Write;
 
 use oncesink_sql::plan::text_version::{self, Dialect};
-use oncesink_sql::plan::{Merge, Mode, Takes};
+use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row};
 
@@ -26,7 +26,7 @@ pub(crate) fn insert(
     table: &Table,
     mode: Mode,
     key: &[usize],
-    merge: &Merge,
+    merge: &MergeRules,
     columns: &[usize],
     rows: usize,
 ) -> String {
@@ -38,7 +38,7 @@ pub(crate) fn insert_values(
     table: &Table,
     mode: Mode,
     key: &[usize],
-    merge: &Merge,
+    merge: &MergeRules,
     columns: &[usize],
     append_values: impl FnOnce(&mut String),
 ) -> String {
@@ -58,7 +58,7 @@ pub(crate) fn insert_values(
         let any = key
             .first()
             .copied()
-            .or_else(|| table.columns.iter().position(|column| column.takes != Takes::Generated));
+            .or_else(|| table.columns.iter().position(|column| column.takes != AcceptedValueKind::Generated));
         let name = any.and_then(|any| table.columns.get(any)).map(|column| quote::identifier(&column.name));
         let name = name.unwrap_or_default();
         let _ = write!(sql, "{name} = {}.{name}", table.sql());
@@ -112,7 +112,7 @@ pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows:
 
 /// Returns an UPDATE of one row by key, or `None` if no column changes. Its parameters are the new values,
 /// then the key, and then the version.
-pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usize]) -> Option<String> {
+pub(crate) fn update(table: &Table, key: &[usize], merge: &MergeRules, changed: &[usize]) -> Option<String> {
     update_values(table, key, merge, changed, |_| "?".to_owned())
 }
 
@@ -120,7 +120,7 @@ pub(crate) fn update(table: &Table, key: &[usize], merge: &Merge, changed: &[usi
 pub(crate) fn update_values(
     table: &Table,
     key: &[usize],
-    merge: &Merge,
+    merge: &MergeRules,
     changed: &[usize],
     value: impl Fn(usize) -> String,
 ) -> Option<String> {
@@ -266,7 +266,7 @@ mod tests {
     fn statements_have_the_shapes_that_both_servers_take() {
         let table = table("s", &[("a`", ColumnType::Signed(32)), ("b", ColumnType::Year)]);
         assert_eq!(
-            insert(&table, Mode::Upsert, &[0], &Merge::default(), &[0, 1], 2),
+            insert(&table, Mode::Upsert, &[0], &MergeRules::default(), &[0, 1], 2),
             "INSERT INTO `s`.`t` (`a```, `b`) VALUES (?,?),(?,?) ON DUPLICATE KEY UPDATE `b` = VALUES(`b`)"
         );
         let ignored = "ON DUPLICATE KEY UPDATE `a``` = `s`.`t`.`a```";
@@ -275,10 +275,10 @@ mod tests {
             (Mode::InsertIgnore, &[0], &[0, 1]),
             (Mode::InsertIgnore, &[], &[]),
         ] {
-            let sql = insert(&table, mode, key, &Merge::default(), columns, 1);
+            let sql = insert(&table, mode, key, &MergeRules::default(), columns, 1);
             assert!(sql.ends_with(ignored), "{sql}");
         }
-        assert_eq!(update(&table, &[0], &Merge::default(), &[]), None);
+        assert_eq!(update(&table, &[0], &MergeRules::default(), &[]), None);
     }
 
     #[tokio::test]
@@ -309,7 +309,7 @@ mod tests {
                 delete(&table, key, None, 10),
                 delete(&table, key, None, 100),
                 find_and_lock(&table, key),
-                update(&table, key, &Merge::default(), &[3]).unwrap(),
+                update(&table, key, &MergeRules::default(), &[3]).unwrap(),
             ] {
                 let explain = explain(&sql);
                 let mut query = sqlx::query(&explain);

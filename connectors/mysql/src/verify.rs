@@ -6,8 +6,8 @@
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Failure, FailureCause};
-use oncesink_sql::plan::Takes;
-use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable, definition};
+use oncesink_sql::plan::AcceptedValueKind;
+use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase, definition};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
@@ -33,7 +33,7 @@ const TRIGGERS: &str = "
     SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
 
 #[async_trait]
-impl Verifiable for Mysql {
+impl VerifiableDatabase for Mysql {
     type Store = store::Mysql;
 
     async fn snapshot(store: &store::Mysql) -> Result<Tx, Failure> {
@@ -44,20 +44,20 @@ impl Verifiable for Mysql {
         tx: &mut Tx,
         mut table: Table,
         options: &ScratchOptions,
-    ) -> Result<(Table, TableFacts), Failure> {
+    ) -> Result<(Table, RealTableBehaviour), Failure> {
         let columns = ask(tx, COLUMNS, &table).await?;
         let foreign_keys = ask(tx, FOREIGN_KEYS, &table).await?;
         let triggers = ask(tx, TRIGGERS, &table).await?;
         let real = definition::items(&table.definition, true);
         let checks = definition::checks(&real);
 
-        let mut facts = TableFacts::default();
+        let mut facts = RealTableBehaviour::default();
         facts.has_other_unique_indexes =
             !options.copies_unique_indexes && table.unique.len() > options.keys.len();
         facts.has_other_constraints = !foreign_keys.is_empty()
             || !triggers.is_empty()
             || (!options.copies_checks && !checks.is_empty())
-            || table.columns.iter().any(|column| column.takes == Takes::Generated)
+            || table.columns.iter().any(|column| column.takes == AcceptedValueKind::Generated)
             || table.definition.contains("PARTITION BY");
         for key in foreign_keys.iter().filter(|key| !["RESTRICT", "NO ACTION"].contains(&&*key[2])) {
             facts.cascades_from.push(format!("{}.{}", key[0], key[1]));

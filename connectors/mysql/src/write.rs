@@ -10,7 +10,7 @@ mod expression;
 use std::sync::Arc;
 
 use oncesink_engine::{Batch, Class, DataError, Failure, Reason, SinkError, Written};
-use oncesink_sql::plan::{self, Changes, Group, Mode, RecordAt, SelectedRows, Table as _};
+use oncesink_sql::plan::{self, Changes, Mode, RecordPosition, RowGroup, SelectedRows, Table as _};
 use oncesink_sql::statement::Statement;
 use sqlx::Arguments;
 use sqlx::mysql::MySqlArguments;
@@ -59,8 +59,8 @@ async fn check_unaltered(tx: &mut Tx, table: &Table) -> Result<(), SinkError> {
 
 /// Splits the rows, in record order, into consecutive runs that have the same columns. The result is empty if
 /// the order does not matter.
-fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
-    let mut runs: Vec<(&Group, Vec<usize>)> = Vec::new();
+fn runs(changes: &Changes) -> Vec<(&RowGroup, Vec<usize>)> {
+    let mut runs: Vec<(&RowGroup, Vec<usize>)> = Vec::new();
     for (group, row) in changes.in_order() {
         match runs.last_mut() {
             Some((last, rows)) if std::ptr::eq(*last, group) => rows.push(row),
@@ -144,7 +144,7 @@ impl TableWriter<'_> {
     }
 
     /// Reports the records whose key has no row as bad.
-    fn reject_missing(&self, batch: &Batch, missing: &[&RecordAt]) -> Result<(), SinkError> {
+    fn reject_missing(&self, batch: &Batch, missing: &[&RecordPosition]) -> Result<(), SinkError> {
         match plan::missing_rows(batch, &self.work.table.display(), missing.iter().copied()) {
             bad if bad.is_empty() => Ok(()),
             bad => Err(SinkError::Bad(bad)),
@@ -208,7 +208,7 @@ impl TableWriter<'_> {
 
     /// Updates rows one at a time, and returns the records whose key has no row. This way the server reports
     /// each match, and need not infer a common type for many values.
-    async fn update<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+    async fn update<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordPosition>, SinkError> {
         const OPERATION: &str = "UPDATE";
         let TableChanges { table, key, .. } = self.work;
         let merge = self.work.changes.merge();
@@ -247,7 +247,10 @@ impl TableWriter<'_> {
     }
 
     /// Returns the records whose keys have no row.
-    async fn find_missing<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+    async fn find_missing<'c>(
+        &mut self,
+        chosen: SelectedRows<'c>,
+    ) -> Result<Vec<&'c RecordPosition>, SinkError> {
         const OPERATION: &str = "SELECT FROM";
         let TableChanges { table, key, .. } = self.work;
         let sql = statement::find_and_lock(table, key);

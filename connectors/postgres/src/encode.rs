@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::{Batch, SinkError, Written};
-use oncesink_sql::plan::{Mappings, RecordAt};
+use oncesink_sql::plan::{RecordPosition, TopicMappings};
 
 use crate::catalog::Table;
 use crate::statement::{self, WriteStatement};
@@ -15,7 +15,7 @@ pub struct EncodedBatch {
     pub(crate) tables: Vec<(Arc<Table>, Vec<WriteStatement>)>,
     /// The distinct tables that are written, not counting custom statements.
     pub(crate) distinct: Vec<Arc<Table>>,
-    pub(crate) truncates: Vec<(Arc<Table>, RecordAt)>,
+    pub(crate) truncates: Vec<(Arc<Table>, RecordPosition)>,
     /// Whether each record gives one row. A COPY with as many rows as the batch has records then has them in
     /// the order of the records.
     pub(crate) is_one_each: bool,
@@ -28,7 +28,7 @@ pub struct EncodedBatch {
 ///
 /// # Errors
 /// Returns all bad records of the batch, or `StaleCatalog` for a topic that the sink was not opened for.
-pub(crate) fn encode(batch: &Batch, mappings: &Mappings<Table>) -> Result<EncodedBatch, SinkError> {
+pub(crate) fn encode(batch: &Batch, mappings: &TopicMappings<Table>) -> Result<EncodedBatch, SinkError> {
     let planned = mappings.encode(batch)?;
     let is_one_each = planned.targets.iter().all(|(_, changes)| changes.is_one_each());
     let mut plan = EncodedBatch {

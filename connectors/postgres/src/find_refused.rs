@@ -32,7 +32,7 @@ pub(crate) async fn copy(
         // records.
         return send(tx, table, sql, bytes).await.map_err(|refused| refused.error);
     }
-    let mut copying = CopySearch { tx, table, sql, bytes, rows };
+    let mut copying = RefusedRowSearch { tx, table, sql, bytes, rows };
     plain(copying.tx, table, "SAVEPOINT oncesink_suspects").await?;
     let (mut from, mut window, mut bad) = (0, records.len(), Vec::new());
     while from < records.len() {
@@ -55,7 +55,7 @@ pub(crate) async fn copy(
     if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
 }
 
-struct CopySearch<'c> {
+struct RefusedRowSearch<'c> {
     tx: &'c mut Tx,
     table: &'c Table,
     sql: &'c str,
@@ -63,7 +63,7 @@ struct CopySearch<'c> {
     rows: Vec<Range<usize>>,
 }
 
-impl CopySearch<'_> {
+impl RefusedRowSearch<'_> {
     /// Copies a range of rows. A data error is rolled back and returned as the inner result. Any other
     /// failure ends the search.
     async fn attempt(&mut self, rows: Range<usize>) -> Result<Result<(), CopyFailure>, SinkError> {

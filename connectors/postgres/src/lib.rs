@@ -1,8 +1,8 @@
 //! The built-in Postgres connector. It writes records as table rows in the transaction that advances the
 //! stored offsets.
 //!
-//! The configuration ([`oncesink_sql::plan::Keys`]) and the catalog give a mapping for each topic.
-//! [`Sink::encode`] turns a batch into statements with values in the Postgres binary format, and
+//! The configuration ([`oncesink_sql::plan::ConfiguredTableMappings`]) and the catalog give a mapping for
+//! each topic. [`Sink::encode`] turns a batch into statements with values in the Postgres binary format, and
 //! [`Sink::write`] sends them. No part of a record ever becomes SQL text. No value is silently changed: a
 //! value that its column cannot hold makes the record a bad record.
 //!

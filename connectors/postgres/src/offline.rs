@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
+use oncesink_sql::plan::{Column, Mapping, TableMappingSection, TopicMappings};
 use sqlx::postgres::types::Oid;
 
 use crate::Tables;
@@ -29,8 +29,8 @@ const BOUNDED: [(&str, u32, i32); 9] = [
 /// # Errors
 /// Fails like [`Mapping::compile`].
 #[doc(hidden)]
-pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
-    let mut mappings = Mappings::default();
+pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
+    let mut mappings = TopicMappings::default();
     let section = section.into();
     let table = Arc::new(table(section.key()));
     mappings.add(topic, Mapping::of(section, table)?);

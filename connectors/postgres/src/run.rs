@@ -5,7 +5,7 @@
 //! remains in the session, and no privileges are needed beyond those of the statement.
 
 use oncesink_engine::{Batch, SinkError};
-use oncesink_sql::plan::{self, RecordAt, Takes};
+use oncesink_sql::plan::{self, AcceptedValueKind, RecordPosition};
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::postgres::types::Oid;
 use sqlx::{Connection, Either, Executor, Row, Statement as _, TypeInfo};
@@ -19,7 +19,7 @@ use crate::write::{failed, query};
 /// A PL/pgSQL block that runs a custom statement for each loaded row. It returns the indexes of the rows for
 /// which the statement had to match a row and did not.
 #[derive(Clone, Debug)]
-pub(crate) struct StatementLoop(String);
+pub(crate) struct PlpgsqlRowLoop(String);
 
 /// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
@@ -35,16 +35,16 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         let column_type = types.resolve(oid.0, -1);
         table.columns.push(parameter.column(
             &described.name().to_lowercase(),
-            column_type.as_ref().map_or(Takes::Unsupported, value::takes),
+            column_type.as_ref().map_or(AcceptedValueKind::Unsupported, value::takes),
         ));
         table.types.push(column_type);
     }
     let has_answer = !prepared.columns().is_empty() && statement.verb != "CALL";
-    table.statement = Some(StatementLoop::new(&statement, &table, has_answer));
+    table.statement = Some(PlpgsqlRowLoop::new(&statement, &table, has_answer));
     Ok(table)
 }
 
-impl StatementLoop {
+impl PlpgsqlRowLoop {
     fn new(statement: &Statement, table: &Table, has_answer: bool) -> Self {
         let declare = |(index, column_type): (usize, &crate::catalog::ColumnType)| {
             let name = column_type.cast.as_ref().map_or(&column_type.sql, |cast| &cast.sql);
@@ -87,10 +87,10 @@ pub(crate) async fn run(
     batch: &Batch,
     table: &Table,
     load: &BoundStatement,
-    sources: &[Vec<RecordAt>],
+    sources: &[Vec<RecordPosition>],
 ) -> Result<(), SinkError> {
     let failed = |error| failed("the statement in", table, error);
-    let Some(StatementLoop(text)) = &table.statement else { return Ok(()) };
+    let Some(PlpgsqlRowLoop(text)) = &table.statement else { return Ok(()) };
     query(load, tx.is_pooled()).execute(tx.sql()).await.map_err(failed)?;
     let missing = tx.sql().fetch_all(text.as_str()).await.map_err(failed)?;
     let missing = missing.iter().map(|row| row.try_get(0)).collect::<Result<Vec<i32>, _>>()?;

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::TableFactory;
-use oncesink_sql::plan::{Config, Mappings, RecordAt, Section, TableName};
+use oncesink_sql::plan::{Config, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
@@ -31,7 +31,12 @@ impl Database for Postgres {
     type Table = Table;
     type Plan = EncodedBatch;
 
-    async fn read(tx: &mut Tx, name: &TableName, section: &str, keys: &Section) -> Result<Table, SinkError> {
+    async fn read(
+        tx: &mut Tx,
+        name: &TableName,
+        section: &str,
+        keys: &TableMappingSection,
+    ) -> Result<Table, SinkError> {
         let table = catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await?;
         let key = if keys.key().is_empty() { &table.primary } else { keys.key() };
         catalog::check_identity(tx, &table, RequiredOperations::from_section(keys), key).await?;
@@ -51,7 +56,7 @@ impl Database for Postgres {
         Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
     }
 
-    fn truncates(plan: &EncodedBatch) -> Vec<(&Table, RecordAt)> {
+    fn truncates(plan: &EncodedBatch) -> Vec<(&Table, RecordPosition)> {
         plan.truncates.iter().map(|(table, from)| (&**table, *from)).collect()
     }
 
@@ -66,14 +71,14 @@ impl Database for Postgres {
         Ok(held.map_err(Failure::from)?)
     }
 
-    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {
+    fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         encode::encode(batch, mappings)
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        mappings: &Mappings<Table>,
+        mappings: &TopicMappings<Table>,
         plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
         if !plan.has_parsed {

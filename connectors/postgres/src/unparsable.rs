@@ -7,7 +7,7 @@
 //! the value, so it is dropped.
 
 use oncesink_engine::{Batch, Class, DataError, Failure, Reason, SinkError};
-use oncesink_sql::plan::{Mappings, Table as _};
+use oncesink_sql::plan::{Table as _, TopicMappings};
 use sqlx::Executor;
 use sqlx::postgres::PgDatabaseError;
 
@@ -26,7 +26,7 @@ pub(crate) async fn prepare(tx: &mut Tx) -> Result<(), SinkError> {
 pub(crate) async fn explain(
     tx: &mut Tx,
     batch: &Batch,
-    mappings: &Mappings<Table>,
+    mappings: &TopicMappings<Table>,
     error: SinkError,
 ) -> SinkError {
     let SinkError::Failed(failure) = &error else { return error };
@@ -46,7 +46,11 @@ fn may_come_from_parsing(state: &str) -> bool {
         || (state != "42501" && ["22", "3F", "42", "54"].iter().any(|class| state.starts_with(class)))
 }
 
-async fn find(tx: &mut Tx, batch: &Batch, mappings: &Mappings<Table>) -> Result<Option<Failure>, SinkError> {
+async fn find(
+    tx: &mut Tx,
+    batch: &Batch,
+    mappings: &TopicMappings<Table>,
+) -> Result<Option<Failure>, SinkError> {
     tx.sql().execute("ROLLBACK TO SAVEPOINT oncesink_parsing").await?;
     for (index, changes) in &mappings.encode(batch)?.targets {
         let table = &*mappings.targets()[*index].table;

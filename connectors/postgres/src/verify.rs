@@ -6,7 +6,7 @@
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
-use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable};
+use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase};
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
@@ -67,7 +67,7 @@ const RULES: &str = r"
                   WHERE k.conrelid = $1 AND k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd')) AS parents";
 
 #[async_trait]
-impl Verifiable for Postgres {
+impl VerifiableDatabase for Postgres {
     type Store = store::Postgres;
 
     const READ_ONLY: Option<&'static str> = Some("SET TRANSACTION READ ONLY");
@@ -86,7 +86,7 @@ impl Verifiable for Postgres {
         tx: &mut Tx,
         mut table: Table,
         options: &ScratchOptions,
-    ) -> Result<(Table, TableFacts), Failure> {
+    ) -> Result<(Table, RealTableBehaviour), Failure> {
         // Printing a definition can lock its table, and the rollback releases that lock.
         tx.sql().execute("SAVEPOINT oncesink_catalog").await?;
         let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
@@ -97,7 +97,7 @@ impl Verifiable for Postgres {
         let (indexes, checks): (Vec<String>, Vec<String>) =
             (rules.try_get("indexes")?, rules.try_get("checks")?);
 
-        let mut facts = TableFacts::default();
+        let mut facts = RealTableBehaviour::default();
         facts.hides_rows = table.row_security;
         facts.cascades_from = rules.try_get("parents")?;
         facts.has_other_unique_indexes = rules.try_get("has_exclusions")?

@@ -7,7 +7,7 @@
 use std::sync::atomic::Ordering;
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::plan::{self, RecordAt, Table as _};
+use oncesink_sql::plan::{self, RecordPosition, Table as _};
 use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
 use sqlx::postgres::types::Oid;
@@ -142,7 +142,7 @@ async fn probe(
     batch: &Batch,
     table: &Table,
     ask: &BoundStatement,
-    sources: &[Vec<RecordAt>],
+    sources: &[Vec<RecordPosition>],
 ) -> Result<(), SinkError> {
     let rows = find_and_lock(tx, batch, table, ask).await?;
     let mut found = vec![false; sources.len()];

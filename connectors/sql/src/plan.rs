@@ -1,41 +1,37 @@
 //! Turns records into the rows of tables. Every sink that writes tables uses this, whatever its database.
 //!
 //! The options of the configuration file ([`Config`]) and the columns that a connector has read from its
-//! catalog ([`Table`]) are compiled into one [`Mapping`] for each table mapping. [`Mappings::encode`] turns a
-//! batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode needs
-//! that. The connector writes them with its own statements. No value is altered on the way: a value that its
-//! column cannot hold exactly makes the record bad.
+//! catalog ([`Table`]) are compiled into one [`Mapping`] for each table mapping. [`TopicMappings::encode`]
+//! turns a batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode
+//! needs that. The connector writes them with its own statements. No value is altered on the way: a value
+//! that its column cannot hold exactly makes the record bad.
 
 pub use oncesink_engine::path::Path;
 pub use oncesink_engine::{Account, FieldPathMatch, MappingSummary, Origin, Preview};
 #[doc(hidden)]
 pub use oncesink_engine::{Met, Outlook};
 
-// These names were released, and must keep working.
-#[doc(hidden)]
-pub use self::{EncodedBatch as Planned, EqualKeys as Same, SelectedRows as Chosen};
-
-pub use crate::batch::changes::{Changes, RecordAt, SelectedRows};
-pub use crate::batch::encode::{EncodedBatch, Mappings, Target, missing_rows, none_unmatched};
+pub use crate::batch::changes::{Changes, RecordPosition, SelectedRows};
+pub use crate::batch::encode::{EncodedBatch, TopicMappings, WriteTarget, missing_rows, none_unmatched};
 pub use crate::batch::equal_keys::EqualKeys;
-pub use crate::batch::merge::Merge;
-pub use crate::batch::rows::{Cells, Group, Groups, RowAt};
+pub use crate::batch::merge::MergeRules;
+pub use crate::batch::rows::{EncodedCellIter, RowGroup, RowGroups, RowPosition};
 #[doc(hidden)]
 pub use crate::batch::text_version;
-pub use crate::compat::column::{Cell, Column, Detail, NonFinite, Table, Takes};
+pub use crate::compat::column::{AcceptedValueKind, Cell, Column, ColumnTypeDetail, NonFinite, Table};
 #[doc(hidden)]
 pub use crate::compat::index_advice::Partitioning;
 pub use crate::compat::table_config::{
-    ColumnConfig, ColumnFrom, Config, Delete, KeyFrom, Mode, TableConfig, UnknownFields,
+    ColumnConfig, ColumnFrom, Config, KeyFrom, Mode, TableConfig, TombstoneAction, UnknownFields,
 };
-pub use crate::compat::typed::Typed;
+pub use crate::compat::typed::TypedValue;
 pub use crate::compat::{capability, quote};
 #[doc(hidden)]
 pub use crate::config::naming::snake_case;
 #[doc(hidden)]
-pub use crate::config::router::{Replacement, Router};
+pub use crate::config::router::{RegexRouter, ReplacementPart};
 pub use crate::config::template::{TableName, expand};
-pub use crate::config::{Keys, Section, TableKeys};
+pub use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
 #[doc(hidden)]
 pub use crate::decode::schema_file::check_schema_files;
 #[doc(hidden)]
@@ -43,3 +39,13 @@ pub use crate::expression::ColumnExpression;
 #[doc(hidden)]
 pub use crate::inspect::dry;
 pub use crate::map::mapping::Mapping;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    AcceptedValueKind as Takes, ColumnTypeDetail as Detail, ConfiguredTableMappings as Keys,
+    EncodedBatch as Planned, EncodedCellIter as Cells, EqualKeys as Same, MergeRules as Merge,
+    RecordPosition as RecordAt, RowGroup as Group, RowGroups as Groups, RowPosition as RowAt,
+    SelectedRows as Chosen, TableMappingSection as Section, TableSinkConfig as TableKeys,
+    TombstoneAction as Delete, TopicMappings as Mappings, TypedValue as Typed, WriteTarget as Target,
+};

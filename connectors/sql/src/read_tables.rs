@@ -11,7 +11,7 @@ use std::sync::Arc;
 use oncesink_engine::SinkError;
 
 use crate::Database;
-use crate::plan::{Section, TableName};
+use crate::plan::{TableMappingSection, TableName};
 
 /// Table definitions, keyed by the name of a section and the table name that the section gives.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl<D: Database> TableCache<D> {
         &mut self,
         tx: &mut D::Tx,
         names: (String, TableName),
-        section: &Section,
+        section: &TableMappingSection,
         before: Option<&Self>,
     ) -> Result<Arc<D::Table>, SinkError> {
         if let Some(table) = self.by_names.get(&names) {

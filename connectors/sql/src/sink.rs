@@ -20,9 +20,10 @@ use crate::compat::capability::Target;
 use crate::config::WriteMode;
 use crate::expression::ParsedExpression;
 use crate::inspect::dry::TableFactory;
-use crate::offsets::undo::{TracedTable, TracesRows};
+use crate::offsets::undo::{FindRowsByOffset, TableWithSourceOffsets};
 use crate::plan::{
-    Changes, Config, EqualKeys, Mappings, Mode, RecordAt, Section, Table, TableKeys, TableName,
+    Changes, Config, EqualKeys, Mode, RecordPosition, Table, TableMappingSection, TableName, TableSinkConfig,
+    TopicMappings,
 };
 use crate::read_tables::TableCache;
 use crate::route::topic::TableRoute;
@@ -62,7 +63,7 @@ pub trait Database: Send + Sync + 'static {
         tx: &mut Self::Tx,
         name: &TableName,
         section: &str,
-        keys: &Section,
+        keys: &TableMappingSection,
     ) -> Result<Self::Table, SinkError>;
 
     /// Returns the full name that a new table would have in the catalog. Returns `None` if the name is taken
@@ -76,7 +77,7 @@ pub trait Database: Send + Sync + 'static {
     async fn feeds(tx: &mut Self::Tx) -> Result<Vec<StoredOffsetRow>, SinkError>;
 
     /// Returns the tables that a plan truncates, each with the record that requests it.
-    fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordAt)>;
+    fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordPosition)>;
 
     /// Returns whether two descriptions refer to the same table.
     fn is_same(one: &Self::Table, other: &Self::Table) -> bool;
@@ -85,23 +86,24 @@ pub trait Database: Send + Sync + 'static {
     async fn holds_rows(tx: &mut Self::Tx, table: &Self::Table) -> Result<bool, SinkError>;
 
     /// Encodes a batch for writing.
-    fn plan(mappings: &Mappings<Self::Table>, batch: &Batch) -> Result<Self::Plan, SinkError>;
+    fn plan(mappings: &TopicMappings<Self::Table>, batch: &Batch) -> Result<Self::Plan, SinkError>;
 
     /// Writes an encoded batch.
     async fn write(
         tx: &mut Self::Tx,
         batch: &Batch,
-        mappings: &Mappings<Self::Table>,
+        mappings: &TopicMappings<Self::Table>,
         plan: &Self::Plan,
     ) -> Result<Written, SinkError>;
 }
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
-/// either a [`Config`], which programs build, or [`Keys`](crate::plan::Keys), which supports everything in a
+/// either a [`Config`], which programs build, or
+/// [`ConfiguredTableMappings`](crate::plan::ConfiguredTableMappings), which supports everything in a
 /// configuration file.
 #[derive(Debug)]
 pub struct TableSink<D: Database, C = Config> {
-    mappings: Mappings<D::Table>,
+    mappings: TopicMappings<D::Table>,
     tables: TableCache<D>,
     statements: Statements,
     keys: PhantomData<fn() -> C>,
@@ -110,13 +112,13 @@ pub struct TableSink<D: Database, C = Config> {
 impl<D: Database, C> TableSink<D, C> {
     /// Creates a sink from mappings whose tables have already been read.
     #[doc(hidden)]
-    pub fn of(mappings: Mappings<D::Table>) -> Self {
+    pub fn of(mappings: TopicMappings<D::Table>) -> Self {
         Self { mappings, tables: TableCache::new(), statements: Statements::Known, keys: PhantomData }
     }
 
     /// Returns the mappings from topics to tables.
     #[doc(hidden)]
-    pub fn mappings(&self) -> &Mappings<D::Table> {
+    pub fn mappings(&self) -> &TopicMappings<D::Table> {
         &self.mappings
     }
 
@@ -244,7 +246,7 @@ impl<D: Database, C> TableSink<D, C> {
         tx: &mut D::Tx,
         batch: &Batch,
         table: &str,
-        from: RecordAt,
+        from: RecordPosition,
     ) -> Result<(), SinkError> {
         let Some(record) = batch.parts()[from.part].records().find(|record| record.offset() == from.offset)
         else {
@@ -276,7 +278,7 @@ impl<D: Database, C> TableSink<D, C> {
     }
 }
 
-impl<D: Database, C: TableKeys> TableSink<D, C> {
+impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
     /// Reads the table of every topic, and checks that rows can be written to it exactly once.
     ///
     /// # Errors
@@ -292,7 +294,7 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
         topics: &[String],
         tx: &mut D::Tx,
     ) -> Result<Self, SinkError> {
-        let mut sink = Self::of(Mappings::default());
+        let mut sink = Self::of(TopicMappings::default());
         // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
         // and a new definition of one table.
         let before = |topic: &str| before.filter(|sink| sink.has_tables_of(topic)).map(|sink| &sink.tables);
@@ -368,14 +370,14 @@ impl<D: Database, C: TableKeys> TableSink<D, C> {
     }
 }
 
-impl<D: Database, C> TracesRows for TableSink<D, C> {
-    fn traced_tables(&self, topic: &str) -> Result<Vec<TracedTable>, String> {
+impl<D: Database, C> FindRowsByOffset for TableSink<D, C> {
+    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
         self.mappings.traced_tables(topic)
     }
 }
 
 #[async_trait]
-impl<S: Store<Tx = D::Tx>, D: Database, C: TableKeys> Sink<S> for TableSink<D, C> {
+impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
     const KIND: &'static str = D::TARGET.kind();
     const STATEMENTS: Statements = Statements::Known;
     type Config = C;
@@ -475,7 +477,7 @@ pub struct TableChanges<T> {
 
 impl<T: Table> BatchChanges<T> {
     /// See [`Database::truncates`].
-    pub fn truncates(&self) -> Vec<(&T, RecordAt)> {
+    pub fn truncates(&self) -> Vec<(&T, RecordPosition)> {
         self.work.iter().filter_map(|work| Some((&*work.table, work.changes.truncate()?))).collect()
     }
 
@@ -483,7 +485,7 @@ impl<T: Table> BatchChanges<T> {
     ///
     /// # Errors
     /// Returns all bad records of the batch.
-    pub fn new(mappings: &Mappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
+    pub fn new(mappings: &TopicMappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
         let planned = mappings.encode_same(batch, same)?;
         let work = planned.targets.into_iter().filter_map(|(index, changes)| {
             let target = mappings.targets().get(index)?;

@@ -8,8 +8,8 @@ use oncesink_engine::names;
 
 use crate::compat::capability::{Class, Target};
 use crate::config::ValueConversion;
-use crate::plan::{Column, Section, Takes};
-use crate::value::{Reading, Unit};
+use crate::plan::{AcceptedValueKind, Column, TableMappingSection};
+use crate::value::{EpochUnit, ValueInterpretation};
 
 /// The name that is used for a custom statement in place of a table name. Its text is not part of the sink's
 /// identity, so it may be edited.
@@ -45,7 +45,7 @@ pub struct Parameter {
 
 impl Parameter {
     /// Returns the column that represents the parameter in the plan.
-    pub fn column(&self, type_name: &str, takes: Takes) -> Column {
+    pub fn column(&self, type_name: &str, takes: AcceptedValueKind) -> Column {
         let (name, type_name) = (self.name.clone(), type_name.to_owned());
         Column {
             name,
@@ -62,7 +62,7 @@ impl Parameter {
 
 impl Statement {
     /// Parses and validates the statement of a section. The error is a message for the user.
-    pub(crate) fn of(text: &str, section: &Section, target: Target) -> Result<Self, String> {
+    pub(crate) fn of(text: &str, section: &TableMappingSection, target: Target) -> Result<Self, String> {
         let mut statement = Self::parse(text, target)?;
         statement.needs_row = statement.verb == "UPDATE" && !section.ignores_missing_row;
         let known = || statement.parameters.iter().map(|parameter| parameter.name.as_str());
@@ -85,9 +85,16 @@ impl Statement {
                          by_name = true to bind unmapped parameters to the fields of the same name"
                     ));
                 }
-                Some((Some(Reading::Epoch(Unit::Days)), _) | (_, Some(ValueConversion::Date))) => Class::Date,
-                Some((Some(Reading::Epoch(_)), _) | (_, Some(ValueConversion::Time))) => Class::Instant,
-                Some((Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _)) => Class::Bytes,
+                Some(
+                    (Some(ValueInterpretation::Epoch(EpochUnit::Days)), _) | (_, Some(ValueConversion::Date)),
+                ) => Class::Date,
+                Some((Some(ValueInterpretation::Epoch(_)), _) | (_, Some(ValueConversion::Time))) => {
+                    Class::Instant
+                }
+                Some((
+                    Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8),
+                    _,
+                )) => Class::Bytes,
                 _ => Class::Untyped,
             };
         }
@@ -103,8 +110,8 @@ impl Statement {
             let (token, after) = rest.split_at(length);
             rest = after;
             match kind {
-                Token::Blank => piece.push_str(token),
-                Token::End => has_ended = true,
+                SqlTokenKind::Blank => piece.push_str(token),
+                SqlTokenKind::End => has_ended = true,
                 _ if has_ended => {
                     return Err(
                         "there is more than one statement; write a table mapping for each, or call a \
@@ -112,18 +119,18 @@ impl Statement {
                             .to_owned(),
                     );
                 }
-                Token::Unnamed => {
+                SqlTokenKind::Unnamed => {
                     return Err(format!(
                         "parameter {token} is positional; use named parameters, such as :amount"
                     ));
                 }
                 // In Postgres, a colon directly after a name or number belongs to an array slice, as in
                 // `a[1:n]`.
-                Token::Parameter if target != Target::Postgres || !piece.ends_with(is_name_char) => {
+                SqlTokenKind::Parameter if target != Target::Postgres || !piece.ends_with(is_name_char) => {
                     let index = statement.parameter(&token[1..]);
                     statement.pieces.push((std::mem::take(&mut piece), Some(index)));
                 }
-                Token::Parameter | Token::Other => {
+                SqlTokenKind::Parameter | SqlTokenKind::Other => {
                     if statement.verb.is_empty() {
                         statement.verb = token.to_uppercase();
                     }
@@ -160,7 +167,7 @@ impl Statement {
     }
 }
 
-pub(crate) enum Token {
+pub(crate) enum SqlTokenKind {
     /// Whitespace or a comment.
     Blank,
     Parameter,
@@ -175,7 +182,7 @@ fn is_name_char(c: char) -> bool {
 }
 
 /// Returns the first token and its length, or `None` if a quote or comment is not closed.
-pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
+pub(crate) fn token(text: &str, target: Target) -> Option<(SqlTokenKind, usize)> {
     use Target::{Mysql, Postgres, Sqlite};
     let mut characters = text.chars();
     let (first, second) = (characters.next()?, characters.next().unwrap_or(' '));
@@ -183,27 +190,27 @@ pub(crate) fn token(text: &str, target: Target) -> Option<(Token, usize)> {
     let until = |from: usize, end: &str| Some(from + text[from..].find(end)? + end.len());
     Some(match (first, second, target) {
         ('-', '-', Mysql) if characters.next().is_some_and(|third| !third.is_whitespace()) => {
-            (Token::Other, 1)
+            (SqlTokenKind::Other, 1)
         }
-        ('-', '-', _) | ('#', _, Mysql) => (Token::Blank, until(1, "\n").unwrap_or(text.len())),
-        ('/', '*', _) => (Token::Blank, until(2, "*/")?),
-        ('\'' | '"' | '`', _, _) => (Token::Other, quoted(text, target == Mysql && first != '`')?),
-        ('E' | 'e', '\'', Postgres) => (Token::Other, 1 + quoted(&text[1..], true)?),
-        ('[', _, Sqlite) => (Token::Other, until(1, "]")?),
+        ('-', '-', _) | ('#', _, Mysql) => (SqlTokenKind::Blank, until(1, "\n").unwrap_or(text.len())),
+        ('/', '*', _) => (SqlTokenKind::Blank, until(2, "*/")?),
+        ('\'' | '"' | '`', _, _) => (SqlTokenKind::Other, quoted(text, target == Mysql && first != '`')?),
+        ('E' | 'e', '\'', Postgres) => (SqlTokenKind::Other, 1 + quoted(&text[1..], true)?),
+        ('[', _, Sqlite) => (SqlTokenKind::Other, until(1, "]")?),
         ('$', '0'..='9', Postgres)
         | ('?', _, Mysql | Sqlite)
         | ('$' | '@', _, Sqlite)
-        | (':', '0'..='9', Sqlite) => (Token::Unnamed, name(1)),
+        | (':', '0'..='9', Sqlite) => (SqlTokenKind::Unnamed, name(1)),
         ('$', _, Postgres) => {
             let tag = until(1, "$")?;
-            (Token::Other, until(tag, &text[..tag])?)
+            (SqlTokenKind::Other, until(tag, &text[..tag])?)
         }
-        (':', ':', _) => (Token::Other, 2),
-        (':', _, _) if second.is_alphabetic() || second == '_' => (Token::Parameter, name(1)),
-        (';', _, _) => (Token::End, 1),
-        _ if is_name_char(first) => (Token::Other, name(0)),
-        _ if first.is_whitespace() => (Token::Blank, first.len_utf8()),
-        _ => (Token::Other, first.len_utf8()),
+        (':', ':', _) => (SqlTokenKind::Other, 2),
+        (':', _, _) if second.is_alphabetic() || second == '_' => (SqlTokenKind::Parameter, name(1)),
+        (';', _, _) => (SqlTokenKind::End, 1),
+        _ if is_name_char(first) => (SqlTokenKind::Other, name(0)),
+        _ if first.is_whitespace() => (SqlTokenKind::Blank, first.len_utf8()),
+        _ => (SqlTokenKind::Other, first.len_utf8()),
     })
 }
 

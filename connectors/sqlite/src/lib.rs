@@ -1,11 +1,11 @@
 //! The built-in SQLite connector. It writes records as table rows in the transaction that advances the stored
 //! offsets.
 //!
-//! The configuration ([`oncesink_sql::plan::Keys`]) and the catalog give a mapping for each topic.
-//! [`Sink::encode`] turns a batch into rows whose values have the storage class of their declared type, and
-//! [`Sink::write`] binds them to a small set of prepared statements. No part of a record ever becomes SQL
-//! text. Neither the connector nor a column's affinity silently changes a value: a value that its column
-//! cannot hold makes the record a bad record.
+//! The configuration ([`oncesink_sql::plan::ConfiguredTableMappings`]) and the catalog give a mapping for
+//! each topic. [`Sink::encode`] turns a batch into rows whose values have the storage class of their declared
+//! type, and [`Sink::write`] binds them to a small set of prepared statements. No part of a record ever
+//! becomes SQL text. Neither the connector nor a column's affinity silently changes a value: a value that its
+//! column cannot hold makes the record a bad record.
 //!
 //! [`Sink::encode`]: oncesink_engine::Sink::encode
 //! [`Sink::write`]: oncesink_engine::Sink::write

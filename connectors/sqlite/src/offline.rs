@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Column, Mapping, Mappings, Section};
+use oncesink_sql::plan::{Column, Mapping, TableMappingSection, TopicMappings};
 
 use crate::Tables;
 use crate::catalog::{ColumnType, NAMES, Table, UniqueIndex};
@@ -17,8 +17,8 @@ const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)",
 /// # Errors
 /// Fails like [`Mapping::compile`].
 #[doc(hidden)]
-pub fn of_every_type(section: impl Into<Section>, topic: &str) -> Result<Tables, String> {
-    let mut mappings = Mappings::default();
+pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
+    let mut mappings = TopicMappings::default();
     let section = section.into();
     let table = Arc::new(table(section.key()));
     mappings.add(topic, Mapping::of(section, table)?);

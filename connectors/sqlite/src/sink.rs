@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::TableFactory;
-use oncesink_sql::plan::{Config, EqualKeys, Mappings, RecordAt, Section, TableName};
+use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
@@ -33,7 +33,12 @@ impl Database for Sqlite {
     type Table = Table;
     type Plan = BatchChanges;
 
-    async fn read(tx: &mut Tx, name: &TableName, section: &str, _: &Section) -> Result<Table, SinkError> {
+    async fn read(
+        tx: &mut Tx,
+        name: &TableName,
+        section: &str,
+        _: &TableMappingSection,
+    ) -> Result<Table, SinkError> {
         catalog::read(tx, name, section).await
     }
 
@@ -50,7 +55,7 @@ impl Database for Sqlite {
         Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
     }
 
-    fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordAt)> {
+    fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordPosition)> {
         plan.truncates()
     }
 
@@ -63,14 +68,14 @@ impl Database for Sqlite {
         Ok(sqlx::query_scalar(&look).fetch_one(tx.sql()).await.map_err(Failure::from)?)
     }
 
-    fn plan(mappings: &Mappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {
+    fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {
         BatchChanges::new(mappings, batch, &EqualKeys::default())
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        _: &Mappings<Table>,
+        _: &TopicMappings<Table>,
         plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
         write::write(tx, batch, plan).await

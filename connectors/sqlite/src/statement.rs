@@ -8,7 +8,7 @@
 
 use std::fmt::Write;
 
-use oncesink_sql::plan::{Merge, Mode, quote};
+use oncesink_sql::plan::{MergeRules, Mode, quote};
 
 use crate::catalog::{ColumnType, DecimalBounds, Table};
 
@@ -29,7 +29,7 @@ pub(crate) fn insert(
     table: &Table,
     mode: Mode,
     key: &[usize],
-    merge: &Merge,
+    merge: &MergeRules,
     columns: &[usize],
     rows: usize,
 ) -> String {
@@ -57,13 +57,23 @@ pub(crate) fn insert(
 /// Appends a row that consists only of defaults. DEFAULT VALUES does not allow ON CONFLICT, so this names the
 /// first writable column and repeats its default.
 fn default_row(table: &Table, sql: &mut String) {
-    let first = table.columns.iter().position(|column| column.takes != oncesink_sql::plan::Takes::Generated);
+    let first = table
+        .columns
+        .iter()
+        .position(|column| column.takes != oncesink_sql::plan::AcceptedValueKind::Generated);
     let named: Vec<usize> = first.into_iter().collect();
     let default = first.and_then(|first| table.defaults.get(first)?.as_deref()).unwrap_or("NULL");
     let _ = write!(sql, " ({}) VALUES (({default}))", quote::list(table.names(&named)));
 }
 
-fn on_conflict(table: &Table, mode: Mode, key: &[usize], merge: &Merge, columns: &[usize], sql: &mut String) {
+fn on_conflict(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &MergeRules,
+    columns: &[usize],
+    sql: &mut String,
+) {
     sql.push_str(" ON CONFLICT");
     if !key.is_empty() {
         let _ = write!(sql, " ({})", quote::list(table.names(key)));
@@ -92,7 +102,7 @@ fn name(table: &Table, column: usize) -> String {
 
 /// Returns the assignment that sets a column to a new value, or adds to it. A sum that outgrows its column
 /// raises an error, because SQLite would otherwise switch to floats.
-fn assignment(table: &Table, merge: &Merge, column: usize, row: &str, new: &str) -> String {
+fn assignment(table: &Table, merge: &MergeRules, column: usize, row: &str, new: &str) -> String {
     /// The number of significant decimal digits that a 64-bit float always preserves.
     const EXACT: u32 = 15;
     let name = name(table, column);
@@ -171,7 +181,7 @@ pub(crate) fn missing(table: &Table, key: &[usize], rows: usize) -> String {
 pub(crate) fn update(
     table: &Table,
     key: &[usize],
-    merge: &Merge,
+    merge: &MergeRules,
     columns: &[usize],
     rows: usize,
 ) -> Option<String> {
@@ -234,7 +244,7 @@ fn compared(table: &Table, column: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::plan::{Column, Takes};
+    use oncesink_sql::plan::{AcceptedValueKind, Column};
     use oncesink_test_support::sqlite::File;
 
     use super::*;
@@ -244,7 +254,7 @@ mod tests {
         let column = |name: &&str| Column {
             name: (*name).to_owned(),
             type_name: "TEXT".to_owned(),
-            takes: Takes::Text,
+            takes: AcceptedValueKind::Text,
             not_null: false,
             required: false,
             insert_only: false,
@@ -279,7 +289,7 @@ mod tests {
                 for sql in [
                     delete(&table, key, None, rows),
                     missing(&table, key, rows),
-                    update(&table, key, &Merge::default(), &[0, 1, 2], rows).unwrap(),
+                    update(&table, key, &MergeRules::default(), &[0, 1, 2], rows).unwrap(),
                 ] {
                     let plan = file.rows(&format!("EXPLAIN QUERY PLAN {sql}")).await;
                     let steps: Vec<String> = plan.iter().map(|row| sqlx::Row::get(row, "detail")).collect();

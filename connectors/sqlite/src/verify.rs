@@ -5,8 +5,8 @@
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
-use oncesink_sql::plan::{Takes, quote};
-use oncesink_sql::verify::{RowVisitor, ScratchOptions, TableFacts, Verifiable, definition};
+use oncesink_sql::plan::{AcceptedValueKind, quote};
+use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase, definition};
 use sqlx::{Executor, Row};
 
 use crate::catalog::{ColumnType, Table, UniqueIndex};
@@ -33,7 +33,7 @@ const PARENTS: &str = "
      WHERE f.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')";
 
 #[async_trait]
-impl Verifiable for Sqlite {
+impl VerifiableDatabase for Sqlite {
     type Store = store::Sqlite;
 
     async fn snapshot(store: &store::Sqlite) -> Result<Tx, Failure> {
@@ -44,17 +44,17 @@ impl Verifiable for Sqlite {
         tx: &mut Tx,
         mut table: Table,
         options: &ScratchOptions,
-    ) -> Result<(Table, TableFacts), Failure> {
+    ) -> Result<(Table, RealTableBehaviour), Failure> {
         let (statement, partial_indexes, has_others): (String, i64, bool) =
             sqlx::query_as(RULES).bind(&table.name).fetch_one(tx.sql()).await?;
         let types: Vec<(String, String)> =
             sqlx::query_as(TYPES).bind(&table.name).fetch_all(tx.sql()).await?;
         let checks = definition::checks(&definition::items(&statement, false));
-        let mut facts = TableFacts::default();
+        let mut facts = RealTableBehaviour::default();
         facts.cascades_from = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;
         facts.has_other_constraints = has_others
             || (!options.copies_checks && !checks.is_empty())
-            || table.columns.iter().any(|column| column.takes == Takes::Generated);
+            || table.columns.iter().any(|column| column.takes == AcceptedValueKind::Generated);
 
         let mut items = Vec::new();
         for (index, column) in table.columns.iter().enumerate() {

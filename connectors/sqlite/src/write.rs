@@ -5,7 +5,7 @@
 //! writes. This module keeps no state between batches.
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::plan::{self, Changes, Group, Mode, RecordAt, SelectedRows, Table as _};
+use oncesink_sql::plan::{self, Changes, Mode, RecordPosition, RowGroup, SelectedRows, Table as _};
 use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, Row};
 
@@ -53,8 +53,8 @@ async fn check_unaltered(tx: &mut Tx, plan: &BatchChanges) -> Result<(), SinkErr
 
 /// Splits the rows, in record order, into consecutive runs that have the same columns. The result is empty if
 /// the order does not matter.
-fn runs(changes: &Changes) -> Vec<(&Group, Vec<usize>)> {
-    let mut runs: Vec<(&Group, Vec<usize>)> = Vec::new();
+fn runs(changes: &Changes) -> Vec<(&RowGroup, Vec<usize>)> {
+    let mut runs: Vec<(&RowGroup, Vec<usize>)> = Vec::new();
     for (group, row) in changes.in_order() {
         match runs.last_mut() {
             Some((last, rows)) if std::ptr::eq(*last, group) => rows.push(row),
@@ -160,7 +160,7 @@ impl TableWriter<'_> {
     }
 
     /// Returns the records whose keys have no row.
-    async fn missing<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordAt>, SinkError> {
+    async fn missing<'c>(&mut self, chosen: SelectedRows<'c>) -> Result<Vec<&'c RecordPosition>, SinkError> {
         const OPERATION: &str = "SELECT FROM";
         let TableChanges { table, key, .. } = self.work;
         let mut missing = Vec::new();

@@ -29,7 +29,7 @@ pub use model::accounting::{Counts, Written};
 pub use model::answers::{Account, FieldPathMatch, MappingSummary, Origin, Preview, Touches};
 #[doc(hidden)]
 pub use model::answers::{FieldPathMatch as Met, MappingSummary as Outlook};
-pub use model::batch::{Batch, Encoded, Part, Records, Slice, SliceBuilder, SliceEnd};
+pub use model::batch::{Batch, Encoded, Part, RecordIter, Slice, SliceBuilder, SliceEnd};
 pub use model::dead_letter::DeadLetter;
 #[doc(hidden)]
 pub use model::error::FailureCause;
@@ -38,13 +38,13 @@ pub use model::record::{Headers, Record, TopicPartition};
 pub use model::settings::{BatchLimits, SinkSettings};
 pub use model::sink::{Sink, Statements};
 #[doc(hidden)]
-pub use model::suspicion::Suspicion;
+pub use model::suspicion::SuspectedCause;
 pub use model::topics::{Pattern, Topics};
 pub use model::{inbox, position, store, tables};
 pub use runtime::metrics;
-pub use runtime::supervisor::{Checked, Ended, LiveSink, SinkTask, check, run};
 #[doc(hidden)]
-pub use runtime::supervisor::{Promise, TopicIds};
+pub use runtime::supervisor::{DeliveryGuarantee, TopicIdSupport};
+pub use runtime::supervisor::{LiveSink, SinkOutcome, SinkTask, StartupCheckReport, check, run};
 #[doc(hidden)]
 pub use runtime::supervisor::{refuse_swapped, rehearse};
 pub use runtime::writer::ConfigSource;
@@ -58,6 +58,13 @@ pub use util::host::host_name;
 pub use util::{command_hints as remedy, names, path};
 /// The UUID type that the interface of stores uses.
 pub use uuid::Uuid;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    DeliveryGuarantee as Promise, RecordIter as Records, SinkOutcome as Ended, StartupCheckReport as Checked,
+    TopicIdSupport as TopicIds,
+};
 
 /// The parts of a writer that the conformance kit runs.
 #[doc(hidden)]

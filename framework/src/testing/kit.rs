@@ -11,10 +11,10 @@ use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::Store;
 
 use super::conformance;
-use super::message::Message;
-use super::report::{Finding, Line, Report, Verdict};
+use super::message::TestRecord;
+use super::report::{Report, ReportLine, ScenarioFailure, ScenarioResult};
 use super::scenario::Scenario;
-use super::subject::{KitInputs, Subject};
+use super::subject::{ConnectorUnderTest, KitInputs};
 use super::target::{SqlTarget, Target};
 
 /// The default size of the largest batch. Even with one parameter for each record, it exceeds the limit of
@@ -83,7 +83,7 @@ impl<T: Target> Kit<T> {
     /// different rows, and the same `n` must give the same record. The default is `{"n":0}`, `{"n":1}` and so
     /// on.
     #[must_use]
-    pub fn records<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
+    pub fn records<M: Into<TestRecord>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
         self.inputs.make = Some(Box::new(move |n| make(n).into()));
         self
     }
@@ -91,7 +91,7 @@ impl<T: Target> Kit<T> {
     /// Sets the function that makes another record with the same key as the `n`th. By default, the `n`th
     /// record itself is repeated.
     #[must_use]
-    pub fn again<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
+    pub fn again<M: Into<TestRecord>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
         self.inputs.again = Some(Box::new(move |n| make(n).into()));
         self
     }
@@ -99,7 +99,7 @@ impl<T: Target> Kit<T> {
     /// Sets the function that makes a record that the connector must reject. The default has the key of the
     /// `n`th record and a value that is neither JSON nor UTF-8.
     #[must_use]
-    pub fn bad<M: Into<Message>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
+    pub fn bad<M: Into<TestRecord>>(mut self, make: impl Fn(u64) -> M + Send + Sync + 'static) -> Self {
         self.inputs.bad = Some(Box::new(move |n| make(n).into()));
         self
     }
@@ -113,7 +113,7 @@ impl<T: Target> Kit<T> {
     ///
     /// If the records are JSON objects, the kit also generates extreme numbers and strings by itself.
     #[must_use]
-    pub fn extremes<M: Into<Message>>(
+    pub fn extremes<M: Into<TestRecord>>(
         mut self,
         records: impl IntoIterator<Item = (M, Option<&'static str>)>,
     ) -> Self {
@@ -149,9 +149,10 @@ impl<T: Target> Kit<T> {
         self
     }
 
-    /// Combines the connector and the target into a [`Subject`] for the functions in [`conformance`].
-    pub fn subject<K: Sink<T::Store>>(self) -> Subject<T, K> {
-        Subject { target: self.target, inputs: self.inputs, sink: PhantomData }
+    /// Combines the connector and the target into a [`ConnectorUnderTest`] for the functions in
+    /// [`conformance`].
+    pub fn subject<K: Sink<T::Store>>(self) -> ConnectorUnderTest<T, K> {
+        ConnectorUnderTest { target: self.target, inputs: self.inputs, sink: PhantomData }
     }
 
     /// Runs the scenarios in order, and then removes the temporary targets. Requires a tokio runtime.
@@ -160,7 +161,7 @@ impl<T: Target> Kit<T> {
         T: Target<Store = S>,
     {
         let Self { target, inputs, differs, only } = self;
-        let mut subject: Subject<T, K> = Subject { target, inputs, sink: PhantomData };
+        let mut subject: ConnectorUnderTest<T, K> = ConnectorUnderTest { target, inputs, sink: PhantomData };
         let mut lines = Vec::new();
         let not_begun = subject.ready().await.err().map(|failure| failure.to_string());
         let wanted = |scenario: &Scenario| only.as_ref().is_none_or(|only| only.contains(scenario));
@@ -169,12 +170,12 @@ impl<T: Target> Kit<T> {
             let began = Instant::now();
             let found = run_isolated(scenario, &mut subject).await;
             let verdict = match (found, differs.get(&scenario)) {
-                (Ok(()), None) => Verdict::Passed,
-                (Err(finding), None) => Verdict::Failed(finding),
-                (Ok(()), Some(why)) => Verdict::Needless { why: why.clone() },
-                (Err(finding), Some(why)) => Verdict::Declared { why: why.clone(), finding },
+                (Ok(()), None) => ScenarioResult::Passed,
+                (Err(finding), None) => ScenarioResult::Failed(finding),
+                (Ok(()), Some(why)) => ScenarioResult::Needless { why: why.clone() },
+                (Err(finding), Some(why)) => ScenarioResult::Declared { why: why.clone(), finding },
             };
-            lines.push(Line { scenario, verdict, took: began.elapsed() });
+            lines.push(ReportLine { scenario, verdict, took: began.elapsed() });
         }
         let left_behind = subject.target.remove().await.err().map(|failure| failure.to_string());
         Report { kind: K::KIND, not_begun, left_out: Scenario::ALL.len() - lines.len(), lines, left_behind }
@@ -184,19 +185,20 @@ impl<T: Target> Kit<T> {
 /// Runs a scenario and turns a panic or a timeout into a failure, so that the next scenario still runs.
 async fn run_isolated<T: Target, K: Sink<T::Store>>(
     scenario: Scenario,
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let run = AssertUnwindSafe(conformance::run(scenario, subject)).catch_unwind();
     match tokio::time::timeout(SCENARIO_TIMEOUT, run).await {
         Ok(Ok(found)) => found,
         Ok(Err(panic)) => {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
-            Err(Finding::new("no panic", format!("a panic: {text}")))
+            Err(ScenarioFailure::new("no panic", format!("a panic: {text}")))
         }
-        Err(_) => {
-            Err(Finding::new(format!("the scenario to end within {} s", SCENARIO_TIMEOUT.as_secs()), "none"))
-        }
+        Err(_) => Err(ScenarioFailure::new(
+            format!("the scenario to end within {} s", SCENARIO_TIMEOUT.as_secs()),
+            "none",
+        )),
     }
 }
 

@@ -4,14 +4,14 @@
 ///
 /// A string or a byte vector converts into a record with that value, as in `"{\"id\":1}".into()`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Message {
+pub struct TestRecord {
     pub(crate) key: Option<Vec<u8>>,
     pub(crate) value: Option<Vec<u8>>,
     pub(crate) headers: Vec<(String, Option<Vec<u8>>)>,
     pub(crate) timestamp: Option<i64>,
 }
 
-impl Message {
+impl TestRecord {
     /// Creates a record with this value and no key.
     pub fn value(value: impl Into<Vec<u8>>) -> Self {
         Self { value: Some(value.into()), ..Self::default() }
@@ -49,25 +49,25 @@ impl Message {
     }
 }
 
-impl From<&str> for Message {
+impl From<&str> for TestRecord {
     fn from(value: &str) -> Self {
         Self::value(value)
     }
 }
 
-impl From<String> for Message {
+impl From<String> for TestRecord {
     fn from(value: String) -> Self {
         Self::value(value)
     }
 }
 
-impl From<Vec<u8>> for Message {
+impl From<Vec<u8>> for TestRecord {
     fn from(value: Vec<u8>) -> Self {
         Self::value(value)
     }
 }
 
-impl From<serde_json::Value> for Message {
+impl From<serde_json::Value> for TestRecord {
     fn from(value: serde_json::Value) -> Self {
         Self::value(value.to_string())
     }

@@ -72,10 +72,10 @@ mod subject;
 mod target;
 
 pub use kit::Kit;
-pub use message::Message;
-pub use report::{Finding, Line, Report, Verdict};
+pub use message::TestRecord;
+pub use report::{Report, ReportLine, ScenarioFailure, ScenarioResult};
 pub use scenario::Scenario;
-pub use subject::Subject;
+pub use subject::ConnectorUnderTest;
 #[cfg(feature = "mysql")]
 pub use target::MysqlTarget;
 #[cfg(feature = "postgres")]
@@ -83,3 +83,10 @@ pub use target::PostgresTarget;
 #[cfg(feature = "sqlite")]
 pub use target::SqliteTarget;
 pub use target::{EntryFixture, EntryKitTarget, KafkaTarget, SqlTarget, Target};
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    ConnectorUnderTest as Subject, ReportLine as Line, ScenarioFailure as Finding, ScenarioResult as Verdict,
+    TestRecord as Message,
+};

@@ -16,7 +16,7 @@ use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wante
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Part, Reason, Sink, TopicPartition};
 use uuid::Uuid;
 
-use super::report::Finding;
+use super::report::ScenarioFailure;
 use super::scripted::{Breakpoint, FaultScript, ScriptedConfig, ScriptedSink, ScriptedStore};
 use super::subject::topic;
 
@@ -72,11 +72,15 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     }
 
     /// Claims a partition, retrying while another session locks it. Returns the stored offset.
-    pub(crate) async fn claim(&mut self, partition: i32) -> Result<i64, Finding> {
+    pub(crate) async fn claim(&mut self, partition: i32) -> Result<i64, ScenarioFailure> {
         self.claim_within(partition, RETRY_TIMEOUT).await
     }
 
-    pub(crate) async fn claim_within(&mut self, partition: i32, patience: Duration) -> Result<i64, Finding> {
+    pub(crate) async fn claim_within(
+        &mut self,
+        partition: i32,
+        patience: Duration,
+    ) -> Result<i64, ScenarioFailure> {
         let began = Instant::now();
         let mut last = "nothing".to_owned();
         while began.elapsed() < patience {
@@ -87,7 +91,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                 }
                 Ok(Claim::Busy) => last = "every attempt returned Busy".to_owned(),
                 Ok(other) => {
-                    return Err(Finding::new(
+                    return Err(ScenarioFailure::new(
                         format!("partition {partition} to be claimed"),
                         format!("{other:?}"),
                     ));
@@ -97,7 +101,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        Err(Finding::new(format!("partition {partition} to be claimed within {patience:?}"), last))
+        Err(ScenarioFailure::new(format!("partition {partition} to be claimed within {patience:?}"), last))
     }
 
     /// Tries a claim once without waiting and, if the row is locked, once with waiting. With `end_frozen`, a
@@ -202,7 +206,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
 
     /// Writes these parts until they are committed, as a writer does. It isolates bad records, settles
     /// commits in doubt and retries transient failures.
-    pub(crate) async fn write(&mut self, parts: Vec<Part>) -> Result<(), Finding> {
+    pub(crate) async fn write(&mut self, parts: Vec<Part>) -> Result<(), ScenarioFailure> {
         let began = Instant::now();
         let mut todo = VecDeque::from([parts]);
         while let Some(parts) = todo.pop_front() {
@@ -232,7 +236,10 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                     todo.push_front(parts);
                 }
                 other => {
-                    return Err(Finding::new(format!("{parts:?} to be committed"), describe_outcome(&other)));
+                    return Err(ScenarioFailure::new(
+                        format!("{parts:?} to be committed"),
+                        describe_outcome(&other),
+                    ));
                 }
             }
         }
@@ -240,7 +247,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     }
 
     /// Settles a commit in doubt, and returns whether it committed.
-    pub(crate) async fn settle(&mut self, parts: &[Part]) -> Result<bool, Finding> {
+    pub(crate) async fn settle(&mut self, parts: &[Part]) -> Result<bool, ScenarioFailure> {
         let steps = self.steps(parts);
         let settled = self.settled(&steps).await?;
         let mut done = Vec::new();
@@ -249,7 +256,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                 Settled::Mine { offset, fence } => {
                     let committed = offset == step.interval.to;
                     if !committed && offset != step.interval.from {
-                        return Err(Finding::new(
+                        return Err(ScenarioFailure::new(
                             format!(
                                 "settle to find {} at offset {} or {}",
                                 step.place, step.interval.from, step.interval.to
@@ -261,12 +268,15 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                     done.push(committed);
                 }
                 Settled::Fenced => {
-                    return Err(Finding::new(format!("settle to return Mine for {}", step.place), "Fenced"));
+                    return Err(ScenarioFailure::new(
+                        format!("settle to return Mine for {}", step.place),
+                        "Fenced",
+                    ));
                 }
             }
         }
         match (done.contains(&true), done.contains(&false)) {
-            (true, true) => Err(Finding::new(
+            (true, true) => Err(ScenarioFailure::new(
                 "all partitions of a transaction to have the same outcome",
                 format!("committed, by partition: {done:?}"),
             )),
@@ -275,13 +285,13 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     }
 
     /// Calls `Store::settle` on a new session, and retries while the old session may be blocking it.
-    pub(crate) async fn settled(&self, steps: &[Step]) -> Result<Vec<Settled>, Finding> {
+    pub(crate) async fn settled(&self, steps: &[Step]) -> Result<Vec<Settled>, ScenarioFailure> {
         let (began, token) = (Instant::now(), Uuid::new_v4());
         loop {
             match self.store.settle(steps, token).await {
                 Ok(settled) if settled.len() == steps.len() => return Ok(settled),
                 Ok(settled) => {
-                    return Err(Finding::new(
+                    return Err(ScenarioFailure::new(
                         format!("settle to return a result for each of {} steps", steps.len()),
                         format!("{} results", settled.len()),
                     ));
@@ -326,7 +336,7 @@ pub(crate) fn describe_outcome(outcome: &TransactionOutcome) -> String {
 }
 
 /// Returns the same parts with the given bad records set aside.
-fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Finding> {
+fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, ScenarioFailure> {
     let named = bad.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
     let mut changed = false;
     for bad in bad {
@@ -337,7 +347,7 @@ fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Fin
     if changed {
         return Ok(parts);
     }
-    Err(Finding::new(
+    Err(ScenarioFailure::new(
         "the connector to report only bad records that are still in the batch",
         format!("these records were already reported or are not in the batch: {named}"),
     ))
@@ -345,11 +355,12 @@ fn set_aside(mut parts: Vec<Part>, bad: Vec<BadRecord>) -> Result<Vec<Part>, Fin
 
 /// Returns the smaller batches to try after a data error that did not identify the record. It splits by
 /// partition and then in halves. A single remaining record is marked as bad.
-fn split_batch(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>, Finding> {
+fn split_batch(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>, ScenarioFailure> {
     if parts.len() > 1 {
         return Ok(parts.into_iter().map(|part| vec![part]).collect());
     }
-    let refused = || Finding::new("a data error to be caused by a record of the batch", failure.to_string());
+    let refused =
+        || ScenarioFailure::new("a data error to be caused by a record of the batch", failure.to_string());
     let mut part = parts.pop().ok_or_else(refused)?;
     if let Some((left, right)) = part.halves() {
         return Ok(vec![vec![left], vec![right]]);

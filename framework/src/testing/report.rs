@@ -9,27 +9,27 @@ use super::scenario::Scenario;
 
 /// The reason why a scenario failed: what it expected, and what it saw instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct ScenarioFailure {
     /// The expected behaviour.
     pub expected: String,
     /// The observed behaviour.
     pub seen: String,
 }
 
-impl Finding {
+impl ScenarioFailure {
     /// Creates a finding from the expected and the observed behaviour.
     pub fn new(expected: impl Into<String>, seen: impl Into<String>) -> Self {
         Self { expected: expected.into(), seen: seen.into() }
     }
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for ScenarioFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "expected {}; seen: {}", self.expected, self.seen)
     }
 }
 
-impl From<Failure> for Finding {
+impl From<Failure> for ScenarioFailure {
     fn from(failure: Failure) -> Self {
         let class = failure.class.label();
         Self::new(
@@ -39,28 +39,28 @@ impl From<Failure> for Finding {
     }
 }
 
-/// Returns a [`Finding`] if the condition is false.
+/// Returns a [`ScenarioFailure`] if the condition is false.
 pub(crate) fn ensure(
     is: bool,
     expected: impl Into<String>,
     seen: impl FnOnce() -> String,
-) -> Result<(), Finding> {
-    if is { Ok(()) } else { Err(Finding::new(expected, seen())) }
+) -> Result<(), ScenarioFailure> {
+    if is { Ok(()) } else { Err(ScenarioFailure::new(expected, seen())) }
 }
 
 /// The result of one conformance scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ScenarioResult {
     /// The scenario passed.
     Passed,
     /// The scenario failed.
-    Failed(Finding),
+    Failed(ScenarioFailure),
     /// The scenario failed, and the author had declared that with `Kit::differs`.
     Declared {
         /// The reason that the author gave.
         why: String,
         /// The check that failed.
-        finding: Finding,
+        finding: ScenarioFailure,
     },
     /// The scenario passed although the author had declared that it differs. This counts as a failure.
     Needless {
@@ -71,34 +71,34 @@ pub enum Verdict {
 
 /// One line of a [`Report`]: a scenario and its result.
 #[derive(Clone, Debug)]
-pub struct Line {
+pub struct ReportLine {
     /// The scenario that ran.
     pub scenario: Scenario,
     /// The result of the scenario.
-    pub verdict: Verdict,
+    pub verdict: ScenarioResult,
     /// How long the scenario took.
     pub took: Duration,
 }
 
-impl Line {
+impl ReportLine {
     /// Returns whether the scenario passed, or failed as declared.
     pub fn is_right(&self) -> bool {
-        matches!(self.verdict, Verdict::Passed | Verdict::Declared { .. })
+        matches!(self.verdict, ScenarioResult::Passed | ScenarioResult::Declared { .. })
     }
 }
 
-impl fmt::Display for Line {
+impl fmt::Display for ReportLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let word = match &self.verdict {
-            Verdict::Passed => "passed",
-            Verdict::Failed(_) => "FAILED",
-            Verdict::Declared { .. } => "declared",
-            Verdict::Needless { .. } => "NEEDLESS",
+            ScenarioResult::Passed => "passed",
+            ScenarioResult::Failed(_) => "FAILED",
+            ScenarioResult::Declared { .. } => "declared",
+            ScenarioResult::Needless { .. } => "NEEDLESS",
         };
         write!(f, "{word:<8} {:<26} {:>6.2} s", self.scenario.name(), self.took.as_secs_f64())?;
         match &self.verdict {
-            Verdict::Passed => write!(f, "  {}", self.scenario.reason()),
-            Verdict::Failed(finding) => {
+            ScenarioResult::Passed => write!(f, "  {}", self.scenario.reason()),
+            ScenarioResult::Failed(finding) => {
                 write!(
                     f,
                     "\n         expected: {}\n         seen:     {}\n         why it matters: {}",
@@ -107,10 +107,10 @@ impl fmt::Display for Line {
                     self.scenario.reason()
                 )
             }
-            Verdict::Declared { why, finding } => {
+            ScenarioResult::Declared { why, finding } => {
                 write!(f, "  {why}\n         seen:     {}", finding.seen)
             }
-            Verdict::Needless { why } => {
+            ScenarioResult::Needless { why } => {
                 write!(
                     f,
                     "\n         The scenario passed although it was declared to differ ({why}). Remove .differs(..)"
@@ -130,7 +130,7 @@ pub struct Report {
     /// privilege or invalid DDL.
     pub not_begun: Option<String>,
     /// The results, in the order in which the scenarios ran.
-    pub lines: Vec<Line>,
+    pub lines: Vec<ReportLine>,
     /// The number of scenarios that [`Kit::only`](super::Kit::only) left out.
     pub left_out: usize,
     /// The error from removing the temporary targets, if that failed.
@@ -140,20 +140,20 @@ pub struct Report {
 impl Report {
     /// Returns whether every scenario ran, and either passed or failed as declared.
     pub fn all_passed(&self) -> bool {
-        self.left_out == 0 && !self.lines.is_empty() && self.lines.iter().all(Line::is_right)
+        self.left_out == 0 && !self.lines.is_empty() && self.lines.iter().all(ReportLine::is_right)
     }
 
     /// Returns the result of a scenario, or `None` if it did not run.
-    pub fn of(&self, scenario: Scenario) -> Option<&Verdict> {
+    pub fn of(&self, scenario: Scenario) -> Option<&ScenarioResult> {
         self.lines.iter().find(|line| line.scenario == scenario).map(|line| &line.verdict)
     }
 
     /// Returns the failed scenarios with their findings.
-    pub fn failed(&self) -> Vec<(Scenario, &Finding)> {
+    pub fn failed(&self) -> Vec<(Scenario, &ScenarioFailure)> {
         self.lines
             .iter()
             .filter_map(|line| match &line.verdict {
-                Verdict::Failed(finding) => Some((line.scenario, finding)),
+                ScenarioResult::Failed(finding) => Some((line.scenario, finding)),
                 _ => None,
             })
             .collect()

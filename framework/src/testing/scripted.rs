@@ -32,33 +32,33 @@ pub(crate) enum ProtocolCall {
 
 /// Whether a breakpoint is before or after its call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum CallSide {
+pub(crate) enum BeforeOrAfterCall {
     Before,
     After,
 }
 
 /// A point before or after a call at which a transaction can be paused.
-pub(crate) type Breakpoint = (CallSide, ProtocolCall);
+pub(crate) type Breakpoint = (BeforeOrAfterCall, ProtocolCall);
 
 /// All breakpoints of a transaction, in order.
 pub(crate) const BREAKPOINTS: [Breakpoint; 12] = [
-    (CallSide::Before, ProtocolCall::Begin),
-    (CallSide::After, ProtocolCall::Begin),
-    (CallSide::Before, ProtocolCall::Advance),
-    (CallSide::After, ProtocolCall::Advance),
-    (CallSide::Before, ProtocolCall::Write),
-    (CallSide::After, ProtocolCall::Write),
-    (CallSide::Before, ProtocolCall::DeadLetters),
-    (CallSide::After, ProtocolCall::DeadLetters),
-    (CallSide::Before, ProtocolCall::Guard),
-    (CallSide::After, ProtocolCall::Guard),
-    (CallSide::Before, ProtocolCall::Commit),
-    (CallSide::After, ProtocolCall::Commit),
+    (BeforeOrAfterCall::Before, ProtocolCall::Begin),
+    (BeforeOrAfterCall::After, ProtocolCall::Begin),
+    (BeforeOrAfterCall::Before, ProtocolCall::Advance),
+    (BeforeOrAfterCall::After, ProtocolCall::Advance),
+    (BeforeOrAfterCall::Before, ProtocolCall::Write),
+    (BeforeOrAfterCall::After, ProtocolCall::Write),
+    (BeforeOrAfterCall::Before, ProtocolCall::DeadLetters),
+    (BeforeOrAfterCall::After, ProtocolCall::DeadLetters),
+    (BeforeOrAfterCall::Before, ProtocolCall::Guard),
+    (BeforeOrAfterCall::After, ProtocolCall::Guard),
+    (BeforeOrAfterCall::Before, ProtocolCall::Commit),
+    (BeforeOrAfterCall::After, ProtocolCall::Commit),
 ];
 
 /// Describes a breakpoint for the report.
 pub(crate) fn describe_breakpoint((when, point): Breakpoint) -> String {
-    let when = if when == CallSide::Before { "before" } else { "after" };
+    let when = if when == BeforeOrAfterCall::Before { "before" } else { "after" };
     let point = match point {
         ProtocolCall::Begin => "begin",
         ProtocolCall::Advance => "advance",
@@ -119,7 +119,7 @@ impl FaultScript {
         self.on.notify_one();
     }
 
-    async fn pass(&self, when: CallSide, point: ProtocolCall) {
+    async fn pass(&self, when: BeforeOrAfterCall, point: ProtocolCall) {
         let breakpoint = (when, point);
         if !locked(&self.stops).contains(&breakpoint) {
             return;
@@ -188,23 +188,23 @@ impl<S: Store> Store for ScriptedStore<S> {
     }
 
     async fn begin(&self, session: S::Session, statements: Statements) -> Result<S::Tx, Failure> {
-        self.script.pass(CallSide::Before, ProtocolCall::Begin).await;
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Begin).await;
         let tx = self.inner.begin(session, statements).await?;
-        self.script.pass(CallSide::After, ProtocolCall::Begin).await;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Begin).await;
         Ok(tx)
     }
 
     async fn advance(&self, tx: &mut S::Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        self.script.pass(CallSide::Before, ProtocolCall::Advance).await;
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Advance).await;
         let matched = self.inner.advance(tx, steps).await?;
-        self.script.pass(CallSide::After, ProtocolCall::Advance).await;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Advance).await;
         Ok(matched)
     }
 
     async fn dead_letters(&self, tx: &mut S::Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        self.script.pass(CallSide::Before, ProtocolCall::DeadLetters).await;
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::DeadLetters).await;
         self.inner.dead_letters(tx, letters).await?;
-        self.script.pass(CallSide::After, ProtocolCall::DeadLetters).await;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::DeadLetters).await;
         Ok(())
     }
 
@@ -213,14 +213,14 @@ impl<S: Store> Store for ScriptedStore<S> {
     }
 
     async fn guard(&self, tx: &mut S::Tx) -> Result<(), Failure> {
-        self.script.pass(CallSide::Before, ProtocolCall::Guard).await;
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Guard).await;
         self.inner.guard(tx).await?;
-        self.script.pass(CallSide::After, ProtocolCall::Guard).await;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Guard).await;
         Ok(())
     }
 
     async fn commit(&self, tx: S::Tx) -> Result<S::Session, CommitFailure> {
-        self.script.pass(CallSide::Before, ProtocolCall::Commit).await;
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Commit).await;
         let doubt = locked(&self.script.doubt).take();
         let lost =
             || CommitFailure::InDoubt(Failure::new(Class::Transient, "the kit simulated a lost reply"));
@@ -229,7 +229,7 @@ impl<S: Store> Store for ScriptedStore<S> {
             return Err(lost());
         }
         let session = self.inner.commit(tx).await?;
-        self.script.pass(CallSide::After, ProtocolCall::Commit).await;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Commit).await;
         if doubt == Some(CommitFault::Committed) { Err(lost()) } else { Ok(session) }
     }
 
@@ -322,9 +322,9 @@ impl<S: Store, K: Sink<S>> Sink<ScriptedStore<S>> for ScriptedSink<K> {
     }
 
     async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
-        self.script.pass(CallSide::Before, ProtocolCall::Write).await;
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Write).await;
         let written = self.sink.write(tx, batch).await?;
-        self.script.pass(CallSide::After, ProtocolCall::Write).await;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Write).await;
         Ok(written)
     }
 }

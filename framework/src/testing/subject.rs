@@ -11,9 +11,9 @@ use oncesink_engine::store::{Identity, Starts, Store, TopicIdentity, Wanted};
 use oncesink_engine::{BadRecord, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition};
 use serde::de::DeserializeOwned;
 
-use super::message::Message;
+use super::message::TestRecord;
 use super::owner::SimulatedOwner;
-use super::report::{Finding, ensure};
+use super::report::{ScenarioFailure, ensure};
 use super::target::Target;
 
 /// The consumer group that the kit uses.
@@ -21,7 +21,7 @@ pub(crate) const GROUP: &str = "oncesink-kit";
 /// The base for the timestamps of records that have none, in milliseconds since the Unix epoch.
 const BASE_TIMESTAMP: i64 = 1_700_000_000_000;
 
-type RecordGenerator = Box<dyn Fn(u64) -> Message + Send + Sync>;
+type RecordGenerator = Box<dyn Fn(u64) -> TestRecord + Send + Sync>;
 
 /// The options and record generators that the author passed to the kit.
 pub(crate) struct KitInputs {
@@ -31,7 +31,7 @@ pub(crate) struct KitInputs {
     pub(crate) make: Option<RecordGenerator>,
     pub(crate) again: Option<RecordGenerator>,
     pub(crate) bad: Option<RecordGenerator>,
-    pub(crate) extremes: Vec<(Message, Option<String>)>,
+    pub(crate) extremes: Vec<(TestRecord, Option<String>)>,
     pub(crate) large: usize,
     /// How long a frozen owner may hold its partition.
     pub(crate) takeover_timeout: Duration,
@@ -39,7 +39,7 @@ pub(crate) struct KitInputs {
 
 /// A connector under test, with its target and test records. Every function in
 /// [`conformance`](super::conformance) takes one. Create it with [`Kit::subject`](super::Kit::subject).
-pub struct Subject<T: Target, K: Sink<T::Store>> {
+pub struct ConnectorUnderTest<T: Target, K: Sink<T::Store>> {
     pub(crate) target: T,
     pub(crate) inputs: KitInputs,
     pub(crate) sink: PhantomData<fn() -> K>,
@@ -48,7 +48,7 @@ pub struct Subject<T: Target, K: Sink<T::Store>> {
 /// An in-memory topic: the records of some partitions, starting at offset 0.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TestTopic {
-    pub(crate) messages: BTreeMap<i32, Vec<Message>>,
+    pub(crate) messages: BTreeMap<i32, Vec<TestRecord>>,
     /// The partition and offset of each record that is marked as bad before the connector sees it. This
     /// produces dead letters even with a connector that accepts everything.
     pub(crate) aside: BTreeSet<(i32, i64)>,
@@ -65,7 +65,7 @@ impl TestTopic {
     }
 }
 
-impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
+impl<T: Target, K: Sink<T::Store>> ConnectorUnderTest<T, K> {
     /// Checks the options and the target before any scenario runs, since a problem with them would fail every
     /// scenario.
     pub(crate) async fn ready(&mut self) -> Result<(), Failure> {
@@ -75,7 +75,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     /// Resets the target, and registers the topic with this many partitions at offset 0.
-    pub(crate) async fn fresh(&mut self, partitions: i32) -> Result<(), Finding> {
+    pub(crate) async fn fresh(&mut self, partitions: i32) -> Result<(), ScenarioFailure> {
         self.empty().await?;
         let store = self.target.store(GROUP).await?;
         store.verify().await.map_err(|failure| failure.context("verify"))?;
@@ -85,12 +85,12 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     /// Resets the target without registering the topic.
-    pub(crate) async fn empty(&mut self) -> Result<(), Finding> {
+    pub(crate) async fn empty(&mut self) -> Result<(), ScenarioFailure> {
         Ok(self.target.fresh().await.map_err(|failure| failure.context("creating a new target"))?)
     }
 
     /// Creates an owner that has its own store and no claims.
-    pub(crate) async fn owner(&self, name: &str) -> Result<SimulatedOwner<T::Store, K>, Finding> {
+    pub(crate) async fn owner(&self, name: &str) -> Result<SimulatedOwner<T::Store, K>, ScenarioFailure> {
         let store = self.target.store(GROUP).await?;
         store.take_possession().await?;
         let text = self.inputs.config.clone();
@@ -99,7 +99,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     /// Parses the connector's own options.
-    pub(crate) fn config(&self) -> Result<K::Config, Finding> {
+    pub(crate) fn config(&self) -> Result<K::Config, ScenarioFailure> {
         Ok(read_config::<K::Config>(&self.inputs.config)?)
     }
 
@@ -108,7 +108,7 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         &self,
         name: &str,
         partitions: &[i32],
-    ) -> Result<SimulatedOwner<T::Store, K>, Finding> {
+    ) -> Result<SimulatedOwner<T::Store, K>, ScenarioFailure> {
         let mut owner = self.owner(name).await?;
         for partition in partitions {
             owner.claim(*partition).await?;
@@ -117,18 +117,18 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     /// Returns the stored rows in sorted order.
-    pub(crate) async fn rows(&self) -> Result<Vec<String>, Finding> {
+    pub(crate) async fn rows(&self) -> Result<Vec<String>, ScenarioFailure> {
         let mut rows = self.target.rows().await?;
         rows.sort_unstable();
         Ok(rows)
     }
 
     /// Reads the stored offset of a partition through a separate store.
-    pub(crate) async fn offset(&self, partition: i32) -> Result<i64, Finding> {
+    pub(crate) async fn offset(&self, partition: i32) -> Result<i64, ScenarioFailure> {
         let store = self.target.store(GROUP).await?;
         let rows = store.rows(&[self.place(partition)]).await?;
         rows.first().map(|row| row.offset).ok_or_else(|| {
-            Finding::new(
+            ScenarioFailure::new(
                 format!("partition {partition} to have a stored offset"),
                 "Store::rows returned no row for it",
             )
@@ -136,8 +136,8 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
     }
 
     /// Returns the `n`th record from the author's generator.
-    pub(crate) fn message(&self, n: u64) -> Message {
-        self.inputs.make.as_ref().map_or_else(|| Message::value(format!("{{\"n\":{n}}}")), |make| make(n))
+    pub(crate) fn message(&self, n: u64) -> TestRecord {
+        self.inputs.make.as_ref().map_or_else(|| TestRecord::value(format!("{{\"n\":{n}}}")), |make| make(n))
     }
 
     /// Builds a topic with `records` distinct records in each partition.
@@ -187,7 +187,11 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
 
     /// Returns the rows of an uninterrupted run. One owner writes to a fresh target in batches of `each`
     /// records, one partition after another. The rows stay in the target.
-    pub(crate) async fn oracle(&mut self, log: &TestTopic, each: i64) -> Result<Vec<String>, Finding> {
+    pub(crate) async fn oracle(
+        &mut self,
+        log: &TestTopic,
+        each: i64,
+    ) -> Result<Vec<String>, ScenarioFailure> {
         self.fresh(log.partitions().len() as i32).await?;
         let mut owner = self.claimed("oracle", &log.partitions()).await?;
         for partition in log.partitions() {
@@ -208,13 +212,13 @@ impl<T: Target, K: Sink<T::Store>> Subject<T, K> {
         log: &TestTopic,
         oracle: &[String],
         after: &str,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), ScenarioFailure> {
         self.expect_offsets(log, after).await?;
         same_rows(oracle, &self.rows().await?, after)
     }
 
     /// Checks the stored offsets and dead letters, but not the rows.
-    pub(crate) async fn expect_offsets(&self, log: &TestTopic, after: &str) -> Result<(), Finding> {
+    pub(crate) async fn expect_offsets(&self, log: &TestTopic, after: &str) -> Result<(), ScenarioFailure> {
         for partition in log.partitions() {
             let (offset, end) = (self.offset(partition).await?, log.len(partition));
             ensure(
@@ -283,7 +287,7 @@ fn read_config<C: DeserializeOwned>(text: &str) -> Result<C, Failure> {
 }
 
 /// Checks that two sorted lists contain the same rows, counting duplicates.
-pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Result<(), Finding> {
+pub(crate) fn same_rows(expected: &[String], seen: &[String], after: &str) -> Result<(), ScenarioFailure> {
     let missing = multiset_difference(expected, seen);
     let surplus = multiset_difference(seen, expected);
     ensure(

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink::plan::{Mapping, Mappings, Section, Table};
+use oncesink::plan::{Mapping, Table, TableMappingSection, TopicMappings};
 use oncesink::{Batch, Part, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ fn batch(records: &[Sent]) -> Batch {
     Batch::new(vec![Part::whole(Arc::new(slice.build()))])
 }
 
-fn section(keys: &Value) -> Section {
+fn section(keys: &Value) -> TableMappingSection {
     serde_json::from_value(keys.clone()).unwrap()
 }
 
@@ -31,21 +31,21 @@ const VALUES: &str = r#"0 -0 1 -1 2 127 128 -129 255 256 2026 32767 32768 838860
     "2026-11-30T12:00:00" "2026-11-30T12:00:00.1234567+01:00" "5B0A1E2C-77d0-4c39-9f1e-0c2a44b1d9e3" [] [1,null] {"a":[1e400]}"#;
 
 /// The cells of a record's row; none for a bad one.
-fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Option<Vec<Option<Vec<u8>>>> {
+fn cells<T: Table>(mappings: &TopicMappings<T>, batch: &Batch) -> Option<Vec<Option<Vec<u8>>>> {
     let planned = mappings.encode(batch).ok()?;
     let chosen = planned.targets[0].1.groups().next().unwrap();
     Some(chosen.cells(0).map(|cell| cell.map(<[u8]>::to_vec)).collect())
 }
 
 /// Returns mappings for the same table that give the connector only JSON, and no typed values.
-fn untyped<T: Table>(typed: &Mappings<T>, options: &Value) -> Mappings<T> {
+fn untyped<T: Table>(typed: &TopicMappings<T>, options: &Value) -> TopicMappings<T> {
     let mapping = Mapping::of(section(options), Arc::clone(&typed.targets()[0].table)).unwrap();
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     mappings.add(TOPIC, mapping.without_typed_values());
     mappings
 }
 
-fn assert_typed_equals_json<T: Table>(typed: &Mappings<T>, options: &Value) {
+fn assert_typed_equals_json<T: Table>(typed: &TopicMappings<T>, options: &Value) {
     let (untyped, mut rows) = (untyped(typed, options), 0);
     for column in typed.targets()[0].table.columns() {
         for value in VALUES.split_whitespace() {

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use oncesink::TopicPartition;
 use oncesink::kafka::{
-    ClaimNumber, Command, ConsumerHandle, ConsumerSettings, DrainQueue, ErrorCode, Event, Item, Start, Tenure,
+    AssignmentEpoch, ClaimNumber, ConsumerCommand, ConsumerEvent, ConsumerHandle, ConsumerSettings,
+    ErrorCode, FetchStart, QueueItem, WriterQueueReader,
 };
 use oncesink_test_support::kafka::Kafka;
 use tokio::sync::mpsc::UnboundedReceiver;
@@ -23,19 +24,19 @@ pub(crate) enum Seen {
 }
 
 impl Seen {
-    fn of(item: Item<'_>) -> Option<Self> {
+    fn of(item: QueueItem<'_>) -> Option<Self> {
         match item {
-            Item::Record(record) => Some(Self::Record {
+            QueueItem::Record(record) => Some(Self::Record {
                 partition: record.partition(),
                 offset: record.offset(),
                 value: record.value().map(Into::into),
                 epoch: record.leader_epoch(),
             }),
-            Item::End { partition, offset, .. } => Some(Self::End { partition, offset }),
-            Item::Broken { partition, code, truncated, out_of_range, reason, .. } => {
+            QueueItem::End { partition, offset, .. } => Some(Self::End { partition, offset }),
+            QueueItem::Broken { partition, code, truncated, out_of_range, reason, .. } => {
                 Some(Self::Broken { partition, code, truncated, out_of_range, reason })
             }
-            Item::Other => None,
+            QueueItem::Other => None,
         }
     }
 
@@ -61,11 +62,11 @@ pub(crate) fn offsets(seen: &[Seen], of: i32) -> Vec<i64> {
 /// One member.
 pub(crate) struct Member {
     pub(crate) handle: ConsumerHandle,
-    pub(crate) queues: Vec<DrainQueue>,
+    pub(crate) queues: Vec<WriterQueueReader>,
     pub(crate) topic: String,
-    events: UnboundedReceiver<Event>,
-    passed: Vec<Event>,
-    tenures: HashMap<TopicPartition, Tenure>,
+    events: UnboundedReceiver<ConsumerEvent>,
+    passed: Vec<ConsumerEvent>,
+    tenures: HashMap<TopicPartition, AssignmentEpoch>,
     claims: u64,
 }
 
@@ -103,7 +104,7 @@ impl Member {
     }
 
     /// The next event that is not for information only.
-    pub(crate) async fn next(&mut self) -> Event {
+    pub(crate) async fn next(&mut self) -> ConsumerEvent {
         loop {
             let next = tokio::time::timeout(DEADLINE, self.events.recv()).await;
             let event = next.unwrap_or_else(|_| {
@@ -112,8 +113,8 @@ impl Member {
             let event = event.expect("the thread ended without a word");
             self.passed.push(event.clone());
             match &event {
-                Event::Error { .. } | Event::Joined => continue,
-                Event::Assigned { places, tenure } => {
+                ConsumerEvent::Error { .. } | ConsumerEvent::Joined => continue,
+                ConsumerEvent::Assigned { places, tenure } => {
                     self.tenures.extend(places.iter().map(|place| (place.clone(), *tenure)));
                 }
                 _ => {}
@@ -123,11 +124,11 @@ impl Member {
     }
 
     /// An event that has come already.
-    pub(crate) fn ready(&mut self) -> Option<Event> {
+    pub(crate) fn ready(&mut self) -> Option<ConsumerEvent> {
         loop {
             let event = self.events.try_recv().ok()?;
             self.passed.push(event.clone());
-            if event != Event::Joined {
+            if event != ConsumerEvent::Joined {
                 return Some(event);
             }
         }
@@ -136,10 +137,13 @@ impl Member {
     /// What librdkafka said for information so far.
     pub(crate) fn errors(&mut self) -> Vec<(ErrorCode, String)> {
         while let Some(event) = self.ready() {
-            assert!(matches!(event, Event::Error { .. }), "an event that was not waited for: {event:?}");
+            assert!(
+                matches!(event, ConsumerEvent::Error { .. }),
+                "an event that was not waited for: {event:?}"
+            );
         }
-        let error = |event: &Event| match event {
-            Event::Error { code, reason } => Some((*code, reason.clone())),
+        let error = |event: &ConsumerEvent| match event {
+            ConsumerEvent::Error { code, reason } => Some((*code, reason.clone())),
             _ => None,
         };
         self.passed.iter().filter_map(error).collect()
@@ -150,7 +154,7 @@ impl Member {
         let mut all = Vec::new();
         while all.len() < count {
             match self.next().await {
-                Event::Assigned { places, .. } => all.extend(places),
+                ConsumerEvent::Assigned { places, .. } => all.extend(places),
                 other => panic!("expected an assignment, got {other:?}"),
             }
         }
@@ -160,25 +164,25 @@ impl Member {
 
     pub(crate) async fn revoked(&mut self) -> Vec<TopicPartition> {
         match self.next().await {
-            Event::Revoked(places) => places,
+            ConsumerEvent::Revoked(places) => places,
             other => panic!("expected a revoke, got {other:?}"),
         }
     }
 
-    pub(crate) fn start(&mut self, partition: i32, offset: i64) -> Start {
+    pub(crate) fn start(&mut self, partition: i32, offset: i64) -> FetchStart {
         let place = self.place(partition);
         self.claims += 1;
         let tenure = self.tenures.get(&place).copied().expect("a start for a partition that was given");
-        Start { place, tenure, claim: ClaimNumber(self.claims), offset, leader_epoch: None, writer: 0 }
+        FetchStart { place, tenure, claim: ClaimNumber(self.claims), offset, leader_epoch: None, writer: 0 }
     }
 
     /// Starts these partitions and waits until that is done.
-    pub(crate) async fn begin(&mut self, starts: Vec<Start>) {
+    pub(crate) async fn begin(&mut self, starts: Vec<FetchStart>) {
         let mut open: Vec<ClaimNumber> = starts.iter().map(|start| start.claim).collect();
-        self.handle.send(Command::Assign(starts));
+        self.handle.send(ConsumerCommand::Assign(starts));
         while !open.is_empty() {
             match self.next().await {
-                Event::Positioned { claim, .. } => open.retain(|waited| *waited != claim),
+                ConsumerEvent::Positioned { claim, .. } => open.retain(|waited| *waited != claim),
                 other => panic!("expected a position, got {other:?}"),
             }
         }
@@ -195,8 +199,8 @@ impl Member {
     }
 
     pub(crate) async fn answer(&mut self, places: Vec<TopicPartition>, revoke: bool) {
-        self.handle.send(Command::Unassign { places: places.clone(), revoke });
-        assert_eq!(self.next().await, Event::Unassigned { places });
+        self.handle.send(ConsumerCommand::Unassign { places: places.clone(), revoke });
+        assert_eq!(self.next().await, ConsumerEvent::Unassigned { places });
     }
 
     /// Whatever is in the queues now.
@@ -229,9 +233,9 @@ impl Member {
     /// Drops the queues, stops the thread and gives whether it closed its client in time.
     pub(crate) async fn stop(mut self) -> bool {
         self.queues.clear();
-        self.handle.send(Command::Stop { deadline: Duration::from_secs(30) });
+        self.handle.send(ConsumerCommand::Stop { deadline: Duration::from_secs(30) });
         loop {
-            if let Event::Stopped { clean } = self.next().await {
+            if let ConsumerEvent::Stopped { clean } = self.next().await {
                 self.handle.join();
                 return clean;
             }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink::TopicPartition;
-use oncesink::letters::{self, EVERY_OFFSET, Letter};
+use oncesink::letters::{self, DeadLetterMetadata, EVERY_OFFSET};
 use serde_json::{Value, json};
 
 use super::{SelectedDeadLetters, invalid_dead_letter_error};
@@ -90,7 +90,7 @@ impl SelectedDeadLetters<'_> {
     }
 }
 
-fn letter_json(place: &TopicPartition, letter: &Letter) -> Value {
+fn letter_json(place: &TopicPartition, letter: &DeadLetterMetadata) -> Value {
     json!({
         "letter": format!("{place}@{}", letter.offset),
         "topic": &*place.topic,

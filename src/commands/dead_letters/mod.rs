@@ -6,7 +6,7 @@ mod replay;
 
 use oncesink::BadRecord;
 use oncesink::config::SinkSection;
-use oncesink::letters::{Letters, NEW, Selection};
+use oncesink::letters::{DeadLetterFilter, DeadLetterStore, NEW};
 use serde_json::json;
 
 use super::{CommandContext, sink_error, store_result};
@@ -67,8 +67,8 @@ fn code_and_text(discard: &DiscardArgs) -> Result<(Option<&str>, &str), CliError
 struct SelectedDeadLetters<'c> {
     context: &'c CommandContext,
     sink: &'c SinkSection,
-    letters: &'c dyn Letters,
-    selection: Selection,
+    letters: &'c dyn DeadLetterStore,
+    selection: DeadLetterFilter,
 }
 
 impl SelectedDeadLetters<'_> {
@@ -84,7 +84,7 @@ impl SelectedDeadLetters<'_> {
                 }
                 _ => continue,
             };
-            let mut alone = Selection::default();
+            let mut alone = DeadLetterFilter::default();
             alone.places.push(named.clone());
             if self.with_sink_context(self.letters.count(&alone).await)?.is_empty() {
                 let name = &self.sink.name;
@@ -116,7 +116,7 @@ fn filtered_selection<'c>(
     filter: &DeadLetterFilterArgs,
     code: Option<&str>,
     status: &str,
-) -> Result<(&'c SinkSection, Selection), CliError> {
+) -> Result<(&'c SinkSection, DeadLetterFilter), CliError> {
     let (sink, mut selection) = parse_selection(context, &filter.places)?;
     selection.reason = filter.code.as_deref().or(code).map(str::to_owned);
     selection.column.clone_from(&filter.column);
@@ -128,7 +128,7 @@ fn filtered_selection<'c>(
 fn parse_selection<'c>(
     context: &'c CommandContext,
     words: &[String],
-) -> Result<(&'c SinkSection, Selection), CliError> {
+) -> Result<(&'c SinkSection, DeadLetterFilter), CliError> {
     let split = |word: &String| match word.split_once('@') {
         None => Ok((word.clone(), None)),
         Some((place, offset)) => match offset.parse::<i64>() {
@@ -140,7 +140,7 @@ fn parse_selection<'c>(
         words.iter().map(split).collect::<Result<_, _>>()?;
     let (sink, places) = place::parse_selectors(&words, &context.config)?;
     let offsets = offsets.into_iter().skip(words.len() - places.len());
-    let mut selection = Selection::default();
+    let mut selection = DeadLetterFilter::default();
     selection.places.extend(
         places.into_iter().zip(offsets).map(|(place, offset)| (place.topic, place.partition, offset)),
     );

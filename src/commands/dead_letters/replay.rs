@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use oncesink::letters::{Permissions, Report};
+use oncesink::letters::{AcceptedRisks, ReplayReport};
 use serde_json::{Value, json};
 
 use super::SelectedDeadLetters;
@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 5;
 impl SelectedDeadLetters<'_> {
     pub(super) async fn replay(&self, force: bool, write_again: bool) -> Result<Exit, CliError> {
         let Self { context, sink, selection, .. } = self;
-        let mut permissions = Permissions::default();
+        let mut permissions = AcceptedRisks::default();
         (permissions.force, permissions.write_again) = (force, write_again);
         let kind = context.registry.connector(sink)?;
         let (handled, who) = (Arc::new(AtomicU64::new(0)), operator_name());
@@ -57,7 +57,7 @@ impl SelectedDeadLetters<'_> {
     }
 }
 
-fn text(sink: &str, report: &Report) -> String {
+fn text(sink: &str, report: &ReplayReport) -> String {
     let (mut lines, mut counts) = (Vec::new(), BTreeMap::<&str, usize>::new());
     for ((place, offset), obstacle) in &report.left {
         let count = counts.entry(obstacle.code()).or_default();

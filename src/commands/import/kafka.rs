@@ -1,7 +1,7 @@
 //! Converts the settings for consuming records: the name, the consumer group, the brokers, the login, the
 //! batch size and the error handling.
 
-use oncesink::config::{KafkaProperties, Librdkafka};
+use oncesink::config::{KafkaPropertyValidator, LibrdkafkaValidator};
 use oncesink::kafka::FORCED_PROPERTIES;
 
 use super::draft::ConfigDraft;
@@ -104,7 +104,7 @@ fn property(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str
         _ if FORCED_PROPERTIES.contains(&name) || TUNING.iter().any(|begin| name.starts_with(begin)) => {
             settings.replace(key, "oncesink uses its own value");
         }
-        _ if Librdkafka.check(name, &value).is_ok() => {
+        _ if LibrdkafkaValidator.check(name, &value).is_ok() => {
             draft.kafka.set(name, value);
             settings.take(key, format!("{name} in [kafka]"));
         }

@@ -26,7 +26,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use oncesink::command_hints::command;
-use oncesink::config::{Config, Known, Librdkafka};
+use oncesink::config::{Config, LibrdkafkaValidator, SupportedKindsAndProperties};
 use serde_json::json;
 
 use self::draft::ConfigDraft;
@@ -92,7 +92,7 @@ fn translate(
         return Err(settings.refusals());
     }
     let text = draft.text();
-    let known = Known { kafka: &Librdkafka, kinds: &registry.kinds() };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &registry.kinds() };
     // The secrets need not be available on the machine that runs the import.
     let environment = settings.variables().map(|name| (name.to_owned(), "secret".to_owned())).collect();
     let config = Config::parse(&text, "the new file", &environment, &known).map_err(CliError::from);

@@ -11,7 +11,7 @@ pub(super) const OVERRIDE: &str = "consumer.override.";
 const REFUSED: &str = "refused";
 
 /// A setting as it appears in the imported file.
-struct GivenSetting {
+struct ImportedSetting {
     value: String,
     /// The file and the line of the setting.
     at: String,
@@ -31,7 +31,7 @@ pub(super) struct SettingOutcome {
 #[derive(Default)]
 pub(super) struct ConnectorSettings {
     file: String,
-    given: BTreeMap<String, GivenSetting>,
+    given: BTreeMap<String, ImportedSetting>,
     /// The outcome for each setting, including missing settings and defaults that affect the result.
     outcomes: BTreeMap<String, SettingOutcome>,
     variables: BTreeSet<String>,
@@ -44,7 +44,8 @@ impl ConnectorSettings {
 
     /// Adds a setting. As in Connect, the last value wins and surrounding whitespace is ignored.
     pub(super) fn add(&mut self, key: &str, value: &str, at: &str) {
-        let given = GivenSetting { value: value.trim().to_owned(), at: at.to_owned(), key: key.to_owned() };
+        let given =
+            ImportedSetting { value: value.trim().to_owned(), at: at.to_owned(), key: key.to_owned() };
         self.given.insert(key.to_owned(), given);
     }
 

@@ -1,6 +1,6 @@
 //! Converts the connector's topics, and its rules for the names of tables and columns.
 
-use oncesink::plan::{Replacement, Router, expand};
+use oncesink::plan::{RegexRouter, ReplacementPart, expand};
 use toml::{Table, Value};
 
 use super::ConnectorVendor;
@@ -15,7 +15,7 @@ const POSTGRES_NAME_MAX: usize = 63;
 /// The connector's rules for deriving a table name from a topic name.
 struct TableNamingRules<'c> {
     vendor: ConnectorVendor,
-    routers: &'c [Router],
+    routers: &'c [RegexRouter],
     format: String,
     /// Entries of the form `topic:table`.
     mapping: Vec<String>,
@@ -116,7 +116,7 @@ impl TableNamingRules<'_> {
     }
 
     fn table(&self, topic: &str) -> Result<String, String> {
-        let routed = Router::rename(self.routers, topic);
+        let routed = RegexRouter::rename(self.routers, topic);
         let template = if self.mapping.is_empty() {
             self.template(&self.format, &self.literal(&routed))?
         } else {
@@ -145,10 +145,10 @@ impl TableNamingRules<'_> {
         let routers = if self.format.contains("${topic}") { self.routers } else { &[] };
         let (pattern, topic) = match routers {
             [router] if match_alike(router.regex(), regex) => {
-                let part = |part: &Replacement| match part {
-                    Replacement::Text(text) => self.literal(text),
-                    Replacement::Group(0) => self.placeholder("topic"),
-                    Replacement::Group(number) => self.placeholder(&number.to_string()),
+                let part = |part: &ReplacementPart| match part {
+                    ReplacementPart::Text(text) => self.literal(text),
+                    ReplacementPart::Group(0) => self.placeholder("topic"),
+                    ReplacementPart::Group(number) => self.placeholder(&number.to_string()),
                 };
                 (router.regex(), router.parts().iter().map(part).collect())
             }
@@ -231,7 +231,7 @@ impl TableNamingRules<'_> {
     }
 }
 
-fn entry(router: &Router) -> Value {
+fn entry(router: &RegexRouter) -> Value {
     let options = [("regex", router.regex()), ("replacement", router.replacement())];
     Table::from_iter(options.map(|(name, text)| (name.to_owned(), text.into()))).into()
 }

@@ -1,6 +1,6 @@
 //! Tests the import of single settings. The tests of whole connectors are in `tests/connectors`.
 
-use oncesink::plan::{Router, expand};
+use oncesink::plan::{RegexRouter, expand};
 
 use super::*;
 
@@ -273,14 +273,14 @@ fn the_worker_says_what_the_connector_does_not() {
 fn table_of(text: &str, topic: &str) -> (Option<String>, String) {
     let file: toml::Table = text.parse().unwrap();
     let (sink, mapping) = (&file["sinks"]["orders_sink"], &file["sinks"]["orders_sink"]["table"]);
-    let routers: Vec<Router> =
+    let routers: Vec<RegexRouter> =
         mapping.get("rename_topic").map_or(Vec::new(), |list| list.clone().try_into().unwrap());
     let mut template = mapping["table"].as_str().unwrap().to_owned();
     let listed = sink["topics"][0].as_str().unwrap();
     let groups = regex::Regex::new(listed).unwrap().captures(topic).expect("the sink reads the topic");
     let renamed = match template.contains("${1") {
         true => groups[1].to_owned(),
-        false => Router::rename(&routers, topic),
+        false => RegexRouter::rename(&routers, topic),
     };
     template = template.replace("${1", "${topic");
     let name = expand(&template, &renamed).unwrap();

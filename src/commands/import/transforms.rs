@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink::plan::Router;
+use oncesink::plan::RegexRouter;
 use toml::Table;
 
 use super::converters::{NULL_DEFAULT, keep_nulls};
@@ -31,7 +31,7 @@ pub(super) enum DeleteEventHandling {
 pub(super) struct TransformChain {
     /// The kind of the target, which determines the dialect of expressions.
     pub(super) database: &'static str,
-    pub(super) routers: Vec<Router>,
+    pub(super) routers: Vec<RegexRouter>,
     /// Whether the records are full change events that a transform unwraps.
     pub(super) unwraps: bool,
     pub(super) delete_events: DeleteEventHandling,
@@ -209,7 +209,7 @@ impl TransformChain {
     }
 
     fn route(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
-        self.routers.push(Router::new(&options.required("regex")?, &options.required("replacement")?)?);
+        self.routers.push(RegexRouter::new(&options.required("regex")?, &options.required("replacement")?)?);
         Ok("the names in table")
     }
 

@@ -14,7 +14,7 @@ use oncesink::{CommitFailure, Failure, Statements};
 use super::topics::SampledTopic;
 use crate::commands::{operator_name, sink_error, store_result, with_completed_steps};
 use crate::exit::CliError;
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 
 /// Statements that create tables.
 pub(super) struct DdlScript<'s> {
@@ -55,7 +55,7 @@ pub(super) async fn tables(sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Res
 
 /// Runs all scripts in one transaction. If `commits` is set, the database commits each DDL statement by
 /// itself, so an error leaves the earlier tables in place.
-async fn create<S: Operated>(
+async fn create<S: OperableStore>(
     sink: &SinkSection,
     scripts: &[DdlScript<'_>],
     commits: bool,

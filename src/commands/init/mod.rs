@@ -11,7 +11,7 @@ mod topics;
 use std::path::{Path, PathBuf};
 
 use oncesink::command_hints::command;
-use oncesink::config::{Config, Environment, Known, SinkSection};
+use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
 use oncesink::plan::dry::{self, toml_string};
 use serde_json::json;
 
@@ -68,7 +68,7 @@ pub(crate) fn tables_beside(config: &Path) -> PathBuf {
 pub(crate) fn run(
     init: &InitArgs,
     path: &Path,
-    known: &Known<'_>,
+    known: &SupportedKindsAndProperties<'_>,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
     let sql_path = tables_beside(path);

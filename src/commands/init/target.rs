@@ -1,7 +1,7 @@
 //! Converts `--target` into the `target` option of the configuration file, which must not contain the
 //! password.
 
-use oncesink::config::{Known, Secret};
+use oncesink::config::{Secret, SupportedKindsAndProperties};
 use oncesink::plan::capability;
 use oncesink::plan::dry::toml_string;
 use percent_encoding::percent_decode_str;
@@ -20,7 +20,7 @@ pub(crate) struct TargetOption {
 }
 
 impl TargetOption {
-    pub(crate) fn from_url(url: &str, known: &Known<'_>) -> Result<Self, CliError> {
+    pub(crate) fn from_url(url: &str, known: &SupportedKindsAndProperties<'_>) -> Result<Self, CliError> {
         let wrong = |why: String| CliError::configuration(format!("--target: {why}"));
         let resolved = Secret::parse(url).map_err(wrong)?;
         let scheme = resolved.expose().split(':').next().unwrap_or_default();

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use oncesink::config::{RelaySection, SinkSection};
-use oncesink::relay::{Event, Inspection};
+use oncesink::relay::{Event, OutboxSnapshot};
 use serde::Serialize;
 
 use crate::commands::preview::bytes;
@@ -21,7 +21,7 @@ pub(crate) struct OutboxBacklog {
 }
 
 impl OutboxBacklog {
-    pub(super) fn new(sink: &SinkSection, Inspection { table, backlog, .. }: &Inspection) -> Self {
+    pub(super) fn new(sink: &SinkSection, OutboxSnapshot { table, backlog, .. }: &OutboxSnapshot) -> Self {
         Self {
             relay: sink.name.clone(),
             outbox: table.clone(),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use oncesink::Class;
 use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
-use oncesink::relay::{Inspection, promise, transactional_id};
+use oncesink::relay::{OutboxSnapshot, promise, transactional_id};
 
 use super::{OutboxBacklog, ledger_topic};
 use crate::commands::check::{CheckFinding, CheckReport};
@@ -50,7 +50,7 @@ pub(crate) async fn check(
         found.checks.extend(
             transactions::checklist(
                 &context.config.kafka,
-                oncesink::kafka::Transactions::Records,
+                oncesink::kafka::TransactionContents::Records,
                 &id,
                 &sink.group,
                 &topics,
@@ -108,7 +108,7 @@ async fn check_offsets(context: &CommandContext, sink: &SinkSection) -> Result<S
 fn check_events(
     sink: &SinkSection,
     relay: &RelaySection,
-    outbox: &Inspection,
+    outbox: &OutboxSnapshot,
     topics: &mut BTreeSet<String>,
 ) -> CheckFinding {
     let mut first_bad = None;

@@ -8,7 +8,7 @@ use ureq::http::Uri;
 use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
 use ureq::{Agent, Proxy};
 
-use super::report::{PartitionLine, SinkObstacle, StatusReport};
+use super::report::{PartitionStatusLine, SinkProblem, StatusReport};
 use crate::commands::relay::OutboxBacklog;
 use crate::exit::{CliError, Exit};
 use crate::overview::snapshot::{ConnectionKind, PartitionStatus, SinkStatus, StatusSnapshot};
@@ -98,7 +98,7 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
             return Err(cause);
         }
         for sink in affected {
-            report.obstacles.push(SinkObstacle::new(&sink.name, &sink.group, escaped(&cause)));
+            report.obstacles.push(SinkProblem::new(&sink.name, &sink.group, escaped(&cause)));
             if connection.side == ConnectionKind::Database {
                 report.unread.push(sink.name.clone());
                 report.exit = Exit::Preflight;
@@ -111,7 +111,7 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
         let problems = snapshot.problems.iter().filter(|problem| problem.sink.as_ref() == Some(&sink.name));
         report.obstacles.extend(problems.filter(|problem| problem.is_obstacle).map(|problem| {
             let reason = format!("{}: {}", problem.title, problem.reason.as_deref().unwrap_or_default());
-            SinkObstacle::new(&sink.name, &sink.group, escaped(&reason))
+            SinkProblem::new(&sink.name, &sink.group, escaped(&reason))
         }));
         report.outboxes.extend(sink.outbox.iter().map(|outbox| OutboxBacklog {
             relay: sink.name.clone(),
@@ -129,9 +129,9 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
     Ok(report)
 }
 
-fn line(sink: &SinkStatus, partition: &PartitionStatus) -> PartitionLine {
+fn line(sink: &SinkStatus, partition: &PartitionStatus) -> PartitionStatusLine {
     let partition = partition.clone();
-    PartitionLine {
+    PartitionStatusLine {
         sink: sink.name.clone(),
         group: sink.group.clone(),
         topic: partition.topic,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use oncesink::config::SinkSection;
-use oncesink::kafka::{Ends, GroupMembers, Monitor, MonitorError, TopicState};
+use oncesink::kafka::{GroupMembers, Monitor, MonitorError, PartitionBounds, TopicState};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
@@ -30,7 +30,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One partition. The members that come from its row are null before its first run.
 #[derive(Debug, Serialize)]
-pub(super) struct PartitionLine {
+pub(super) struct PartitionStatusLine {
     pub(super) sink: String,
     pub(super) group: String,
     pub(super) topic: String,
@@ -56,7 +56,7 @@ pub(super) struct PartitionLine {
     pub(super) is_wanted: bool,
 }
 
-impl PartitionLine {
+impl PartitionStatusLine {
     pub(super) fn new(group: &str, facts: &PartitionFacts<'_>) -> Self {
         let (diagnosis, row) = (diagnose(facts), facts.row);
         Self {
@@ -90,7 +90,7 @@ impl PartitionLine {
 
 /// A problem that no row shows. It concerns a whole sink, or a partition whose row was deleted.
 #[derive(Debug, Serialize)]
-pub(super) struct SinkObstacle {
+pub(super) struct SinkProblem {
     pub(super) sink: String,
     group: String,
     pub(super) topic: Option<String>,
@@ -101,7 +101,7 @@ pub(super) struct SinkObstacle {
     flowing: bool,
 }
 
-impl SinkObstacle {
+impl SinkProblem {
     pub(super) fn new(sink: &str, group: &str, state_reason: String) -> Self {
         Self {
             sink: sink.to_owned(),
@@ -135,9 +135,9 @@ impl SinkObstacle {
 /// One element of the array that `status --json` prints.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
-pub(super) enum StatusJsonElement<'e> {
-    Partition(&'e PartitionLine),
-    Sink(&'e SinkObstacle),
+pub(super) enum PartitionSinkOrRelayStatus<'e> {
+    Partition(&'e PartitionStatusLine),
+    Sink(&'e SinkProblem),
     Relay(&'e relay::OutboxBacklog),
 }
 
@@ -146,8 +146,8 @@ pub(super) enum StatusJsonElement<'e> {
 pub(super) struct StatusReport {
     /// When the status was read.
     pub(super) at_ms: i64,
-    pub(super) lines: Vec<PartitionLine>,
-    pub(super) obstacles: Vec<SinkObstacle>,
+    pub(super) lines: Vec<PartitionStatusLine>,
+    pub(super) obstacles: Vec<SinkProblem>,
     pub(super) outboxes: Vec<relay::OutboxBacklog>,
     /// Each pause comes with the name of its sink.
     pub(super) pauses: Vec<(String, TopicOrSinkPause)>,
@@ -179,7 +179,7 @@ impl StatusReport {
             let Err(failed) = report.add_sink(context, sink).await else { continue };
             // A store is refused only if it does not support the command.
             if failed.exit != Exit::Refused {
-                report.obstacles.push(SinkObstacle::of(sink, failed.message.clone()));
+                report.obstacles.push(SinkProblem::of(sink, failed.message.clone()));
             }
             report.unread.push(sink.name.clone());
             first_failure.get_or_insert(failed);
@@ -194,10 +194,12 @@ impl StatusReport {
         Ok(report)
     }
 
-    pub(super) fn elements(&self) -> Vec<StatusJsonElement<'_>> {
+    pub(super) fn elements(&self) -> Vec<PartitionSinkOrRelayStatus<'_>> {
         let (lines, obstacles) = (self.lines.iter(), self.obstacles.iter());
-        let elements = lines.map(StatusJsonElement::Partition).chain(obstacles.map(StatusJsonElement::Sink));
-        elements.chain(self.outboxes.iter().map(StatusJsonElement::Relay)).collect()
+        let elements = lines
+            .map(PartitionSinkOrRelayStatus::Partition)
+            .chain(obstacles.map(PartitionSinkOrRelayStatus::Sink));
+        elements.chain(self.outboxes.iter().map(PartitionSinkOrRelayStatus::Relay)).collect()
     }
 
     /// Returns why `--check` fails, if it does.
@@ -259,11 +261,11 @@ impl StatusReport {
                 }),
             );
         find_stalls(&*store, sink, &mut facts).await;
-        self.lines.extend(facts.iter().map(|facts| PartitionLine::new(&sink.group, facts)));
+        self.lines.extend(facts.iter().map(|facts| PartitionStatusLine::new(&sink.group, facts)));
 
         let found = obstacles::find(context, sink, unanswered).await;
-        self.obstacles.extend(found.into_iter().map(|reason| SinkObstacle::of(sink, reason)));
-        self.obstacles.extend(deleted.iter().map(|place| SinkObstacle::without_row(sink, place)));
+        self.obstacles.extend(found.into_iter().map(|reason| SinkProblem::of(sink, reason)));
+        self.obstacles.extend(deleted.iter().map(|place| SinkProblem::without_row(sink, place)));
         self.outboxes.extend(relay::waiting(context, sink).await);
         self.pauses.extend(wide_pauses.iter().map(|pause| (sink.name.clone(), pause.clone())));
         if kafka.group.as_ref().is_some_and(|group| group.members.is_empty()) {
@@ -277,7 +279,7 @@ impl StatusReport {
 #[derive(Default)]
 struct SinkKafkaState {
     topics: HashMap<Arc<str>, TopicState>,
-    ends: HashMap<TopicPartition, Ends>,
+    ends: HashMap<TopicPartition, PartitionBounds>,
     /// Where the partitions without a stored offset are going to start.
     starts: BTreeMap<TopicPartition, PredictedStart>,
     group: Option<GroupMembers>,

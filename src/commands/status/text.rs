@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use oncesink::command_hints;
 
-use super::report::{PartitionLine, SinkObstacle, StatusReport};
+use super::report::{PartitionStatusLine, SinkProblem, StatusReport};
 use crate::commands::with_sink;
 use crate::diagnosis::PartitionState;
 use crate::diagnosis::pauses::TopicOrSinkPause;
@@ -33,7 +33,7 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
 }
 
-fn partition_row(line: &PartitionLine, now: i64, terminal: Terminal) -> Vec<String> {
+fn partition_row(line: &PartitionStatusLine, now: i64, terminal: Terminal) -> Vec<String> {
     let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     vec![
         escaped(&line.sink),
@@ -47,7 +47,7 @@ fn partition_row(line: &PartitionLine, now: i64, terminal: Terminal) -> Vec<Stri
     ]
 }
 
-fn obstacle_row(obstacle: &SinkObstacle, terminal: Terminal) -> Vec<String> {
+fn obstacle_row(obstacle: &SinkProblem, terminal: Terminal) -> Vec<String> {
     let place = obstacle.topic.as_ref().zip(obstacle.partition);
     let place = place.map_or_else(|| "-".to_owned(), |(topic, partition)| format!("{topic}/{partition}"));
     let state = state(obstacle.effective_state, terminal);
@@ -67,7 +67,7 @@ fn state(state: PartitionState, terminal: Terminal) -> String {
 
 /// Returns a note for each command that helps. Partitions that need the same command share a note.
 fn advice(report: &StatusReport) -> Vec<String> {
-    let (mut groups, mut index) = (Vec::<(&PartitionLine, usize)>::new(), HashMap::new());
+    let (mut groups, mut index) = (Vec::<(&PartitionStatusLine, usize)>::new(), HashMap::new());
     for line in &report.lines {
         let has_other_note = line.effective_state == PartitionState::NoProcess
             && report.without_process.contains(&line.sink)
@@ -79,7 +79,7 @@ fn advice(report: &StatusReport) -> Vec<String> {
             None => groups.push((line, 0)),
         }
     }
-    let note = |(line, others): (&PartitionLine, usize)| {
+    let note = |(line, others): (&PartitionStatusLine, usize)| {
         let has = matches!(line.effective_state, PartitionState::NoProcess | PartitionState::NoTopic);
         let subject = match others {
             0 => format!("{} {}", line.place(), if has { "has" } else { "is" }),
@@ -94,11 +94,11 @@ fn advice(report: &StatusReport) -> Vec<String> {
     groups.into_iter().map(note).collect()
 }
 
-fn is_paused_by(line: &PartitionLine, (sink, pause): &(String, TopicOrSinkPause)) -> bool {
+fn is_paused_by(line: &PartitionStatusLine, (sink, pause): &(String, TopicOrSinkPause)) -> bool {
     line.sink == *sink && pause.is_ended_by(line.advice.as_ref())
 }
 
-fn wide_pause(entry: &(String, TopicOrSinkPause), lines: &[PartitionLine]) -> String {
+fn wide_pause(entry: &(String, TopicOrSinkPause), lines: &[PartitionStatusLine]) -> String {
     let (sink, pause) = entry;
     let subject = pause.topic.as_ref().map_or_else(|| sink.clone(), |topic| format!("{sink}: topic {topic}"));
     if lines.iter().any(|line| is_paused_by(line, entry)) {
@@ -109,7 +109,7 @@ fn wide_pause(entry: &(String, TopicOrSinkPause), lines: &[PartitionLine]) -> St
 }
 
 /// Returns a note for each topic that has pending dead letters.
-fn dead_letters(lines: &[PartitionLine]) -> Vec<String> {
+fn dead_letters(lines: &[PartitionStatusLine]) -> Vec<String> {
     let mut topics: BTreeMap<(&str, &str, &str), i64> = BTreeMap::new();
     for line in lines.iter().filter(|line| line.new_dead_letters > 0) {
         *topics.entry((&line.sink, &line.group, &line.topic)).or_default() += line.new_dead_letters;
@@ -126,7 +126,7 @@ fn dead_letters(lines: &[PartitionLine]) -> Vec<String> {
 }
 
 /// A stored offset above the end of the partition must not look like a lag of 0.
-fn lag(line: &PartitionLine) -> String {
+fn lag(line: &PartitionStatusLine) -> String {
     match line.lag_records {
         Some(_) if line.stored_offset > line.high_watermark_offset => "beyond the end".to_owned(),
         Some(lag) => lag.to_string(),
@@ -148,14 +148,14 @@ fn age(then: i64, now: i64) -> String {
 #[cfg(test)]
 mod tests {
     use oncesink::TopicPartition;
-    use oncesink::kafka::{Ends, TopicState};
+    use oncesink::kafka::{PartitionBounds, TopicState};
     use oncesink::store::operator_rules::StatusRow;
 
     use super::*;
     use crate::diagnosis::PartitionFacts;
 
     /// A partition that stopped at offset 7. If the topic's id is given, its partitions end at offset 5.
-    fn line(partition: i32, topic_id: Option<&str>) -> PartitionLine {
+    fn line(partition: i32, topic_id: Option<&str>) -> PartitionStatusLine {
         let row = StatusRow {
             group: "g".into(),
             place: TopicPartition::new("t", partition),
@@ -172,10 +172,14 @@ mod tests {
             new_dead_letters: partition.into(),
         };
         let topic = topic_id.map(|id| TopicState::Exists { id: Some(id.into()), partitions: 3 });
-        let ends =
-            topic_id.map(|_| Ends { log_start: 0, high_watermark: 5, last_stable: 5, leader_epoch: None });
+        let ends = topic_id.map(|_| PartitionBounds {
+            log_start: 0,
+            high_watermark: 5,
+            last_stable: 5,
+            leader_epoch: None,
+        });
         let (topic, ends) = (topic.as_ref(), ends.as_ref());
-        PartitionLine::new(
+        PartitionStatusLine::new(
             "g",
             &PartitionFacts {
                 sink: Some("s"),
@@ -187,7 +191,7 @@ mod tests {
         )
     }
 
-    fn rendered(lines: Vec<PartitionLine>) -> String {
+    fn rendered(lines: Vec<PartitionStatusLine>) -> String {
         let mut report = StatusReport::new();
         (report.lines, report.at_ms) = (lines, 300_000);
         render(&report, Terminal::default())

@@ -10,7 +10,7 @@ mod secrets;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use oncesink::config::{Config, Environment, Known, SinkSection};
+use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
 use oncesink::plan::dry::{self, DeclaredTable};
 use oncesink::{BadRecord, Part, Record, SinkError};
 use serde_json::json;
@@ -70,7 +70,7 @@ pub(crate) fn run(
     test: &TestArgs,
     path: &Path,
     environment: &Environment,
-    known: &Known<'_>,
+    known: &SupportedKindsAndProperties<'_>,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
     let text = secrets::with_placeholders(&Config::text(path)?, known);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
-use oncesink::value::{self, Form, Reading};
+use oncesink::value::{self, ColumnReadOptions, ValueInterpretation};
 use oncesink::{Part, SliceBuilder, TopicPartition, Topics};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -80,9 +80,12 @@ impl RecordLine<'_> {
         };
         let either = |name: &str, json: Option<&RawValue>, hex: Option<&RawValue>| match (json, hex) {
             (json, None) => Ok(json.map(bytes)),
-            (None, Some(hex)) => value::bytes(hex.get(), &Form { reading: Some(Reading::Hex), zone: None })
-                .map(Some)
-                .map_err(|fault| format!("{name}_hex is {}", fault.what)),
+            (None, Some(hex)) => value::bytes(
+                hex.get(),
+                &ColumnReadOptions { reading: Some(ValueInterpretation::Hex), zone: None },
+            )
+            .map(Some)
+            .map_err(|fault| format!("{name}_hex is {}", fault.what)),
             _ => Err(format!("{name} and {name}_hex cannot be used together")),
         };
         let key = either("key", self.key, self.key_hex)?;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use oncesink::config::{Known, Secret};
+use oncesink::config::{Secret, SupportedKindsAndProperties};
 use toml::de::{DeTable, DeValue};
 
 /// A placeholder that is valid as a password, a user name and a broker address.
@@ -10,7 +10,7 @@ const PLACEHOLDER: &str = "not-set:1";
 
 /// Replaces each unresolvable `${env:...}` and `${file:...}` in the connection options with a placeholder.
 /// Line numbers do not change, so error messages stay correct.
-pub(super) fn with_placeholders(text: &str, known: &Known<'_>) -> String {
+pub(super) fn with_placeholders(text: &str, known: &SupportedKindsAndProperties<'_>) -> String {
     let text = text.trim_start_matches('\u{feff}');
     let mut found = Vec::new();
     // The configuration parser reports invalid TOML later.
@@ -28,7 +28,7 @@ pub(super) fn with_placeholders(text: &str, known: &Known<'_>) -> String {
 fn collect(
     table: &DeTable<'_>,
     path: &[&str],
-    known: &Known<'_>,
+    known: &SupportedKindsAndProperties<'_>,
     found: &mut Vec<(Range<usize>, &'static str)>,
 ) {
     let kind = table.get("kind").and_then(|kind| kind.get_ref().as_str());

@@ -8,14 +8,16 @@ use std::any::TypeId;
 
 use clap::Args;
 use oncesink::config::SinkSection;
-use oncesink::plan::Keys;
-use oncesink::verify::{MismatchCounts, SinkReport, Verifiable, VerifyOutcome, VerifyRequest, verify};
+use oncesink::plan::ConfiguredTableMappings;
+use oncesink::verify::{
+    MismatchCounts, SinkReport, VerifiableDatabase, VerifyOutcome, VerifyRequest, verify,
+};
 use oncesink::{Failure, TableSink};
 use serde::Serialize;
 
 use super::{CommandContext, operator_name, sink_error};
 use crate::exit::{CliError, Exit};
-use crate::operated::Operated;
+use crate::operated::OperableStore;
 use crate::place;
 use crate::progress::ProgressReporter;
 
@@ -102,8 +104,8 @@ async fn verify_sink(
 }
 
 /// The name of the kind is not enough, because a program can replace a bundled connector with its own.
-fn is_table_sink<D: Verifiable>(sink_type: TypeId) -> bool {
-    sink_type == TypeId::of::<TableSink<D, Keys>>()
+fn is_table_sink<D: VerifiableDatabase>(sink_type: TypeId) -> bool {
+    sink_type == TypeId::of::<TableSink<D, ConfiguredTableMappings>>()
 }
 
 async fn verify_tables<D>(
@@ -112,9 +114,9 @@ async fn verify_tables<D>(
     arguments: &VerifyArgs,
 ) -> Result<SinkReport, Failure>
 where
-    D: Verifiable<Store: Operated>,
+    D: VerifiableDatabase<Store: OperableStore>,
 {
-    let store = <D::Store as Operated>::of(sink, &sink.group, &operator_name())?;
+    let store = <D::Store as OperableStore>::of(sink, &sink.group, &operator_name())?;
     let progress = ProgressReporter::start("verifying", "records", None);
     let request = VerifyRequest {
         kafka: &context.config.kafka,

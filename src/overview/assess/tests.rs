@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use oncesink::kafka::{Ends, GroupMember, GroupMembers, TopicState};
+use oncesink::kafka::{GroupMember, GroupMembers, PartitionBounds, TopicState};
 
 use super::*;
 use crate::overview::databases::bare_row;
@@ -24,16 +24,16 @@ fn observation(name: &str, partitions: i32, end: i64, at_ms: i64) -> RawObservat
     let places = || (0..partitions).map(place);
     let row =
         |place| StatusRow { owner: Some(name.to_owned()), ..bare_row(name.to_owned(), place, 10, "running") };
-    let stored = StoredGroup {
+    let stored = StoredGroupState {
         group: name.to_owned(),
         name: Some(name.to_owned()),
         rows: Some(places().map(row).collect()),
-        ..StoredGroup::default()
+        ..StoredGroupState::default()
     };
     let (mut member, mut members) = (GroupMember::default(), GroupMembers::default());
     member.partitions.extend(places());
     members.members.push(member);
-    let ends = Ends { log_start: 0, high_watermark: end, last_stable: end, leader_epoch: None };
+    let ends = PartitionBounds { log_start: 0, high_watermark: end, last_stable: end, leader_epoch: None };
     let cluster = ClusterView {
         subscriptions: HashMap::from([(name.to_owned(), BTreeSet::from(["t".into()]))]),
         topics: HashMap::from([("t".into(), TopicState::Exists { id: None, partitions })]),

@@ -3,9 +3,11 @@
 //! An input is a file as people write it; behind a line `---` stand variables, one a line. The variable `SECRET` holds a secret.
 
 use oncesink::Sink;
-use oncesink::config::{Config, Environment, Kind, Known, Librdkafka, Resolved};
+use oncesink::config::{
+    Config, Environment, LibrdkafkaValidator, ResolvedConfig, SinkKind, SupportedKindsAndProperties,
+};
 use oncesink::plan;
-use oncesink_cli::Operated;
+use oncesink_cli::OperableStore;
 
 use crate::SECRET;
 
@@ -24,7 +26,7 @@ pub(crate) fn run(input: &[u8]) {
         kind::<oncesink::mysql::Mysql, oncesink_mysql::Tables>(),
         kind::<oncesink::sqlite::Sqlite, oncesink_sqlite::Tables>(),
     ];
-    let known = Known { kafka: &Librdkafka, kinds: &kinds };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
 
     let config = match Config::parse(file, "oncesink.toml", &environment, &known) {
         Ok(config) => config,
@@ -37,20 +39,21 @@ pub(crate) fn run(input: &[u8]) {
             told(mistakes.lines());
         }
     }
-    let resolved = Resolved::parse(file, "oncesink.toml", &environment, &known).expect("what runs is shown");
+    let resolved =
+        ResolvedConfig::parse(file, "oncesink.toml", &environment, &known).expect("what runs is shown");
     let printed = resolved.toml();
     hides(&printed);
     if !printed.contains("***") {
         // What the variables said of keys is in the file now.
         let others = self::environment(variables.iter().filter(|(name, _)| !name.starts_with("ONCESINK_")));
-        let again = Resolved::parse(&printed, "oncesink.toml", &others, &known);
+        let again = ResolvedConfig::parse(&printed, "oncesink.toml", &others, &known);
         let again = again.unwrap_or_else(|error| panic!("{error}\n{printed}"));
         assert_eq!(values(&again), values(&resolved), "{printed}");
     }
 }
 
 /// Every value with its path, in one order.
-fn values(resolved: &Resolved) -> Vec<(&[String], String)> {
+fn values(resolved: &ResolvedConfig) -> Vec<(&[String], String)> {
     let mut all: Vec<_> =
         resolved.keys().iter().map(|key| (key.path.as_slice(), key.value.to_string())).collect();
     all.sort_unstable();
@@ -62,8 +65,8 @@ fn environment<'v>(variables: impl Iterator<Item = &'v (&'v str, &'v str)>) -> E
 }
 
 /// As the command makes them.
-fn kind<S: Operated, K: Sink<S>>() -> Kind {
-    Kind {
+fn kind<S: OperableStore, K: Sink<S>>() -> SinkKind {
+    SinkKind {
         name: K::KIND,
         schemes: S::SCHEMES,
         example: S::EXAMPLE,

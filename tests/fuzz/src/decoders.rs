@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink::plan::{EncodedBatch, Mode, Section, SelectedRows};
+use oncesink::plan::{EncodedBatch, Mode, SelectedRows, TableMappingSection};
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Reason, Record, Sink, SinkError, SliceBuilder, TopicPartition};
 
@@ -17,7 +17,7 @@ const TOPIC: &str = "shop.orders";
 pub(crate) fn run(input: &[u8]) {
     let mut lines = input.split(|byte| *byte == b'\n');
     let first = lines.next().unwrap_or_default();
-    let Ok(config) = serde_json::from_slice::<Section>(first) else { return };
+    let Ok(config) = serde_json::from_slice::<TableMappingSection>(first) else { return };
     // The topic may be a part of the name, whatever the database.
     let keys: serde_json::Value = serde_json::from_slice(first).unwrap_or_default();
     let _ = oncesink::plan::expand(keys["table"].as_str().unwrap_or("${topic}"), TOPIC);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{
     BadRecord, Batch, Class, Failure, Part, Sink, SinkError, SliceBuilder, TopicPartition, Written,
@@ -135,7 +135,7 @@ async fn open<W: World>(
     case: &Case,
     records: &[Placed],
 ) -> (W::Sink, Option<<W::Store as Store>::Session>) {
-    let config: Keys = serde_json::from_str(&world.named(&case.keys)).unwrap();
+    let config: ConfiguredTableMappings = serde_json::from_str(&world.named(&case.keys)).unwrap();
     let topics: BTreeSet<String> = records.iter().map(|(rec, _)| rec.topic.clone()).collect();
     let session = world.store().connect().await.unwrap();
     let mut tx = world.store().begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.unwrap();

@@ -1,7 +1,7 @@
 //! Runs the examples of the guides. Each has four consecutive code blocks: the tables, the configuration, the
 //! records of a topic, and the expected rows of a table. The last two begin with a header line.
 
-use oncesink::schemas::{Id, Language, Registered, Schemas};
+use oncesink::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use oncesink_test_support::documents::pages;
 
 use super::World;
@@ -22,7 +22,7 @@ fn schemas(block: Option<&(&str, &str)>) -> Schemas {
         Some(("json", text)) => (Language::Json, text),
         _ => return Schemas::default(),
     };
-    Schemas::fixed([(Id::Number(1), Registered::new(language, *text, Vec::new()))])
+    Schemas::fixed([(SchemaId::Number(1), RegisteredSchema::new(language, *text, Vec::new()))])
 }
 
 /// Returns `None` for `null`. The prefix `0x` introduces hexadecimal digits, which a JSON object may follow.

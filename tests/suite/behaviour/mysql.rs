@@ -1,7 +1,7 @@
 //! Cases on MySQL: a database of their own.
 
 use oncesink::mysql::{Mysql as Store, MysqlConfig};
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlx::mysql::MySqlRow;
 use oncesink::sqlx::{self, Column, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
 use oncesink_test_support::Servers;
@@ -22,7 +22,7 @@ pub(crate) struct Mysql {
 impl World for Mysql {
     const DATABASE: Database = Database::Mysql;
     type Store = Store;
-    type Sink = oncesink_mysql::TableSink<Keys>;
+    type Sink = oncesink_mysql::TableSink<ConfiguredTableMappings>;
 
     async fn new(stem: &str, ddl: &[&str]) -> Self {
         let place = Servers::shared().await.mysql().await.database(stem).await;

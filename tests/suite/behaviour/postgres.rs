@@ -1,6 +1,6 @@
 //! Cases on Postgres: a schema of their own.
 
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::postgres::{Postgres as Store, PostgresConfig};
 use oncesink::sqlx::{Executor, Row, ValueRef};
 use oncesink_test_support::Servers;
@@ -31,7 +31,7 @@ impl Postgres {
 impl World for Postgres {
     const DATABASE: Database = Database::Postgres;
     type Store = Store;
-    type Sink = oncesink_postgres::TableSink<Keys>;
+    type Sink = oncesink_postgres::TableSink<ConfiguredTableMappings>;
 
     async fn new(stem: &str, ddl: &[&str]) -> Self {
         Self::on(Servers::shared().await.postgres(), stem, ddl).await

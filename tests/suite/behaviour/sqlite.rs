@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlite::{Sqlite as Store, SqliteConfig};
 use oncesink::sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use oncesink::sqlx::{ConnectOptions, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
@@ -18,7 +18,7 @@ pub(crate) struct Sqlite {
 impl World for Sqlite {
     const DATABASE: Database = Database::Sqlite;
     type Store = Store;
-    type Sink = oncesink_sqlite::TableSink<Keys>;
+    type Sink = oncesink_sqlite::TableSink<ConfiguredTableMappings>;
 
     async fn new(stem: &str, ddl: &[&str]) -> Self {
         let name = format!("{}.db", oncesink_test_support::unique(stem));

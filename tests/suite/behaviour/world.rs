@@ -1,7 +1,7 @@
 //! What a case needs of a database.
 
 use oncesink::Sink;
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 
 use super::case::Database;
@@ -10,7 +10,7 @@ use super::case::Database;
 pub(crate) trait World: Sized {
     const DATABASE: Database;
     type Store: Store;
-    type Sink: Sink<Self::Store, Config = Keys>;
+    type Sink: Sink<Self::Store, Config = ConfiguredTableMappings>;
 
     /// A new one in which these statements were run.
     async fn new(stem: &str, ddl: &[&str]) -> Self;

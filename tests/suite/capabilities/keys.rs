@@ -1,7 +1,7 @@
 //! Modes and keys of the file: each is asked for as the table says that it goes, and as it says that it does not.
 
 use oncesink::plan::Mode;
-use oncesink::plan::capability::{self, Choice, OptionRule, Support, Target};
+use oncesink::plan::capability::{self, OptionRule, OptionalFeature, Support, Target};
 
 use super::trial::{Outcome, attempt};
 use crate::behaviour::World;
@@ -78,39 +78,39 @@ pub(super) async fn modes<W: World>(target: Target) {
 }
 
 /// The keys of the section that show a choice; none for those that the section does not hold.
-fn shown(choice: Choice, world_name: &str) -> Option<String> {
+fn shown(choice: OptionalFeature, world_name: &str) -> Option<String> {
     let upsert = r#""mode":"upsert","key":["id"]"#;
     Some(match choice {
-        Choice::Tombstone => format!(r#"{upsert},"delete":"tombstone""#),
-        Choice::AcceptUniqueIndexes => {
+        OptionalFeature::Tombstone => format!(r#"{upsert},"delete":"tombstone""#),
+        OptionalFeature::AcceptUniqueIndexes => {
             format!(r#"{upsert},"delete":"none","accept_unique_indexes":["other"]"#)
         }
-        Choice::ExtraColumn => r#""unknown_fields":"column:extra""#.to_owned(),
-        Choice::Zone => r#""zone":"Europe/Berlin""#.to_owned(),
-        Choice::Schema => format!(r#""table":"{world_name}.t""#),
+        OptionalFeature::ExtraColumn => r#""unknown_fields":"column:extra""#.to_owned(),
+        OptionalFeature::Zone => r#""zone":"Europe/Berlin""#.to_owned(),
+        OptionalFeature::Schema => format!(r#""table":"{world_name}.t""#),
         // Shown by the command: `dead_letters`, `faults`, `sqlite`, `secured`, `startup`, and by the stores' own suites.
-        Choice::DeadLetters
-        | Choice::ForeignKeyWait
-        | Choice::Writers
-        | Choice::Processes
-        | Choice::Password
-        | Choice::Tls
-        | Choice::AsynchronousCommit
-        | Choice::Pooler
-        | Choice::Hosts
-        | Choice::OwnStatements => return None,
+        OptionalFeature::DeadLetters
+        | OptionalFeature::ForeignKeyWait
+        | OptionalFeature::Writers
+        | OptionalFeature::Processes
+        | OptionalFeature::Password
+        | OptionalFeature::Tls
+        | OptionalFeature::AsynchronousCommit
+        | OptionalFeature::Pooler
+        | OptionalFeature::Hosts
+        | OptionalFeature::OwnStatements => return None,
     })
 }
 
 pub(super) async fn choices<W: World>(target: Target) {
     let mut seen = 0;
-    for choice in Choice::ALL {
+    for choice in OptionalFeature::ALL {
         let world = W::new("choice", &[TABLE, "CREATE UNIQUE INDEX other ON t (v)"]).await;
         // A schema that every database would find if it had any.
         let schema = world.named("{schema}");
         let Some(keys) = shown(*choice, &schema) else { continue };
         // Else the other index is refused first, whatever is asked for.
-        if target == Target::Mysql && *choice != Choice::AcceptUniqueIndexes {
+        if target == Target::Mysql && *choice != OptionalFeature::AcceptUniqueIndexes {
             world.execute("DROP INDEX other ON t").await;
         }
         let outcome = attempt(&world, &keys, None).await;

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use oncesink::plan::Mode;
-use oncesink::plan::capability::{self, Choice, Class, OptionRule, Row, Support, Target};
+use oncesink::plan::capability::{self, CapabilityRow, Class, OptionRule, OptionalFeature, Support, Target};
 
 use crate::behaviour;
 
@@ -109,7 +109,7 @@ const fn yes_or_no(supported: bool) -> &'static str {
 }
 
 /// Appends a table with one column per database, followed by the notes for each database.
-fn comparison(text: &mut String, heading: &str, rows: &[(String, Row)]) {
+fn comparison(text: &mut String, heading: &str, rows: &[(String, CapabilityRow)]) {
     let names: Vec<&str> = Target::ALL.iter().map(|target| target.name()).collect();
     let _ = writeln!(text, "\n| {heading} | {} |\n|---|{}", names.join(" | "), "---|".repeat(names.len()));
     for (name, row) in rows {
@@ -154,7 +154,8 @@ fn modes(text: &mut String) {
 
 fn options(text: &mut String) {
     text.push_str("\n## Options and features\n");
-    let rows = Choice::ALL.iter().map(|choice| (choice.name().to_owned(), capability::option(*choice)));
+    let rows =
+        OptionalFeature::ALL.iter().map(|choice| (choice.name().to_owned(), capability::option(*choice)));
     comparison(text, "Feature", &rows.collect::<Vec<_>>());
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Sink, SinkError, SliceBuilder, TopicPartition};
 
@@ -13,7 +13,7 @@ pub(super) type Outcome = Result<(), String>;
 
 /// Opens a sink with these keys of `[sinks.x.table]` on topic `t`, and writes one record if there is one.
 pub(super) async fn attempt<W: World>(world: &W, keys: &str, record: Option<(&str, &str)>) -> Outcome {
-    let config: Keys =
+    let config: ConfiguredTableMappings =
         serde_json::from_str(&format!(r#"{{"table":{{{keys}}}}}"#)).map_err(|error| error.to_string())?;
     let store = world.store();
     let session = store.connect().await.expect("a session");

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use oncesink::plan::Keys;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Sink, SinkError, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
@@ -208,7 +208,8 @@ pub(super) fn batch<'v>(records: impl IntoIterator<Item = (usize, &'v str)>) -> 
 /// Opens a sink for the topic `t` with a table mapping in TOML.
 pub(super) async fn open<W: World>(world: &W, mapping: &str) -> Result<W::Sink, String> {
     let table: Value = toml::from_str(mapping).expect(mapping);
-    let keys: Keys = serde_json::from_str(&json!({ "table": table }).to_string()).expect(mapping);
+    let keys: ConfiguredTableMappings =
+        serde_json::from_str(&json!({ "table": table }).to_string()).expect(mapping);
     let store = world.store();
     let session = store.connect().await.expect("a session");
     let mut tx = store.begin(session, <W::Sink as Sink<W::Store>>::STATEMENTS).await.expect("a transaction");

@@ -1,6 +1,6 @@
 //! The list in `docs/reference/metrics.md` is that of the code.
 
-use oncesink::metrics::{Kind, Metric, catalog};
+use oncesink::metrics::{Metric, MetricKind, catalog};
 use oncesink_test_support::documents::{Page, root};
 
 const PAGE: &str = "docs/reference/metrics.md";
@@ -9,9 +9,9 @@ const MARK: &str =
 
 fn row(metric: &Metric) -> String {
     let kind = match metric.kind {
-        Kind::Counter => "counter",
-        Kind::Gauge => "gauge",
-        Kind::Histogram(_) => "histogram",
+        MetricKind::Counter => "counter",
+        MetricKind::Gauge => "gauge",
+        MetricKind::Histogram(_) => "histogram",
     };
     format!("| `{}` | {kind} | {} | {} |\n", metric.name, metric.labels.join(", "), metric.help)
 }

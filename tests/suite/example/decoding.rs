@@ -5,10 +5,10 @@ mod payments;
 
 use std::sync::Arc;
 
-use oncesink::config::{Config, Environment, Kind, Known, Librdkafka};
+use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::schemas::{RegistrySettings, Schemas};
-use oncesink::{Ended, SinkSettings, SinkTask};
+use oncesink::{SinkOutcome, SinkSettings, SinkTask};
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
@@ -165,7 +165,7 @@ async fn an_embedded_task_is_given_its_registry() {
     let task = SinkTask::new::<Postgres, Payments>(settings, Arc::new(store), Arc::new(|| Ok(Payments {})));
     let ended =
         oncesink::run(vec![task.schemas(schemas).until_end(true)], tokio::time::sleep(PATIENCE)).await;
-    assert!(matches!(ended[..], [(_, Ended::Reached)]), "{ended:?}");
+    assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     assert_eq!(rig.schema.texts(ROWS).await, [ROW]);
 }
 
@@ -204,7 +204,7 @@ fn a_custom_sink_that_writes_to_kafka_may_have_a_schema_file() {
     let path = folder.path().join("payment.avsc");
     std::fs::write(&path, AVRO).unwrap();
     let parse = |name| {
-        let kinds = [Kind {
+        let kinds = [SinkKind {
             name,
             schemes: &[],
             example: "",
@@ -220,7 +220,7 @@ fn a_custom_sink_that_writes_to_kafka_may_have_a_schema_file() {
             &text,
             "oncesink.toml",
             &Environment::default(),
-            &Known { kafka: &Librdkafka, kinds: &kinds },
+            &SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds },
         )
     };
     assert_eq!(parse("totals").unwrap().sinks[0].schemas.files().count(), 1);

@@ -7,14 +7,14 @@ mod kit;
 mod ledger;
 
 use kit::kit;
-use ledger::Ledger;
+use ledger::LedgerRecord;
 use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_keeps_the_promise() {
     kit()
         .url(Servers::shared().await.postgres().url())
-        .run::<_, super::ledger::Ledger>()
+        .run::<_, super::ledger::LedgerRecord>()
         .await
         .assert_all_passed();
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use oncesink::postgres::{Postgres, PostgresConfig, Tx};
 use oncesink::{
-    BadRecord, Batch, BatchLimits, Class, ConfigSource, Encoded, Ended, Failure, Reason, Sink, SinkError,
-    SinkSettings, SinkTask, Written, async_trait, sqlx,
+    BadRecord, Batch, BatchLimits, Class, ConfigSource, Encoded, Failure, Reason, Sink, SinkError,
+    SinkOutcome, SinkSettings, SinkTask, Written, async_trait, sqlx,
 };
 
 use crate::harness::{PATIENCE, Rig};
@@ -95,7 +95,7 @@ impl Sink<Postgres> for Crooked {
 }
 
 /// Runs the rig's topic through a crooked sink until it ends by itself.
-async fn ended(rig: &Rig, vice: Vice) -> Ended {
+async fn ended(rig: &Rig, vice: Vice) -> SinkOutcome {
     let settings = SinkSettings {
         group: rig.topic.as_str().into(),
         writers: 1,
@@ -120,7 +120,7 @@ async fn fatal(stem: &str, vice: Vice, told: &str) {
     let mut rig = Rig::new(stem, 2).await;
     rig.produce(200).await;
     let ended = ended(&rig, vice).await;
-    let Ended::Fatal(failure) = ended else { panic!("{vice:?}: {ended:?}") };
+    let SinkOutcome::Fatal(failure) = ended else { panic!("{vice:?}: {ended:?}") };
     assert_eq!(failure.class, Class::Fatal);
     assert!(failure.message.contains(told) && failure.message.contains("crooked"), "{vice:?}: {failure}");
     let noted = format!("kafka_offsets WHERE state = 'ended' AND position('{told}' IN state_reason) > 0");
@@ -129,12 +129,12 @@ async fn fatal(stem: &str, vice: Vice, told: &str) {
     let stored = rig.stored(0).await + rig.stored(1).await;
     assert_eq!(rig.schema.count(&rig.topic).await, stored, "{vice:?}");
     let again = ended_well(&rig).await;
-    assert!(matches!(again, Ended::Reached), "{again:?}");
+    assert!(matches!(again, SinkOutcome::Reached), "{again:?}");
     rig.each_once().await;
 }
 
 /// A connector without vice takes over.
-async fn ended_well(rig: &Rig) -> Ended {
+async fn ended_well(rig: &Rig) -> SinkOutcome {
     ended(rig, Vice::None).await
 }
 

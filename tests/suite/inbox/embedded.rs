@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use oncesink::inbox::{self, Dedupe};
+use oncesink::inbox::{self, DedupeOptions};
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
-use oncesink::{Batch, Ended, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait, sqlx};
+use oncesink::{Batch, Sink, SinkError, SinkOutcome, SinkSettings, SinkTask, Written, async_trait, sqlx};
 use serde::de::IgnoredAny;
 
 use super::event;
@@ -45,17 +45,17 @@ async fn each_of_two_groups_is_given_each_event_once() {
         let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &settings.group).unwrap();
         inbox::of(&store).unwrap().migrate().await.unwrap();
         let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(IgnoredAny)));
-        tasks.push(task.dedupe(Dedupe::by("header:id").unwrap()));
+        tasks.push(task.dedupe(DedupeOptions::by("header:id").unwrap()));
     }
     let ended = oncesink::run(tasks, tokio::time::sleep(PATIENCE)).await;
-    assert!(ended.iter().all(|(_, ended)| matches!(ended, Ended::Reached)), "{ended:?}");
+    assert!(ended.iter().all(|(_, ended)| matches!(ended, SinkOutcome::Reached)), "{ended:?}");
     assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
     assert_eq!(rig.schema.count("oncesink_seen").await, 4);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_task_made_from_a_section_has_all_of_its_settings() {
-    use oncesink::config::{Config, Environment, Kind, Known, Librdkafka};
+    use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 
     let mut rig = Rig::<harness::Mysql>::of("section", 1).await;
     rig.schema.execute("CREATE TABLE given (n bigint)").await;
@@ -63,7 +63,7 @@ async fn a_task_made_from_a_section_has_all_of_its_settings() {
     let old = format!("old_{}", rig.topic);
     rig.kafka.commit_offsets(&old, &rig.topic, &[(0, 1)]).await;
     rig.sink_lines = format!("dedupe = 'header:id'\nstart = 'group:{old}'\nmirror_offsets = true");
-    let kinds = [Kind {
+    let kinds = [SinkKind {
         name: "mysql",
         schemes: &["mysql"],
         example: "mysql://app@localhost/shop",
@@ -71,14 +71,14 @@ async fn a_task_made_from_a_section_has_all_of_its_settings() {
         one_writer: false,
         refuses: |_| None,
     }];
-    let known = Known { kafka: &Librdkafka, kinds: &kinds };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
     let config = Config::parse(&rig.config(), "oncesink.toml", &Environment::default(), &known).unwrap();
 
     let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &rig.topic).unwrap();
     inbox::of(&store).unwrap().migrate().await.unwrap();
     let task = SinkTask::from_section::<Mysql, Offsets>(&config.kafka, &config.sinks[0], Arc::new(store));
     let ended = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(PATIENCE)).await;
-    assert!(matches!(ended[..], [(_, Ended::Reached)]), "{ended:?}");
+    assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     // The old group has read offset 0, and offset 2 is a duplicate.
     assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["1", "3"]);
     assert_eq!(rig.kafka.group_offsets(&rig.topic).of(&rig.topic, 1).await, Some(vec![4]));

@@ -1,6 +1,6 @@
 //! One clear message each, nothing left out and nothing doubled.
 
-use oncesink::kafka::Outgoing;
+use oncesink::kafka::OutgoingRecord;
 use oncesink::kafka::producer::Producer;
 use oncesink_test_support::kafka::Record;
 use rdkafka::TopicPartitionList;
@@ -100,7 +100,8 @@ async fn a_send_whose_error_is_passed_over_does_not_commit() {
     let hand = Hand::new(&pipe, Default::default());
     let mut client = hand.join();
     let mut tx = hand.open(&hand.claim(&client.assigned().await).await).await.expect("a transaction");
-    let refused = tx.send(Outgoing { topic: &pipe.input, ..Outgoing::default() }).await.unwrap_err();
+    let refused =
+        tx.send(OutgoingRecord { topic: &pipe.input, ..OutgoingRecord::default() }).await.unwrap_err();
     assert_eq!(hand.commit(tx).await, Err(refused.to_string()));
 }
 

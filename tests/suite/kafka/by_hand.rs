@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink::kafka::{self, Command, ConsumerSettings, Event, GroupProtocol, Kafka, Outgoing, Tx};
+use oncesink::kafka::{
+    self, ConsumerCommand, ConsumerEvent, ConsumerSettings, GroupProtocol, Kafka, OutgoingRecord, Tx,
+};
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::store::{Claim, Identity, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{SinkSettings, SliceEnd, Statements, TopicPartition};
@@ -51,8 +53,10 @@ impl Hand {
         serving.spawn(async move {
             while let Some(event) = events.recv().await {
                 match event {
-                    Event::Revoked(places) => handle.send(Command::Unassign { places, revoke: true }),
-                    Event::Assigned { places, .. } => drop(tell.send(places)),
+                    ConsumerEvent::Revoked(places) => {
+                        handle.send(ConsumerCommand::Unassign { places, revoke: true })
+                    }
+                    ConsumerEvent::Assigned { places, .. } => drop(tell.send(places)),
                     _ => {}
                 }
             }
@@ -104,7 +108,7 @@ impl Hand {
         for step in steps {
             let (key, value) = (step.place.partition.to_string(), step.interval.from.to_string());
             let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
-            tx.send(Outgoing { topic: &self.output, key, value, ..Outgoing::default() })
+            tx.send(OutgoingRecord { topic: &self.output, key, value, ..OutgoingRecord::default() })
                 .await
                 .expect("a send");
         }

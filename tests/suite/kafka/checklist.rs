@@ -1,7 +1,7 @@
 //! What `check` says of transactions.
 
-use oncesink::kafka::producer::{Producer, Verdict};
-use oncesink::kafka::{Monitor, Outgoing};
+use oncesink::kafka::producer::{CommitOutcome, Producer};
+use oncesink::kafka::{Monitor, OutgoingRecord};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 
@@ -64,12 +64,12 @@ async fn asked_beside_a_producer(pipe: &Pipe) -> (Monitor, Option<bool>) {
     let properties = [("bootstrap.servers".to_owned(), pipe.brokers.clone())].into();
     let mut transaction = Producer::open(&properties, &pipe.input).await.unwrap().begin().unwrap();
     transaction.look_up(&pipe.input).await.unwrap();
-    transaction.send(&Outgoing { topic: &pipe.input, ..Outgoing::default() });
+    transaction.send(&OutgoingRecord { topic: &pipe.input, ..OutgoingRecord::default() });
     transaction.flush().await.unwrap();
     let monitor = Monitor::new(&properties).unwrap();
     monitor.try_id_beside(&pipe.input).await;
     let may = monitor.may_have_id(&pipe.input).await.unwrap();
-    assert_eq!(transaction.commit().await.0, Verdict::Committed);
+    assert_eq!(transaction.commit().await.0, CommitOutcome::Committed);
     (monitor, may)
 }
 

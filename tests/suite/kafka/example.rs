@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use oncesink::kafka::{Kafka, TopicSink};
 use oncesink::testing::Kit;
-use oncesink::{Ended, SinkSettings, SinkTask};
+use oncesink::{SinkOutcome, SinkSettings, SinkTask};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, topic};
 
@@ -30,7 +30,7 @@ async fn it_reads_maps_and_writes() {
     let task =
         SinkTask::new::<_, Totals>(settings, store, Arc::new(move || Ok(toml::from_str(&keys).unwrap())));
     let ended = oncesink::run(vec![task], tokio::time::sleep(crate::harness::PATIENCE)).await;
-    assert!(matches!(ended[..], [(_, Ended::Reached)]), "{ended:?}");
+    assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     let all = pipe.decided(&pipe.output).await;
     assert_eq!(
         Vec::from_iter(all.iter().map(|read| (read.key_text(), read.value_text()))),

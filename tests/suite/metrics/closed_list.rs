@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink::metrics::{Kind, RELAY_METRICS, catalog};
+use oncesink::metrics::{MetricKind, RELAY_METRICS, catalog};
 
 use super::{caught_up, running, scraped};
 use crate::harness::Rig;
@@ -24,9 +24,9 @@ async fn a_run_shows_the_list_and_nothing_else() {
         catalog().iter().flat_map(|(_, metrics)| metrics).filter(|metric| !RELAY_METRICS.contains(metric))
     {
         let kind = match metric.kind {
-            Kind::Counter => "counter",
-            Kind::Gauge => "gauge",
-            Kind::Histogram(_) => "histogram",
+            MetricKind::Counter => "counter",
+            MetricKind::Gauge => "gauge",
+            MetricKind::Histogram(_) => "histogram",
         };
         expected.insert(metric.name, (kind, metric.labels.iter().copied().collect()));
     }

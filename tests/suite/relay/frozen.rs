@@ -1,6 +1,6 @@
 //! A relay is replaced while it has something under way.
 
-use oncesink::kafka::producer::Verdict;
+use oncesink::kafka::producer::CommitOutcome;
 use oncesink_test_support::kafka::ApiKey;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
@@ -17,7 +17,7 @@ async fn what_a_predecessor_commits_at_the_last_moment_is_not_published_again() 
     proxy.arm(Point::Statement("oncesink_named".into()), Action::Hold);
     let relay = shop.run();
     init.caught().await;
-    assert_eq!(shop.publish_by_hand(predecessor).await.commit().await.0, Verdict::Committed);
+    assert_eq!(shop.publish_by_hand(predecessor).await.commit().await.0, CommitOutcome::Committed);
     init.release();
     logs(&relay, "waiting until the database has applied the ledger").await;
     proxy.release();

@@ -1,6 +1,8 @@
 //! `docs/guides/outbox.md`, as it is written.
 
-use oncesink::config::{Config, Environment, Kind, Known, Librdkafka, RELAY_REFERENCE};
+use oncesink::config::{
+    Config, Environment, LibrdkafkaValidator, RELAY_REFERENCE, SinkKind, SupportedKindsAndProperties,
+};
 use oncesink_test_support::documents::Page;
 
 use super::*;
@@ -50,7 +52,7 @@ async fn the_application_in_java_on_mysql() {
 
 #[test]
 fn the_keys_are_shown_with_their_defaults_and_mistakes_with_their_lines() {
-    let kind = Kind {
+    let kind = SinkKind {
         name: "postgres",
         schemes: &["postgres"],
         example: "",
@@ -59,7 +61,7 @@ fn the_keys_are_shown_with_their_defaults_and_mistakes_with_their_lines() {
         refuses: |_| None,
     };
     let read = |text: &str| {
-        let known = Known { kafka: &Librdkafka, kinds: &[kind] };
+        let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &[kind] };
         Config::parse(&format!("kafka.brokers = 'b'\n{text}"), "f", &Environment::default(), &known)
     };
     let least = "[relays.example]\nsource.kind = 'postgres'\nsource.url = 'postgres://app@db/shop'\ntopic = '${aggregate_type}.events'";

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use oncesink::kafka::producer::{Outgoing, Producer, Transaction};
+use oncesink::kafka::producer::{OutgoingRecord, Producer, Transaction};
 use oncesink_cli::Exit;
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Read};
 use oncesink_test_support::postgres::Schema;
@@ -150,13 +150,13 @@ impl<P: Home> Shop<P> {
         let id: oncesink::Uuid = text("SELECT concat(event_id) FROM oncesink_outbox").await.parse().unwrap();
         let record = [b"OSL\x01", &source.as_bytes()[..], &1_i64.to_be_bytes(), &[1], id.as_bytes()].concat();
         let mut tx = producer.begin().unwrap();
-        tx.send(&Outgoing {
+        tx.send(&OutgoingRecord {
             topic: &self.topic(),
             key: Some(b"1"),
             value: Some(b"1"),
-            ..Outgoing::default()
+            ..OutgoingRecord::default()
         });
-        tx.send(&Outgoing { topic: &self.ledger(), value: Some(&record), ..Outgoing::default() });
+        tx.send(&OutgoingRecord { topic: &self.ledger(), value: Some(&record), ..OutgoingRecord::default() });
         tx
     }
 }

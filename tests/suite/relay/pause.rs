@@ -23,7 +23,7 @@ async fn a_paused_relay_publishes_nothing_until_it_is_resumed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pause_aborts_the_open_transaction_of_a_relay() {
-    use oncesink::kafka::producer::Verdict;
+    use oncesink::kafka::producer::CommitOutcome;
 
     let shop = <Shop>::new("relay_pause_open").await;
     shop.run_until_end().await;
@@ -31,7 +31,7 @@ async fn a_pause_aborts_the_open_transaction_of_a_relay() {
     let mut open = shop.publish_by_hand(shop.producer().await).await;
     open.flush().await.unwrap();
     shop.says(&["pause", "--reason", "maintenance"], 0, "is paused").await;
-    assert!(!matches!(open.commit().await.0, Verdict::Committed));
+    assert!(!matches!(open.commit().await.0, CommitOutcome::Committed));
     shop.says(&["resume"], 0, "").await;
     shop.run_until_end().await;
     shop.once(1..=1).await;

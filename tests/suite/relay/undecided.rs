@@ -1,6 +1,6 @@
 //! A committed record of the ledger stands behind a transaction that is open.
 
-use oncesink::kafka::producer::Verdict;
+use oncesink::kafka::producer::CommitOutcome;
 use oncesink_test_support::kafka::Record;
 
 use super::*;
@@ -12,7 +12,7 @@ async fn an_open_transaction_in_the_ledger_is_waited_for() {
     let mut stranger = shop.kafka.begin(PATIENCE).await;
     stranger.produce(&shop.ledger(), [Record::to(0).value("x")]).await;
     shop.write(1..=1).await;
-    assert_eq!(shop.publish_by_hand(shop.producer().await).await.commit().await.0, Verdict::Committed);
+    assert_eq!(shop.publish_by_hand(shop.producer().await).await.commit().await.0, CommitOutcome::Committed);
     let relay = shop.run();
     logs(&relay, "waiting until the database has applied the ledger").await;
     stranger.abort().await;

@@ -5,7 +5,7 @@
 //! only if that is certain, and otherwise the server is asked.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{Fault, characters};
+use oncesink_sql::value::{ConversionError, characters};
 
 /// The character set of a text column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl Charset {
     }
 
     /// Checks that the character set contains every character of a UTF-8 text.
-    pub(crate) fn check(self, text: &[u8]) -> Result<(), Fault> {
+    pub(crate) fn check(self, text: &[u8]) -> Result<(), ConversionError> {
         const TWO_BYTES: u8 = 0x80;
         const FOUR_BYTES: u8 = 0xf0;
         let (holds, name) = match self {
@@ -56,7 +56,7 @@ impl Charset {
         if holds {
             return Ok(());
         }
-        Err(Fault::new(
+        Err(ConversionError::new(
             Reason::WrongType,
             format!("a text with a character outside the character set {name}"),
         ))

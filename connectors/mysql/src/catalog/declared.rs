@@ -1,7 +1,7 @@
 //! Builds the description of a table from its declaration, without reading the catalog of a server. It
 //! assumes MySQL and the character set utf8mb4.
 
-use oncesink_sql::plan::Takes;
+use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
@@ -36,9 +36,9 @@ fn table(declared: &DeclaredTable) -> Table {
     };
     for column in &declared.columns {
         let kind = kind(&column.of);
-        table
-            .columns
-            .push(declared.column(column, kind.as_ref().map_or(Takes::Unsupported, ColumnType::takes)));
+        table.columns.push(
+            declared.column(column, kind.as_ref().map_or(AcceptedValueKind::Unsupported, ColumnType::takes)),
+        );
         table.wires.push(kind.as_ref().map_or(WireType::Text, WireType::for_column));
         table.kinds.push(kind);
     }

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::Takes;
+use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::plan::capability::Class;
 
 use super::charset::{Charset, Collation, CollationEquality};
@@ -108,40 +108,40 @@ pub(crate) struct CatalogColumnType<'d> {
 
 /// The catalog name of each supported type with the values that it accepts, in the order of the
 /// documentation.
-pub(crate) const NAMES: [(&str, Takes); 33] = [
-    ("tinyint", Takes::Plain),
-    ("smallint", Takes::Plain),
-    ("mediumint", Takes::Plain),
-    ("int", Takes::Plain),
-    ("bigint", Takes::Plain),
-    ("tinyint(1)", Takes::Plain),
-    ("bit", Takes::Plain),
-    ("decimal", Takes::Plain),
-    ("float", Takes::Plain),
-    ("double", Takes::Plain),
-    ("char", Takes::Text),
-    ("varchar", Takes::Text),
-    ("tinytext", Takes::Text),
-    ("text", Takes::Text),
-    ("mediumtext", Takes::Text),
-    ("longtext", Takes::Text),
-    ("json", Takes::Json),
-    ("binary", Takes::Bytes),
-    ("varbinary", Takes::Bytes),
-    ("tinyblob", Takes::Bytes),
-    ("blob", Takes::Bytes),
-    ("mediumblob", Takes::Bytes),
-    ("longblob", Takes::Bytes),
-    ("date", Takes::Time),
-    ("time", Takes::Time),
-    ("datetime", Takes::Time),
-    ("timestamp", Takes::Time),
-    ("year", Takes::Plain),
-    ("enum", Takes::Plain),
-    ("set", Takes::Plain),
-    ("uuid", Takes::Plain),
-    ("inet4", Takes::Plain),
-    ("inet6", Takes::Plain),
+pub(crate) const NAMES: [(&str, AcceptedValueKind); 33] = [
+    ("tinyint", AcceptedValueKind::Plain),
+    ("smallint", AcceptedValueKind::Plain),
+    ("mediumint", AcceptedValueKind::Plain),
+    ("int", AcceptedValueKind::Plain),
+    ("bigint", AcceptedValueKind::Plain),
+    ("tinyint(1)", AcceptedValueKind::Plain),
+    ("bit", AcceptedValueKind::Plain),
+    ("decimal", AcceptedValueKind::Plain),
+    ("float", AcceptedValueKind::Plain),
+    ("double", AcceptedValueKind::Plain),
+    ("char", AcceptedValueKind::Text),
+    ("varchar", AcceptedValueKind::Text),
+    ("tinytext", AcceptedValueKind::Text),
+    ("text", AcceptedValueKind::Text),
+    ("mediumtext", AcceptedValueKind::Text),
+    ("longtext", AcceptedValueKind::Text),
+    ("json", AcceptedValueKind::Json),
+    ("binary", AcceptedValueKind::Bytes),
+    ("varbinary", AcceptedValueKind::Bytes),
+    ("tinyblob", AcceptedValueKind::Bytes),
+    ("blob", AcceptedValueKind::Bytes),
+    ("mediumblob", AcceptedValueKind::Bytes),
+    ("longblob", AcceptedValueKind::Bytes),
+    ("date", AcceptedValueKind::Time),
+    ("time", AcceptedValueKind::Time),
+    ("datetime", AcceptedValueKind::Time),
+    ("timestamp", AcceptedValueKind::Time),
+    ("year", AcceptedValueKind::Plain),
+    ("enum", AcceptedValueKind::Plain),
+    ("set", AcceptedValueKind::Plain),
+    ("uuid", AcceptedValueKind::Plain),
+    ("inet4", AcceptedValueKind::Plain),
+    ("inet6", AcceptedValueKind::Plain),
 ];
 
 impl ColumnType {
@@ -185,13 +185,15 @@ impl ColumnType {
     }
 
     /// Returns the category of values that the column accepts, which decides the options that apply to it.
-    pub(crate) const fn takes(&self) -> Takes {
+    pub(crate) const fn takes(&self) -> AcceptedValueKind {
         match self {
-            Self::Date | Self::Time(_) | Self::Datetime(_) | Self::Timestamp { .. } => Takes::Time,
-            Self::Text(_) | Self::Any => Takes::Text,
-            Self::Binary(_) | Self::Bytes(_) => Takes::Bytes,
-            Self::Json { .. } => Takes::Json,
-            _ => Takes::Plain,
+            Self::Date | Self::Time(_) | Self::Datetime(_) | Self::Timestamp { .. } => {
+                AcceptedValueKind::Time
+            }
+            Self::Text(_) | Self::Any => AcceptedValueKind::Text,
+            Self::Binary(_) | Self::Bytes(_) => AcceptedValueKind::Bytes,
+            Self::Json { .. } => AcceptedValueKind::Json,
+            _ => AcceptedValueKind::Plain,
         }
     }
 

@@ -14,9 +14,9 @@ mod unique;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Detail, Mode, Typed};
+use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
-use oncesink_sql::value::{Fault, Form};
+use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
@@ -31,7 +31,7 @@ use crate::value::{self, WireType};
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
 /// names and the order match the documentation.
 #[doc(hidden)]
-pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
+pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
     kind::NAMES.into_iter()
 }
 
@@ -115,12 +115,20 @@ impl plan::Table for Table {
         self.kind(column).map(ColumnType::class)
     }
 
-    fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
-        let Some(kind) = self.kind(column) else { return Err(Fault::new(Reason::WrongType, "a value")) };
+    fn encode(
+        &self,
+        column: usize,
+        cell: Cell<'_>,
+        form: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
+        let Some(kind) = self.kind(column) else {
+            return Err(ConversionError::new(Reason::WrongType, "a value"));
+        };
         let start = out.len();
         value::encode(kind, cell, form, out)?;
         if self.auto_increment == Some(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
-            return Err(Fault::new(
+            return Err(ConversionError::new(
                 Reason::OutOfRange,
                 "0, which AUTO_INCREMENT would replace with a generated number,",
             ));
@@ -128,14 +136,14 @@ impl plan::Table for Table {
         Ok(())
     }
 
-    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+    fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         let (Some(kind), start) = (self.kind(column), out.len()) else { return false };
         value::typed::encode(kind, value, out).is_some()
             && !(self.auto_increment == Some(column) && is_zero(kind, &out[start..]))
     }
 
-    fn detail(&self, column: usize) -> Detail {
-        let mut detail = Detail::default();
+    fn detail(&self, column: usize) -> ColumnTypeDetail {
+        let mut detail = ColumnTypeDetail::default();
         match self.kind(column) {
             Some(
                 ColumnType::Time(digits)

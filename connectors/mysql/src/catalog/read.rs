@@ -5,7 +5,7 @@
 //! because the two servers use different types for them.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::plan::{self, Column, Mode, Section, TableName, Takes};
+use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSection, TableName};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
@@ -81,7 +81,7 @@ pub(crate) struct RequiredOperations {
 
 impl RequiredOperations {
     /// Returns the operations that a section's options require.
-    pub(crate) fn from_section(config: &Section) -> Self {
+    pub(crate) fn from_section(config: &TableMappingSection) -> Self {
         let delete = config.deletes();
         Self {
             insert: config.mode() != Mode::Update,
@@ -462,9 +462,9 @@ fn add_column(
         name,
         type_name: if json { "json".to_owned() } else { declared },
         takes: match &kind {
-            _ if generated => Takes::Generated,
+            _ if generated => AcceptedValueKind::Generated,
             Some(kind) => kind.takes(),
-            None => Takes::Unsupported,
+            None => AcceptedValueKind::Unsupported,
         },
         not_null,
         required: not_null && !generated && !auto_increment && !flag("filled")?,

@@ -2,7 +2,7 @@
 //! accessible.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::{OffsetsTableProblem, Preflight, StoreCheckWithCause};
+use oncesink_engine::store::operator_rules::{OffsetsTableProblem, StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, needed};
 use oncesink_sql::offsets::{self, OwnTableNames};
 use sqlx::{Executor, MySqlConnection};
@@ -27,7 +27,7 @@ impl Mysql {
     /// # Errors
     /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
     /// instead.
-    pub async fn preflight(&self) -> Result<Preflight, Failure> {
+    pub async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         Ok(self.preflight_with_cause().await?.0)
     }
 
@@ -36,7 +36,7 @@ impl Mysql {
     pub async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         let mut control = self.begin_control().await?;
         let server = control.session().server().clone();
-        let mut found = Preflight {
+        let mut found = StoreCheckReport {
             server_version: server.version,
             offsets: self.names.display(),
             role: Some(server.account),
@@ -73,7 +73,7 @@ async fn check_tables(
     control: &mut ControlTransaction,
     names: &OwnTableNames,
     applied: &[i32],
-    found: &mut Preflight,
+    found: &mut StoreCheckReport,
 ) -> Result<(), Failure> {
     for (table, needed) in needed(&names.table, applied) {
         let qualified = DIALECT.qualified(&names.schema, table);
@@ -84,7 +84,7 @@ async fn check_tables(
         }
         let stored_as = storage(control.sql(), &names.schema, table).await?;
         if let Some(problem) = stored_as.problem(&names.schema, table) {
-            let missing = matches!(stored_as, super::storage::Storage::Missing);
+            let missing = matches!(stored_as, super::storage::TableDurability::Missing);
             let fix =
                 missing.then(|| format!(". Run: {}", oncesink_engine::command_hints::command("migrate")));
             found.problems.push(format!("{problem}{}", fix.unwrap_or_default()));
@@ -96,7 +96,7 @@ async fn check_tables(
     Ok(())
 }
 
-fn grant(found: &Preflight, table: &str, lacking: &[&str]) -> String {
+fn grant(found: &StoreCheckReport, table: &str, lacking: &[&str]) -> String {
     let account = found.role.as_deref().unwrap_or_default();
     format!(
         "account {account} lacks a privilege. Run: GRANT {} ON {table} TO {}",

@@ -9,7 +9,7 @@
 use std::collections::HashMap;
 use std::fmt::Write;
 
-use oncesink_engine::store::claim_rules::{self, Locked};
+use oncesink_engine::store::claim_rules::{self, RowLockedForClaim};
 use oncesink_engine::store::{Claim, Fence, Identity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::mysql::MySqlRow;
@@ -75,7 +75,7 @@ async fn finish(
     identity: &Identity,
     wanted: &[Wanted],
     absent: HashMap<TopicPartition, Claim>,
-    locked: HashMap<TopicPartition, Locked>,
+    locked: HashMap<TopicPartition, RowLockedForClaim>,
 ) -> Result<Vec<Claim>, Failure> {
     let (claims, new_fences) = claim_rules::claims(identity, wanted, absent, locked);
     if new_fences.is_empty() {
@@ -122,8 +122,8 @@ async fn absent(
     Ok(absent)
 }
 
-fn read(row: &MySqlRow) -> Result<Locked, sqlx::Error> {
-    Ok(Locked {
+fn read(row: &MySqlRow) -> Result<RowLockedForClaim, sqlx::Error> {
+    Ok(RowLockedForClaim {
         offset: row.try_get_unchecked(2)?,
         fence: Fence { epoch: row.try_get_unchecked(3)?, token: token(row, 4)? },
         cluster_id: maybe_text(row, 5)?,
@@ -147,7 +147,7 @@ async fn lock_free(
     control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
-) -> Result<HashMap<TopicPartition, Locked>, Failure> {
+) -> Result<HashMap<TopicPartition, RowLockedForClaim>, Failure> {
     let mut places: Vec<&TopicPartition> = wanted.iter().map(|want| &want.place).collect();
     places.sort_unstable();
     places.dedup();
@@ -174,7 +174,7 @@ async fn lock_one(
     control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &TopicPartition,
-) -> Result<HashMap<TopicPartition, Locked>, sqlx::Error> {
+) -> Result<HashMap<TopicPartition, RowLockedForClaim>, sqlx::Error> {
     let statement = format!(
         "SELECT {COLUMNS} FROM {} AS o WHERE o.consumer_group = {} AND o.topic = {} AND o.partition_id = {} FOR UPDATE",
         store.names.offsets,

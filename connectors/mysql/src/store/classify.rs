@@ -4,7 +4,7 @@
 //! key"), so we write our own from the number, table, column and constraint. An unknown message is cut at its
 //! first quote, and is replaced as a whole when the error comes from writing records.
 
-use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
+use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
 use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
 
@@ -93,14 +93,14 @@ fn is_raised(number: u16, state: &str) -> bool {
 }
 
 /// Returns the class of an error, and what a record may have to do with it if its cause is not known.
-fn class(number: u16, state: &str, text: &str) -> (Class, Option<Suspicion>) {
+fn class(number: u16, state: &str, text: &str) -> (Class, Option<SuspectedCause>) {
     if is_raised(number, state) {
         return (Class::BadRecord, None);
     }
-    let unexplained = |class| (class, Some(Suspicion::Unexplained));
+    let unexplained = |class| (class, Some(SuspectedCause::Unexplained));
     let class = match number {
         // The table has no partition for the row.
-        1526 | 1591 => return (Class::SickObject, Some(Suspicion::MissingObject)),
+        1526 | 1591 => return (Class::SickObject, Some(SuspectedCause::MissingObject)),
         // The server is out of memory or locks, which may depend on the size of the batch.
         1037 | 1038 | 1041 | 1206 => return unexplained(Class::Transient),
         // A function rejects its arguments.

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::error::Error;
 use std::fmt;
 
-use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
+use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
 use sqlx::error::{DatabaseError, ErrorKind};
 use sqlx::{Executor, MySqlConnection, Row};
 
@@ -94,7 +94,7 @@ impl IgnoredError {
         failure.session_alive = true;
         if self.lacks_partition {
             failure.class = Class::SickObject;
-            return failure.suspecting(Suspicion::MissingObject, "1526", None);
+            return failure.suspecting(SuspectedCause::MissingObject, "1526", None);
         }
         failure.data = Some(Box::new(self.data.clone()));
         failure

@@ -1,7 +1,7 @@
 //! The MySQL locks and privilege checks for tables that a sink creates and alters.
 
 use async_trait::async_trait;
-use oncesink_engine::tables::Alteration;
+use oncesink_engine::tables::TableAlteration;
 use oncesink_engine::{Class, Failure, FailureCause};
 use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::table_id;
@@ -39,7 +39,7 @@ impl DdlTransaction for ControlTransaction {
 
     /// The server checks the privileges for CREATE TABLE when it prepares the statement, but those for ALTER
     /// TABLE only when it runs.
-    async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
+    async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
         match self.sql().prepare(&alteration.sql).await.map(drop).map_err(Failure::from) {
             Err(failure) if (DIALECT.may_not_create)(&failure) => Ok(Some(failure.message)),
             Err(failure) => Err(failure),
@@ -70,7 +70,7 @@ impl DdlTransaction for ControlTransaction {
 
 impl ControlTransaction {
     /// Returns the reason and the fix if the server would refuse the table because of its row size.
-    async fn too_wide(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
+    async fn too_wide(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
         let settings = "SELECT CAST(@@innodb_strict_mode AS SIGNED), CAST(@@innodb_page_size AS SIGNED), \
             CAST(VERSION() LIKE '%MariaDB%' AS SIGNED)";
         let row = self.sql().fetch_one(settings).await?;

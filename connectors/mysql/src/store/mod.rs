@@ -18,7 +18,7 @@ pub use url::check_url;
 mod encryption;
 mod server;
 mod session_settings;
-pub use server::Server;
+pub use server::ServerInfo;
 mod session;
 pub use session::{Session, SessionId};
 
@@ -27,7 +27,7 @@ mod outbox;
 mod row_size;
 
 mod sql;
-pub use sql::Sql;
+pub use sql::SqlExecutor;
 mod tx;
 pub use tx::Tx;
 
@@ -46,7 +46,7 @@ mod check;
 
 mod storage;
 #[doc(hidden)]
-pub use storage::{Storage, storage_of};
+pub use storage::{TableDurability, storage_of};
 
 mod classify;
 
@@ -68,6 +68,10 @@ use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
 use self::frozen_sessions::RowLockHolders;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{ServerInfo as Server, SqlExecutor as Sql, TableDurability as Storage};
 
 /// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {
@@ -292,7 +296,7 @@ impl Store for Mysql {
     }
 
     fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
-        Some(Box::new(offsets::managed::SqlTables(self)))
+        Some(Box::new(offsets::managed::SqlManagedTables(self)))
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
-use oncesink_engine::relay::{Entry, Event, Page};
+use oncesink_engine::relay::{Event, EventPage, LedgerEntry};
 use oncesink_sql::offsets::{OwnTableNames, ResultRow};
 use oncesink_sql::outbox::{
-    OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerCopy,
+    OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerFilledOutbox,
 };
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row as _};
@@ -116,8 +116,8 @@ impl OutboxStore for Mysql {
         Ok(None)
     }
 
-    fn copy_statements(copy: &TriggerCopy) -> String {
-        let TriggerCopy { original, table, position, columns, insert, .. } = copy;
+    fn copy_statements(copy: &TriggerFilledOutbox) -> String {
+        let TriggerFilledOutbox { original, table, position, columns, insert, .. } = copy;
         format!(
             "CREATE TABLE {table} ({position} bigint NOT NULL AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB \
              SELECT {columns} FROM {original} WHERE 1 = 0; \
@@ -125,7 +125,7 @@ impl OutboxStore for Mysql {
         )
     }
 
-    async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut Page) -> Result<(), Failure> {
+    async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut EventPage) -> Result<(), Failure> {
         let poll = table.poll_query(&format!("FORCE INDEX ({})", table.index), floor, page.limit());
         let mut rows = tx.connection().fetch(&*poll);
         while !page.overflows()
@@ -138,11 +138,11 @@ impl OutboxStore for Mysql {
 
     /// Deletes through the index. The optimizer prefers a table scan when most rows match, but a scan would
     /// wait for every uncommitted insert.
-    async fn delete(tx: &mut Tx, table: &OutboxTable, entries: &[Entry<'_>]) -> Result<u64, Failure> {
+    async fn delete(tx: &mut Tx, table: &OutboxTable, entries: &[LedgerEntry<'_>]) -> Result<u64, Failure> {
         let OutboxTable { name, position, index, id, .. } = table;
         let mut deleted = 0;
         for entries in entries.chunks(CHUNK) {
-            let named = |entry: &Entry<'_>| {
+            let named = |entry: &LedgerEntry<'_>| {
                 (entry.position.to_string(), literal(&format!("{} {}", entry.position, entry.id)))
             };
             let (positions, rows): (Vec<String>, Vec<String>) = entries.iter().map(named).unzip();

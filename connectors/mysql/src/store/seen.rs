@@ -10,7 +10,7 @@ use sqlx::Executor;
 
 use super::control_transaction::ControlTransaction;
 use super::names::literal;
-use super::storage::{Storage, storage};
+use super::storage::{TableDurability, storage};
 use super::tables::DIALECT;
 use super::tx::Tx;
 use super::{Mysql, check};
@@ -53,7 +53,7 @@ impl InboxTable for Mysql {
     async fn unfit(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
         let names = control.names();
         let stored = storage(control.sql(), &names.schema, TABLE).await?;
-        if let Storage::Unfit(_) = stored {
+        if let TableDurability::Unfit(_) = stored {
             return Ok(stored.problem(&names.schema, TABLE));
         }
         let lacking =
@@ -63,7 +63,7 @@ impl InboxTable for Mysql {
         }
         let account = &control.session().server().account;
         // A table looks missing to an account that has no privileges on it.
-        Ok(Some(if stored == Storage::Missing {
+        Ok(Some(if stored == TableDurability::Missing {
             let print = oncesink_engine::command_hints::command("migrate --print");
             format!(
                 "account {account} cannot see table {}. Have a DBA apply the SQL printed by: {print}",

@@ -6,7 +6,7 @@ use oncesink_engine::Failure;
 
 /// The facts about a MySQL or MariaDB server that a session read when it connected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Server {
+pub struct ServerInfo {
     /// The version that the server reports, such as `10.11.19-MariaDB-0+deb12u1` or `8.0.36`.
     pub version: String,
     /// Whether the server is MariaDB and not MySQL.

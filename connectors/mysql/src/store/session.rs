@@ -14,7 +14,7 @@ use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
 use super::config::Timeouts;
-use super::server::{self, Server};
+use super::server::{self, ServerInfo};
 use super::{encryption, session_settings};
 
 /// A session that has been idle for longer than this is pinged before use, because the server closes it after
@@ -34,7 +34,7 @@ pub struct SessionId {
 pub struct Session {
     pub(super) connection: MySqlConnection,
     pub(super) id: SessionId,
-    pub(super) server: Arc<Server>,
+    pub(super) server: Arc<ServerInfo>,
     used: Instant,
 }
 
@@ -142,7 +142,7 @@ async fn initialize(
         None if options.get_socket().is_some() => "local socket".to_owned(),
         None => "not encrypted".to_owned(),
     };
-    let server = Server {
+    let server = ServerInfo {
         version,
         is_mariadb,
         max_allowed_packet: usize::try_from(row.try_get_unchecked::<u64, _>(2)?).unwrap_or(usize::MAX),
@@ -247,7 +247,7 @@ async fn connect_failure(error: sqlx::Error, options: &MySqlConnectOptions) -> F
 
 impl Session {
     /// Rebuilds the session after the server has confirmed the end of its transaction.
-    pub(super) fn from_parts(connection: MySqlConnection, id: SessionId, server: Arc<Server>) -> Self {
+    pub(super) fn from_parts(connection: MySqlConnection, id: SessionId, server: Arc<ServerInfo>) -> Self {
         Self { connection, id, server, used: Instant::now() }
     }
 
@@ -257,7 +257,7 @@ impl Session {
     }
 
     /// Returns the facts about the session's server.
-    pub fn server(&self) -> &Server {
+    pub fn server(&self) -> &ServerInfo {
         &self.server
     }
 

@@ -14,7 +14,7 @@ use oncesink_engine::Failure;
 use sqlx::{Executor, MySqlConnection, Row};
 
 use super::config::Timeouts;
-use super::server::Server;
+use super::server::ServerInfo;
 
 /// A session variable and the value that it must have. Some servers know it only by the name in
 /// [`SessionVariable::other`].
@@ -53,7 +53,7 @@ fn seconds(duration: Duration) -> u64 {
     duration.as_millis().div_ceil(1000).max(1).try_into().unwrap_or(u64::MAX)
 }
 
-fn settings(server: &Server, timeouts: &Timeouts) -> Vec<SessionVariable> {
+fn settings(server: &ServerInfo, timeouts: &Timeouts) -> Vec<SessionVariable> {
     let mut settings = vec![
         variable("autocommit", "0"),
         SessionVariable { other: Some("tx_isolation"), ..word("transaction_isolation", "READ-COMMITTED") },
@@ -81,7 +81,7 @@ fn settings(server: &Server, timeouts: &Timeouts) -> Vec<SessionVariable> {
 }
 
 /// Returns the statement that applies all settings in one round trip.
-pub(super) fn statement(server: &Server, timeouts: &Timeouts) -> String {
+pub(super) fn statement(server: &ServerInfo, timeouts: &Timeouts) -> String {
     let settings = settings(server, timeouts);
     let sets = settings.iter().map(|variable| {
         let name = variable.other.filter(|_| server.has_old_names).unwrap_or(variable.name);
@@ -96,7 +96,7 @@ pub(super) fn statement(server: &Server, timeouts: &Timeouts) -> String {
 /// Returns a `Fatal` failure that names each setting that did not take effect.
 pub(super) async fn verify(
     connection: &mut MySqlConnection,
-    server: &Server,
+    server: &ServerInfo,
     timeouts: &Timeouts,
 ) -> Result<(), Failure> {
     let settings = settings(server, timeouts);

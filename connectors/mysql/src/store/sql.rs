@@ -25,7 +25,7 @@ use super::ignored;
 /// `RELEASE SAVEPOINT x`.
 ///
 /// The transaction cannot commit after a statement has failed, or if a result was not read to its end.
-pub struct Sql {
+pub struct SqlExecutor {
     connection: MySqlConnection,
     tracker: StatementTracker,
 }
@@ -48,7 +48,7 @@ impl StatementTracker {
     }
 }
 
-impl Sql {
+impl SqlExecutor {
     pub(super) fn new(connection: MySqlConnection) -> Self {
         Self { connection, tracker: StatementTracker::default() }
     }
@@ -82,24 +82,24 @@ impl Sql {
     }
 }
 
-impl fmt::Debug for Sql {
+impl fmt::Debug for SqlExecutor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Sql").finish_non_exhaustive()
     }
 }
 
-type Item = Result<Either<MySqlQueryResult, MySqlRow>, sqlx::Error>;
+type QueryResultOrRow = Result<Either<MySqlQueryResult, MySqlRow>, sqlx::Error>;
 
 /// A stream of results that records an error or its own end in the tracker.
 struct TrackedResults<'e> {
-    answer: BoxStream<'e, Item>,
+    answer: BoxStream<'e, QueryResultOrRow>,
     tracker: &'e mut StatementTracker,
 }
 
 impl Stream for TrackedResults<'_> {
-    type Item = Item;
+    type Item = QueryResultOrRow;
 
-    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Item>> {
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<QueryResultOrRow>> {
         let this = self.get_mut();
         let item = ready!(this.answer.poll_next_unpin(context));
         match &item {
@@ -115,8 +115,8 @@ impl Stream for TrackedResults<'_> {
 async fn run_with_ignore<'q, E: Execute<'q, MySql> + 'q>(
     connection: &mut MySqlConnection,
     query: E,
-) -> stream::Iter<std::vec::IntoIter<Item>> {
-    let mut answer: Vec<Item> = match ignored::keep_warnings(connection).await {
+) -> stream::Iter<std::vec::IntoIter<QueryResultOrRow>> {
+    let mut answer: Vec<QueryResultOrRow> = match ignored::keep_warnings(connection).await {
         Ok(()) => connection.fetch_many(query).collect().await,
         Err(error) => vec![Err(error)],
     };
@@ -128,17 +128,17 @@ async fn run_with_ignore<'q, E: Execute<'q, MySql> + 'q>(
     stream::iter(answer)
 }
 
-impl<'c> Executor<'c> for &'c mut Sql {
+impl<'c> Executor<'c> for &'c mut SqlExecutor {
     type Database = MySql;
 
-    fn fetch_many<'e, 'q, E>(self, query: E) -> BoxStream<'e, Item>
+    fn fetch_many<'e, 'q, E>(self, query: E) -> BoxStream<'e, QueryResultOrRow>
     where
         'c: 'e,
         E: Execute<'q, MySql>,
         'q: 'e,
         E: 'q,
     {
-        let Sql { connection, tracker } = self;
+        let SqlExecutor { connection, tracker } = self;
         tracker.open = true;
         let answer = if ignored::may_hide(query.sql()) {
             run_with_ignore(connection, query).flatten_stream().boxed()
@@ -177,7 +177,7 @@ impl<'c> Executor<'c> for &'c mut Sql {
     where
         'c: 'e,
     {
-        let Sql { connection, tracker } = self;
+        let SqlExecutor { connection, tracker } = self;
         tracker.open = true;
         Box::pin(async move {
             let prepared = connection.prepare_with(sql, parameters).await;
@@ -193,7 +193,7 @@ impl<'c> Executor<'c> for &'c mut Sql {
     where
         'c: 'e,
     {
-        let Sql { connection, tracker } = self;
+        let SqlExecutor { connection, tracker } = self;
         tracker.open = true;
         Box::pin(async move {
             let described = connection.describe(sql).await;

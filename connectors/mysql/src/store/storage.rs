@@ -11,7 +11,7 @@ use super::tx::Tx;
 /// Whether a table stores its rows as durably and transactionally as the offsets table does.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Storage {
+pub enum TableDurability {
     /// A permanent InnoDB table.
     Permanent,
     /// There is no such table, or the account has no privilege on it.
@@ -20,7 +20,7 @@ pub enum Storage {
     Unfit(String),
 }
 
-impl Storage {
+impl TableDurability {
     /// Describes the problem, or returns `None` for a permanent table.
     pub fn problem(&self, database: &str, table: &str) -> Option<String> {
         match self {
@@ -36,7 +36,7 @@ impl Storage {
 /// # Errors
 /// Returns the classified database error.
 #[doc(hidden)]
-pub async fn storage_of(tx: &mut Tx, database: &str, table: &str) -> Result<Storage, Failure> {
+pub async fn storage_of(tx: &mut Tx, database: &str, table: &str) -> Result<TableDurability, Failure> {
     storage(tx.connection(), database, table).await
 }
 
@@ -45,7 +45,7 @@ pub(super) async fn storage(
     connection: &mut MySqlConnection,
     database: &str,
     table: &str,
-) -> Result<Storage, Failure> {
+) -> Result<TableDurability, Failure> {
     let found = sqlx::query(
         "SELECT TABLE_TYPE, ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?",
     )
@@ -53,12 +53,12 @@ pub(super) async fn storage(
     .bind(table)
     .fetch_optional(connection)
     .await?;
-    let Some(row) = found else { return Ok(Storage::Missing) };
+    let Some(row) = found else { return Ok(TableDurability::Missing) };
     let kind: String = row.try_get_unchecked(0)?;
     let engine: Option<String> = row.try_get_unchecked(1)?;
     Ok(match unfit(&kind, engine.as_deref()) {
-        None => Storage::Permanent,
-        Some(why) => Storage::Unfit(why),
+        None => TableDurability::Permanent,
+        Some(why) => TableDurability::Unfit(why),
     })
 }
 

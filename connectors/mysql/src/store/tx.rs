@@ -19,17 +19,17 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 use uuid::Uuid;
 
-use super::server::Server;
+use super::server::ServerInfo;
 use super::session::{Session, SessionId};
-use super::sql::Sql;
+use super::sql::SqlExecutor;
 use super::{Timeouts, classify, session_settings};
 
 /// An open MySQL or MariaDB transaction that covers both rows and offsets. It owns its connection. Dropping
 /// it closes the connection, and the server rolls it back.
 pub struct Tx {
-    sql: Sql,
+    sql: SqlExecutor,
     id: SessionId,
-    server: Arc<Server>,
+    server: Arc<ServerInfo>,
     pub(crate) names: Arc<OwnTableNames>,
     protection: TransactionProtection,
     /// The partitions whose offsets this transaction advances.
@@ -58,7 +58,7 @@ enum TransactionProtection {
 impl Tx {
     /// Returns the executor for statements, as in `sqlx::query(..).execute(tx.sql())`. Any error prevents the
     /// commit, whether or not you propagate it.
-    pub fn sql(&mut self) -> &mut Sql {
+    pub fn sql(&mut self) -> &mut SqlExecutor {
         &mut self.sql
     }
 
@@ -68,7 +68,7 @@ impl Tx {
     }
 
     /// Returns the facts about the server, such as its product and its packet size limit.
-    pub fn server(&self) -> &Server {
+    pub fn server(&self) -> &ServerInfo {
         &self.server
     }
 
@@ -121,7 +121,7 @@ pub(super) async fn begin(
         }
     };
     let Session { connection, id, server, .. } = session;
-    Ok(Tx { sql: Sql::new(connection), id, server, names, protection, places: Vec::new() })
+    Ok(Tx { sql: SqlExecutor::new(connection), id, server, names, protection, places: Vec::new() })
 }
 
 /// Begins a transaction that reads from one snapshot, and allows its statements to run long and to sort wide
@@ -136,7 +136,7 @@ pub(super) async fn begin_snapshot(session: Session, names: Arc<OwnTableNames>) 
     );
     connection.execute(&*text).await.map_err(begin_failed)?;
     let protection = TransactionProtection::Savepoint { savepoint: random_name() };
-    Ok(Tx { sql: Sql::new(connection), id, server, names, protection, places: Vec::new() })
+    Ok(Tx { sql: SqlExecutor::new(connection), id, server, names, protection, places: Vec::new() })
 }
 
 fn begin_failed(error: sqlx::Error) -> Failure {

@@ -1,6 +1,6 @@
 //! Encodes a value for an untyped parameter, as a tag byte for its JSON type followed by its text.
 
-use oncesink_sql::value::{self, Fault, Form, TextRule};
+use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits};
 
 use super::number;
 use crate::catalog::DecimalBounds;
@@ -8,7 +8,7 @@ use crate::catalog::DecimalBounds;
 const NUMBER: u8 = b'n';
 const TEXT: u8 = b't';
 
-pub(super) fn encode(raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn encode(raw: &str, form: &ColumnReadOptions, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     match raw.as_bytes().first().filter(|_| form.reading.is_none()) {
         Some(b't') => out.extend([NUMBER, b'1']),
         Some(b'f') => out.extend([NUMBER, b'0']),
@@ -17,14 +17,14 @@ pub(super) fn encode(raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fa
             number::decimal(raw, DecimalBounds { precision: 65, scale: 30 }, false, out)?;
         }
         Some(b'{' | b'[') => {
-            return Err(Fault {
+            return Err(ConversionError {
                 what: format!("{} (without as = \"json-text\")", value::shape(raw)).into(),
                 ..value::wrong_type(raw)
             });
         }
         _ => {
             out.push(TEXT);
-            TextRule { limit: None, null_character: true }.append(raw, form.reading, out)?;
+            TextColumnLimits { limit: None, null_character: true }.append(raw, form.reading, out)?;
         }
     }
     Ok(())

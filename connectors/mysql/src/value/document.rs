@@ -4,12 +4,12 @@
 //! This module changes nothing. A document that passes is sent as it was received.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Decimal, Fault};
+use oncesink_sql::value::{self, ConversionError, Decimal};
 
 /// The number of significant decimal digits that a 64-bit float always preserves.
 const DOUBLE_DIGITS: i64 = 15;
 
-pub(super) fn document(raw: &str, native: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn document(raw: &str, native: bool, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     if native {
         numbers(raw)?;
     }
@@ -18,7 +18,7 @@ pub(super) fn document(raw: &str, native: bool, out: &mut Vec<u8>) -> Result<(),
 }
 
 /// Checks that MySQL will preserve every number in a document.
-fn numbers(raw: &str) -> Result<(), Fault> {
+fn numbers(raw: &str) -> Result<(), ConversionError> {
     let bytes = raw.as_bytes();
     let mut at = 0;
     while let Some(byte) = bytes.get(at) {
@@ -35,7 +35,7 @@ fn numbers(raw: &str) -> Result<(), Fault> {
     Ok(())
 }
 
-fn survives(text: &str) -> Result<(), Fault> {
+fn survives(text: &str) -> Result<(), ConversionError> {
     let Some(decimal) = Decimal::parse(text) else { return Ok(()) };
     let (Some(high), Some(low)) = (decimal.integer_digits(), decimal.fraction_digits()) else {
         return Ok(());
@@ -46,7 +46,7 @@ fn survives(text: &str) -> Result<(), Fault> {
     }
     let double = value::double(text)?;
     if high.saturating_add(low) > DOUBLE_DIGITS && !is_written(&decimal, double) {
-        return Err(Fault::new(
+        return Err(ConversionError::new(
             Reason::Inexact,
             "a JSON document with a number that has more digits than a double keeps",
         ));

@@ -4,13 +4,13 @@
 //! read a number as an index. Outside strict mode it would also drop unknown members of a SET.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Fault};
+use oncesink_sql::value::{self, ConversionError};
 
 /// Appends an ENUM value, which must be one of the labels.
-pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let text = value::text(raw)?;
     if !labels.iter().any(|label| *label == *text) {
-        return Err(Fault::new(Reason::WrongType, "a string that is not one of the labels"));
+        return Err(ConversionError::new(Reason::WrongType, "a string that is not one of the labels"));
     }
     out.extend_from_slice(text.as_bytes());
     Ok(())
@@ -18,7 +18,7 @@ pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(),
 
 /// Appends a SET value, given as a comma-separated string or a JSON array of strings. Each label may appear
 /// once. The labels are written in the column's order, as the server returns them.
-pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let mut present = vec![false; labels.len()];
     let mut add = |text: &str| match labels.iter().position(|label| label == text) {
         Some(nth) if present.get(nth) == Some(&false) => {
@@ -27,12 +27,15 @@ pub(super) fn several(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result
             }
             Ok(())
         }
-        Some(_) => Err(Fault::new(Reason::WrongType, "a set that has a label twice")),
-        None => Err(Fault::new(Reason::WrongType, "a set with a string that is not one of the labels")),
+        Some(_) => Err(ConversionError::new(Reason::WrongType, "a set that has a label twice")),
+        None => {
+            Err(ConversionError::new(Reason::WrongType, "a set with a string that is not one of the labels"))
+        }
     };
     if raw.starts_with('[') {
-        let items: Vec<String> = serde_json::from_str(raw)
-            .map_err(|_| Fault::new(Reason::WrongType, "an array with an element that is not a string"))?;
+        let items: Vec<String> = serde_json::from_str(raw).map_err(|_| {
+            ConversionError::new(Reason::WrongType, "an array with an element that is not a string")
+        })?;
         items.iter().try_for_each(|item| add(item))?;
     } else {
         let text = value::text(raw)?;

@@ -18,20 +18,25 @@ mod wire;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::Cell;
-use oncesink_sql::value::{self, Fault, Form};
+use oncesink_sql::value::{self, ColumnReadOptions, ConversionError};
 
 use crate::catalog::ColumnType;
 
 pub(crate) use wire::{EncodedParameter, PARAMETER_BYTES, WireType};
 
 /// Appends an encoded value. After an error, the caller must remove any partial output.
-pub(crate) fn encode(kind: &ColumnType, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(crate) fn encode(
+    kind: &ColumnType,
+    cell: Cell<'_>,
+    form: &ColumnReadOptions,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
         (ColumnType::Bytes(_) | ColumnType::Binary(_), Cell::Bytes(bytes)) => {
             return text::bytes(kind, bytes, out);
         }
-        _ => return Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
+        _ => return Err(ConversionError::new(Reason::WrongType, "a value that is not JSON")),
     };
     match kind {
         ColumnType::Signed(bits) => number::signed(number::within(raw, *bits)?, out),
@@ -77,8 +82,8 @@ pub(crate) fn key_form(kind: &ColumnType, cell: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a number out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a number out of range")
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! checked here, because the server would drop extra ones with only a note.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Decimal, Fault};
+use oncesink_sql::value::{self, ConversionError, Decimal};
 
 use super::out_of_range;
 use crate::catalog::DecimalBounds;
@@ -20,7 +20,7 @@ pub(super) fn unsigned(value: u64, out: &mut Vec<u8>) {
 }
 
 /// Parses a signed integer that must fit into `bits` bits.
-pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
+pub(super) fn within(raw: &str, bits: u8) -> Result<i64, ConversionError> {
     let number = value::integer::<i64>(&value::number(raw)?)?;
     let beyond = i64::BITS - u32::from(bits).min(i64::BITS);
     // A number fits if truncating and sign-extending it leaves it unchanged.
@@ -28,13 +28,13 @@ pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
 }
 
 /// Parses an unsigned integer that must fit into `bits` bits.
-pub(super) fn natural(raw: &str, bits: u8) -> Result<u64, Fault> {
+pub(super) fn natural(raw: &str, bits: u8) -> Result<u64, ConversionError> {
     let number = value::integer::<u64>(&value::number(raw)?)?;
     if number.checked_shr(u32::from(bits)).unwrap_or(0) == 0 { Ok(number) } else { Err(out_of_range()) }
 }
 
 /// Appends a `tinyint(1)` value, which is `true`, `false` or an 8-bit integer.
-pub(super) fn boolean(raw: &str, is_unsigned: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn boolean(raw: &str, is_unsigned: bool, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let truth = match raw {
         "true" => Some(1),
         "false" => Some(0),
@@ -51,7 +51,7 @@ pub(super) fn boolean(raw: &str, is_unsigned: bool, out: &mut Vec<u8>) -> Result
 
 /// Parses a `bit(n)` value, which is an integer that fits or a string of exactly `bits` binary digits. A
 /// single bit can also be `true` or `false`.
-pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, Fault> {
+pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, ConversionError> {
     match raw.as_bytes().first() {
         Some(b't') if bits == 1 => return Ok(1),
         Some(b'f') if bits == 1 => return Ok(0),
@@ -60,17 +60,17 @@ pub(super) fn bits(raw: &str, bits: u8) -> Result<u64, Fault> {
     }
     let text = value::text(raw)?;
     if !text.bytes().all(|byte| matches!(byte, b'0' | b'1')) || text.is_empty() {
-        return Err(Fault::new(Reason::WrongType, "a string that is not made of 0 and 1"));
+        return Err(ConversionError::new(Reason::WrongType, "a string that is not made of 0 and 1"));
     }
     if text.len() != usize::from(bits) {
-        return Err(Fault::new(Reason::TooLong, "a string with the wrong number of bits"));
+        return Err(ConversionError::new(Reason::TooLong, "a string with the wrong number of bits"));
     }
     Ok(text.bytes().fold(0, |value, byte| value << 1 | u64::from(byte - b'0')))
 }
 
 /// Parses a year from 1901 to 2155, or 0 for the year 0000. MySQL would turn a two-digit year such as 70 into
 /// 1970.
-pub(super) fn year(raw: &str) -> Result<i64, Fault> {
+pub(super) fn year(raw: &str) -> Result<i64, ConversionError> {
     let year = value::integer::<i64>(&value::number(raw)?)?;
     if year == 0 || (1901..=2155).contains(&year) { Ok(year) } else { Err(out_of_range()) }
 }
@@ -82,7 +82,7 @@ pub(super) fn decimal(
     bounds: DecimalBounds,
     unsigned: bool,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     let text = value::number(raw)?;
     let decimal = value::decimal(&text)?;
     check(&decimal, Some(bounds), unsigned)?;
@@ -109,7 +109,7 @@ pub(super) fn float(
     bounds: Option<DecimalBounds>,
     unsigned: bool,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     let text = value::number(raw)?;
     let value = value::real(&text)?;
     check(&value::decimal(&text)?, bounds, unsigned)?;
@@ -122,7 +122,7 @@ pub(super) fn double(
     bounds: Option<DecimalBounds>,
     unsigned: bool,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     let text = value::number(raw)?;
     let value = value::double(&text)?;
     check(&value::decimal(&text)?, bounds, unsigned)?;
@@ -135,7 +135,11 @@ pub(super) fn is_zero(bits: &[u8]) -> bool {
     bits.split_first().is_some_and(|(first, rest)| first & 0x7f == 0 && rest.iter().all(|byte| *byte == 0))
 }
 
-fn check(decimal: &Decimal<'_>, bounds: Option<DecimalBounds>, unsigned: bool) -> Result<(), Fault> {
+fn check(
+    decimal: &Decimal<'_>,
+    bounds: Option<DecimalBounds>,
+    unsigned: bool,
+) -> Result<(), ConversionError> {
     if unsigned && decimal.negative && !decimal.is_zero() {
         return Err(out_of_range());
     }

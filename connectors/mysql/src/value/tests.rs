@@ -6,7 +6,7 @@ use crate::catalog::DecimalBounds;
 /// Returns the text that is sent for a value, or the reason code of its error.
 fn text(kind: &ColumnType, raw: &str) -> String {
     let mut out = Vec::new();
-    match encode(kind, Cell::Json(raw), &Form::default(), &mut out) {
+    match encode(kind, Cell::Json(raw), &ColumnReadOptions::default(), &mut out) {
         Ok(()) => String::from_utf8(out).unwrap(),
         Err(fault) => fault.reason.code().to_owned(),
     }
@@ -63,7 +63,7 @@ fn documents_are_as_they_were_and_mysql_gets_none_whose_numbers_it_would_change(
 fn whole_numbers_and_bits_sort_as_they_count() {
     let cell = |kind: &ColumnType, raw: &str| {
         let mut out = Vec::new();
-        encode(kind, Cell::Json(raw), &Form::default(), &mut out).map(|()| out)
+        encode(kind, Cell::Json(raw), &ColumnReadOptions::default(), &mut out).map(|()| out)
     };
     for (kind, sorted) in [
         (ColumnType::Signed(64), ["-9223372036854775808", "-1", "0", "1", "9223372036854775807"]),
@@ -89,7 +89,7 @@ fn zeros_of_either_sign_are_one_key() {
     ] {
         let form = |raw: &str| {
             let (mut cell, mut form) = (Vec::new(), Vec::new());
-            encode(&kind, Cell::Json(raw), &Form::default(), &mut cell).unwrap();
+            encode(&kind, Cell::Json(raw), &ColumnReadOptions::default(), &mut cell).unwrap();
             key_form(&kind, &cell, &mut form);
             form
         };

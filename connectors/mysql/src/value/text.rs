@@ -4,39 +4,39 @@
 //! beyond the length of a VARCHAR, and pad a BINARY with zeros.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{Fault, Reading, TextRule};
+use oncesink_sql::value::{ConversionError, TextColumnLimits, ValueInterpretation};
 
 use crate::catalog::{ColumnType, TextColumn};
 
 pub(super) fn text(
     column: &TextColumn,
     raw: &str,
-    reading: Option<Reading>,
+    reading: Option<ValueInterpretation>,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     let start = out.len();
-    TextRule { limit: column.characters, null_character: true }.append(raw, reading, out)?;
+    TextColumnLimits { limit: column.characters, null_character: true }.append(raw, reading, out)?;
     check(column, out.get(start..).unwrap_or_default())
 }
 
 /// Checks that the column's character set has all characters of a text, and that its bytes fit into the
 /// column.
-pub(super) fn check(column: &TextColumn, text: &[u8]) -> Result<(), Fault> {
+pub(super) fn check(column: &TextColumn, text: &[u8]) -> Result<(), ConversionError> {
     column.charset.check(text)?;
     if let Some(limit) = column.bytes
         && column.charset.bytes(text).is_some_and(|bytes| bytes as u64 > limit)
     {
-        return Err(Fault::new(Reason::TooLong, "a text longer than the column"));
+        return Err(ConversionError::new(Reason::TooLong, "a text longer than the column"));
     }
     Ok(())
 }
 
-pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let length = bytes.len() as u64;
     let fault = match kind {
         ColumnType::Binary(exactly) if length < u64::from(*exactly) => {
             // The server would pad the value with bytes that the record does not have.
-            Some(Fault::new(Reason::WrongType, "a value shorter than the column"))
+            Some(ConversionError::new(Reason::WrongType, "a value shorter than the column"))
         }
         ColumnType::Binary(limit) if length > u64::from(*limit) => Some(too_long()),
         ColumnType::Bytes(limit) if length > *limit => Some(too_long()),
@@ -51,6 +51,6 @@ pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Resul
     }
 }
 
-fn too_long() -> Fault {
-    Fault::new(Reason::TooLong, "a value longer than the column")
+fn too_long() -> ConversionError {
+    ConversionError::new(Reason::TooLong, "a value longer than the column")
 }

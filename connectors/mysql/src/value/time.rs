@@ -3,7 +3,7 @@
 
 use oncesink_engine::Reason;
 pub(super) use oncesink_sql::value::time_text::time_of_day;
-use oncesink_sql::value::{self, Fault, Form, time_text};
+use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, time_text};
 
 const MICROS: i64 = 1_000_000;
 const HOUR: i64 = 3600 * MICROS;
@@ -18,7 +18,12 @@ const EXTENDED_TIMESTAMP_BEYOND: i64 = (1 << 32) * MICROS;
 const TIME_MAX: i64 = (839 * 3600 - 1) * MICROS;
 
 /// Appends a time of day, or a string such as `-838:59:59` from the rest of the type's range.
-pub(super) fn time(raw: &str, digits: u8, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn time(
+    raw: &str,
+    digits: u8,
+    form: &ColumnReadOptions,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     let micros = match value::time_of_day(raw, digits, form) {
         Ok(micros) => micros,
         Err(fault) => value::cut(long_time(raw).ok_or(fault)?, digits),
@@ -41,22 +46,27 @@ fn long_time(raw: &str) -> Option<i64> {
     if !(2..=3).contains(&hours.len()) || !hours.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
     }
-    let rest = value::time_of_day(&format!("\"00:{rest}"), 6, &Form::default()).ok()?;
+    let rest = value::time_of_day(&format!("\"00:{rest}"), 6, &ColumnReadOptions::default()).ok()?;
     Some(sign * (hours.parse::<i64>().ok()? * HOUR + rest))
 }
 
 /// Appends a date in the form `2026-11-30`.
-pub(super) fn date(days: i64, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn date(days: i64, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     time_text::date(days, out).ok_or_else(outside_calendar)
 }
 
 /// Appends a date and time in the form `2026-11-30 23:59:59.123456`.
-pub(super) fn datetime(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn datetime(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     time_text::date_and_time(micros, b' ', digits, out).ok_or_else(outside_calendar)
 }
 
 /// Appends a point in time in UTC, which is the time zone of every session.
-pub(super) fn timestamp(micros: i64, digits: u8, until_2106: bool, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn timestamp(
+    micros: i64,
+    digits: u8,
+    until_2106: bool,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
     if !(TIMESTAMP_MIN..beyond).contains(&micros) {
         return Err(out_of_range());
@@ -64,12 +74,12 @@ pub(super) fn timestamp(micros: i64, digits: u8, until_2106: bool, out: &mut Vec
     datetime(micros, digits, out)
 }
 
-fn outside_calendar() -> Fault {
-    Fault::new(Reason::OutOfRange, "a time outside the years 1 to 9999 (use a text column)")
+fn outside_calendar() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a time outside the years 1 to 9999 (use a text column)")
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a time out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a time out of range")
 }
 
 #[cfg(test)]

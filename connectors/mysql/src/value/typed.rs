@@ -3,47 +3,49 @@
 
 use std::io::Write;
 
-use oncesink_sql::plan::Typed;
-use oncesink_sql::value::{Scaled, TextRule, cut};
+use oncesink_sql::plan::TypedValue;
+use oncesink_sql::value::{ScaledDecimal, TextColumnLimits, cut};
 
 use super::{number, text, time};
 use crate::catalog::{ColumnType, DecimalBounds};
 
-pub(crate) fn encode(kind: &ColumnType, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
+pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>) -> Option<()> {
     match (value, kind) {
-        (Typed::Text(text), ColumnType::Text(column)) => {
-            TextRule { limit: column.characters, null_character: true }.append_text(text, out)?;
+        (TypedValue::Text(text), ColumnType::Text(column)) => {
+            TextColumnLimits { limit: column.characters, null_character: true }.append_text(text, out)?;
             text::check(column, text.as_bytes()).ok()?;
         }
-        (Typed::Int(whole), ColumnType::Signed(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
+        (TypedValue::Int(whole), ColumnType::Signed(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
             number::signed(whole, out)
         }
-        (Typed::Int(whole), ColumnType::Unsigned(bits)) if i128::from(whole) >> bits == 0 => {
+        (TypedValue::Int(whole), ColumnType::Unsigned(bits)) if i128::from(whole) >> bits == 0 => {
             number::unsigned(whole.unsigned_abs(), out)
         }
-        (Typed::Uint(whole), ColumnType::Unsigned(64)) => number::unsigned(whole, out),
-        (Typed::Int(whole), ColumnType::Decimal { bounds, unsigned: false }) => {
+        (TypedValue::Uint(whole), ColumnType::Unsigned(64)) => number::unsigned(whole, out),
+        (TypedValue::Int(whole), ColumnType::Decimal { bounds, unsigned: false }) => {
             decimal(whole.into(), *bounds, out)?
         }
-        (Typed::Decimal(number), ColumnType::Decimal { bounds, unsigned: false }) => {
+        (TypedValue::Decimal(number), ColumnType::Decimal { bounds, unsigned: false }) => {
             decimal(number.trimmed(), *bounds, out)?
         }
-        (Typed::Float(number), ColumnType::Float { bounds: None, unsigned: false }) => {
+        (TypedValue::Float(number), ColumnType::Float { bounds: None, unsigned: false }) => {
             out.extend_from_slice(&number.to_be_bytes())
         }
-        (Typed::Double(number), ColumnType::Double { bounds: None, unsigned: false }) => {
+        (TypedValue::Double(number), ColumnType::Double { bounds: None, unsigned: false }) => {
             out.extend_from_slice(&number.to_be_bytes())
         }
-        (Typed::Bool(truth), ColumnType::Boolean { unsigned: false }) => number::signed(truth.into(), out),
-        (Typed::Bytes(bytes), ColumnType::Binary(_) | ColumnType::Bytes(_)) => {
+        (TypedValue::Bool(truth), ColumnType::Boolean { unsigned: false }) => {
+            number::signed(truth.into(), out)
+        }
+        (TypedValue::Bytes(bytes), ColumnType::Binary(_) | ColumnType::Bytes(_)) => {
             text::bytes(kind, bytes, out).ok()?
         }
-        (Typed::Day(days), ColumnType::Date) => time::date(days, out).ok()?,
-        (Typed::TimeOfDay(micros), ColumnType::Time(digits)) => time::time_of_day(micros, *digits, out),
-        (Typed::Wall(micros), ColumnType::Datetime(digits)) => {
+        (TypedValue::Day(days), ColumnType::Date) => time::date(days, out).ok()?,
+        (TypedValue::TimeOfDay(micros), ColumnType::Time(digits)) => time::time_of_day(micros, *digits, out),
+        (TypedValue::Wall(micros), ColumnType::Datetime(digits)) => {
             time::datetime(cut(micros, *digits), *digits, out).ok()?
         }
-        (Typed::Instant(micros), ColumnType::Timestamp { digits, until_2106 }) => {
+        (TypedValue::Instant(micros), ColumnType::Timestamp { digits, until_2106 }) => {
             time::timestamp(cut(micros, *digits), *digits, *until_2106, out).ok()?
         }
         _ => return None,
@@ -51,7 +53,7 @@ pub(crate) fn encode(kind: &ColumnType, value: Typed<'_>, out: &mut Vec<u8>) -> 
     Some(())
 }
 
-fn decimal(number: Scaled, bounds: DecimalBounds, out: &mut Vec<u8>) -> Option<()> {
+fn decimal(number: ScaledDecimal, bounds: DecimalBounds, out: &mut Vec<u8>) -> Option<()> {
     if !number.fits(bounds.precision.into(), bounds.scale.into()) {
         return None;
     }

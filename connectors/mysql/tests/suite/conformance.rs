@@ -2,7 +2,7 @@
 
 use oncesink::mysql::{Mysql, Tx};
 use oncesink::plan::Config;
-use oncesink::testing::{Kit, Message};
+use oncesink::testing::{Kit, TestRecord};
 use oncesink::{Batch, Encoded, Sink, SinkError, Written, async_trait};
 use oncesink_mysql::Tables;
 use oncesink_test_support::Servers;
@@ -34,7 +34,7 @@ async fn the_kit_passes_inserts_on_mysql() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_kit_passes_upserts_on_mysql() {
-    let keyed = |n: u64, name: &str| Message::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
+    let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::mysql()
         .url(Servers::shared().await.mysql().await.url())
         .schema("CREATE TABLE orders (id bigint PRIMARY KEY, name varchar(40))")

@@ -16,8 +16,8 @@ use std::sync::atomic::AtomicBool;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Detail, NonFinite, Typed};
-use oncesink_sql::value::{Fault, Form};
+use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
+use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
 pub(crate) use identity::check_identity;
@@ -34,9 +34,12 @@ use crate::value;
 /// names and the order match the documentation. The last three are user-defined types, which accept whatever
 /// their labels, base type or elements do.
 #[doc(hidden)]
-pub fn column_types() -> impl Iterator<Item = (&'static str, plan::Takes)> {
-    let made =
-        [("an enum", plan::Takes::Plain), ("a domain", plan::Takes::Plain), ("an array", plan::Takes::Plain)];
+pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
+    let made = [
+        ("an enum", plan::AcceptedValueKind::Plain),
+        ("a domain", plan::AcceptedValueKind::Plain),
+        ("an array", plan::AcceptedValueKind::Plain),
+    ];
     let built_in = kind::BUILT_IN.iter().filter_map(|(name, oid)| {
         let kind = if *name == "citext" { Some(ScalarType::Citext) } else { ScalarType::from_oid(*oid, -1) };
         Some((*name, value::takes_one(kind?)))
@@ -80,7 +83,7 @@ pub struct Table {
     /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
     /// Set if this describes a custom statement from the configuration instead of a table.
-    pub(crate) statement: Option<crate::run::StatementLoop>,
+    pub(crate) statement: Option<crate::run::PlpgsqlRowLoop>,
 }
 
 impl Table {
@@ -138,20 +141,26 @@ impl plan::Table for Table {
         self.column_type(column).and_then(value::class)
     }
 
-    fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        column: usize,
+        cell: Cell<'_>,
+        form: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         match self.column_type(column) {
             Some(column_type) => value::encode(column_type, cell, form, out),
-            None => Err(Fault::new(Reason::WrongType, "a value")),
+            None => Err(ConversionError::new(Reason::WrongType, "a value")),
         }
     }
 
     #[inline(always)]
-    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+    fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         let Some(column_type) = self.column_type(column) else { return false };
         column_type.element.is_none() && value::typed::encode(&column_type.kind, value, out).is_some()
     }
 
-    fn detail(&self, column: usize) -> Detail {
+    fn detail(&self, column: usize) -> ColumnTypeDetail {
         self.column_type(column).map(value::detail).unwrap_or_default()
     }
 

@@ -5,7 +5,7 @@
 //! rows, and would scan a whole catalog table to join them.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::plan::{Column, Mode, Section, TableName, Takes};
+use oncesink_sql::plan::{AcceptedValueKind, Column, Mode, TableMappingSection, TableName};
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
@@ -115,7 +115,7 @@ pub(crate) struct RequiredOperations {
 
 impl RequiredOperations {
     /// Returns the operations that a section's options require.
-    pub(crate) fn from_section(config: &Section) -> Self {
+    pub(crate) fn from_section(config: &TableMappingSection) -> Self {
         let delete = config.deletes();
         Self {
             insert: config.mode() != Mode::Update,
@@ -357,9 +357,9 @@ fn add_column(
     let type_oid: Oid = row.try_get("type_oid")?;
     let column_type = types.resolve(type_oid.0, row.try_get("modifier")?);
     let takes = match &column_type {
-        _ if !generated.is_empty() => Takes::Generated,
+        _ if !generated.is_empty() => AcceptedValueKind::Generated,
         Some(column_type) => value::takes(column_type),
-        None => Takes::Unsupported,
+        None => AcceptedValueKind::Unsupported,
     };
     let not_null = row.try_get::<bool, _>("not_null")? && !filled_by_trigger;
     let name: String = row.try_get("name")?;

@@ -4,7 +4,7 @@
 //! statistics, and is not safe against concurrent inserts.
 
 use oncesink_sql::plan::text_version::{self, Dialect};
-use oncesink_sql::plan::{Merge, Mode, SelectedRows, Takes, Target};
+use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode, SelectedRows, WriteTarget};
 
 use super::{BoundStatement, WriteStatement, array, expression, stage};
 use crate::catalog::Table;
@@ -18,8 +18,8 @@ const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Returns the statements that delete the rows with these keys. A key without a row is not an error.
 pub(super) fn deletes(
-    target: &Target<Table>,
-    merge: &Merge,
+    target: &WriteTarget<Table>,
+    merge: &MergeRules,
     chosen: SelectedRows<'_>,
 ) -> Vec<WriteStatement> {
     let table = &*target.table;
@@ -55,7 +55,7 @@ pub(super) fn deletes(
 /// TimescaleDB uses only such conditions to choose the rows that an UPDATE or DELETE must decompress. For a
 /// plain join it decompresses the whole table. The filter slows an index scan down, so other tables get it
 /// only for a single row. That way a batch that is split far enough always has it.
-fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::RowSource) -> String {
+fn key_filter(target: &WriteTarget<Table>, columns: &[usize], source: &array::RowSource) -> String {
     let table = &*target.table;
     if !table.has_children && source.rows.len() > 1 {
         return String::new();
@@ -69,7 +69,7 @@ fn key_filter(target: &Target<Table>, columns: &[usize], source: &array::RowSour
 
 /// Returns how many rows one statement may join with the table. With a [`key_filter`], an index scan may try
 /// every combination of the listed values for each row.
-fn joined_rows_max(target: &Target<Table>) -> usize {
+fn joined_rows_max(target: &WriteTarget<Table>) -> usize {
     if !target.table.has_children {
         return usize::MAX;
     }
@@ -81,8 +81,8 @@ fn joined_rows_max(target: &Target<Table>) -> usize {
 /// Adds the statements that insert new rows and update the given columns of existing ones. For
 /// `insert-ignore`, existing rows stay unchanged.
 pub(super) fn upsert(
-    target: &Target<Table>,
-    merge: &Merge,
+    target: &WriteTarget<Table>,
+    merge: &MergeRules,
     chosen: SelectedRows<'_>,
     nth: usize,
     statements: &mut Vec<WriteStatement>,
@@ -120,11 +120,11 @@ pub(super) fn upsert(
 }
 
 /// The parameters of expressions are never staged, so that no table holds their values.
-fn may_stage(table: &Table, merge: &Merge) -> bool {
+fn may_stage(table: &Table, merge: &MergeRules) -> bool {
     table.may_stage && !merge.has_expressions()
 }
 
-fn on_conflict(target: &Target<Table>, merge: &Merge, columns: &[usize]) -> String {
+fn on_conflict(target: &WriteTarget<Table>, merge: &MergeRules, columns: &[usize]) -> String {
     let table = &*target.table;
     let key = match target.key.as_slice() {
         [] => String::new(),
@@ -161,8 +161,8 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> O
 
 /// Adds the statements that update the given columns of existing rows.
 pub(super) fn update(
-    target: &Target<Table>,
-    merge: &Merge,
+    target: &WriteTarget<Table>,
+    merge: &MergeRules,
     chosen: SelectedRows<'_>,
     nth: usize,
     statements: &mut Vec<WriteStatement>,
@@ -198,7 +198,7 @@ pub(super) fn update(
 fn assignments(
     table: &Table,
     key: &[usize],
-    merge: &Merge,
+    merge: &MergeRules,
     columns: &[usize],
     new: impl Fn(usize) -> String,
 ) -> Vec<String> {
@@ -219,14 +219,14 @@ fn assignments(
 
 /// Returns the condition that skips a change whose version is older than the stored one. It starts with
 /// `word`, and is empty if the rows have no version.
-fn unless_older(table: &Table, merge: &Merge, columns: &[usize], word: &str, from: &str) -> String {
+fn unless_older(table: &Table, merge: &MergeRules, columns: &[usize], word: &str, from: &str) -> String {
     let Some(column) = merge.version_among(columns).map(|index| &table.columns[index]) else {
         return String::new();
     };
     let name = quote::identifier(&column.name);
     let (stored, new) = (format!("t.{name}"), format!("{from}.{name}"));
     let is_older = match column.takes {
-        Takes::Text => text_version::greater_in_sql(Dialect::Postgres, &stored, &new),
+        AcceptedValueKind::Text => text_version::greater_in_sql(Dialect::Postgres, &stored, &new),
         _ => format!("{stored} > {new}"),
     };
     format!(" {word} ({is_older}) IS NOT TRUE")

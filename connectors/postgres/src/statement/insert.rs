@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::fmt::Write;
 
-use oncesink_sql::plan::{Changes, ColumnExpression, Group, Merge, SelectedRows};
+use oncesink_sql::plan::{Changes, ColumnExpression, MergeRules, RowGroup, SelectedRows};
 
 use super::{
     BinaryParameter, BoundStatement, StatementReuse, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX, WriteStatement,
@@ -77,7 +77,12 @@ pub(super) fn copy_bytes(chosen: SelectedRows<'_>) -> Vec<u8> {
 }
 
 /// Adds INSERT statements with VALUES for rows with any columns, one group after another.
-fn values(table: &Table, merge: &Merge, groups: &[SelectedRows<'_>], statements: &mut Vec<WriteStatement>) {
+fn values(
+    table: &Table,
+    merge: &MergeRules,
+    groups: &[SelectedRows<'_>],
+    statements: &mut Vec<WriteStatement>,
+) {
     let shapes = groups.iter().map(|chosen| chosen.group.columns.as_slice());
     let rows = groups.iter().flat_map(|chosen| chosen.rows.iter().map(|row| (chosen.group, *row)));
     each_row(table, merge, shapes, rows, "", statements);
@@ -99,9 +104,9 @@ pub(super) fn in_order(
 /// lacks.
 fn each_row<'c>(
     table: &Table,
-    merge: &Merge,
+    merge: &MergeRules,
     shapes: impl Iterator<Item = &'c [usize]>,
-    rows: impl Iterator<Item = (&'c Group, usize)>,
+    rows: impl Iterator<Item = (&'c RowGroup, usize)>,
     clause: &'static str,
     statements: &mut Vec<WriteStatement>,
 ) {
@@ -142,7 +147,7 @@ impl ValuesBuilder {
         self.rows == VALUES_ROWS_MAX || self.parameters.len() + next > VALUES_PARAMETERS_MAX
     }
 
-    fn row(&mut self, table: &Table, merge: &Merge, columns: &[usize], group: &Group, row: usize) {
+    fn row(&mut self, table: &Table, merge: &MergeRules, columns: &[usize], group: &RowGroup, row: usize) {
         self.sql.push_str(if self.rows == 0 { "(" } else { ", (" });
         let mut carried = group.columns.iter().zip(group.cells(row)).peekable();
         for (nth, column) in columns.iter().enumerate() {
@@ -163,7 +168,7 @@ impl ValuesBuilder {
     }
 
     /// Appends an expression, and binds each of its parameters once.
-    fn expression(&mut self, table: &Table, expression: &ColumnExpression, group: &Group, row: usize) {
+    fn expression(&mut self, table: &Table, expression: &ColumnExpression, group: &RowGroup, row: usize) {
         let (start, mut placeholders) = (self.sql.len(), HashMap::new());
         for (column, cell) in group.columns.iter().zip(group.cells(row)) {
             if let Some(column_type) =

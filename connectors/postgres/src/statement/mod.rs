@@ -16,7 +16,7 @@ pub(crate) use insert::{COPY_HEADER, COPY_TRAILER};
 
 use std::ops::Range;
 
-use oncesink_sql::plan::{Changes, Mode, RecordAt, SelectedRows, Target};
+use oncesink_sql::plan::{Changes, Mode, RecordPosition, SelectedRows, WriteTarget};
 
 use crate::catalog::Table;
 use crate::run;
@@ -38,9 +38,9 @@ pub(crate) enum WriteStatement {
     /// A COPY into the session's temporary staging table, followed by a statement that reads from it.
     Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
     /// A query for the keys that have a row. The records of the other keys are bad.
-    Probe { ask: BoundStatement, sources: Vec<Vec<RecordAt>> },
+    Probe { ask: BoundStatement, sources: Vec<Vec<RecordPosition>> },
     /// A statement that loads parameter rows, after which the custom statement runs once for each.
-    Run { load: BoundStatement, sources: Vec<Vec<RecordAt>> },
+    Run { load: BoundStatement, sources: Vec<Vec<RecordPosition>> },
 }
 
 /// A statement with parameters in binary form.
@@ -75,7 +75,7 @@ pub(crate) struct BinaryParameter {
 
 /// Returns the statements that write a target's changes. `nth` distinguishes several writes to one table in
 /// the same transaction, so that none reads the rows that another has staged.
-pub(crate) fn plan(target: &Target<Table>, changes: &Changes, nth: usize) -> Vec<WriteStatement> {
+pub(crate) fn plan(target: &WriteTarget<Table>, changes: &Changes, nth: usize) -> Vec<WriteStatement> {
     let table = &*target.table;
     if table.statement.is_some() {
         return changes.groups().flat_map(|chosen| runs(table, chosen)).collect();

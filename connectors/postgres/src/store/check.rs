@@ -1,7 +1,7 @@
 //! The startup checks that oncesink's tables exist, have the right form, are durable and are accessible.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::{Preflight, StoreCheckWithCause};
+use oncesink_engine::store::operator_rules::{StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, needed};
 use oncesink_sql::offsets::{self, OwnTableNames};
 use sqlx::{PgConnection, Row};
@@ -33,7 +33,7 @@ impl Postgres {
     /// # Errors
     /// Fails if connecting or a query fails. Problems that an operator must fix are listed in the result
     /// instead.
-    pub async fn preflight(&self) -> Result<Preflight, Failure> {
+    pub async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         Ok(self.preflight_with_cause().await?.0)
     }
 
@@ -44,7 +44,7 @@ impl Postgres {
         let names = control.names();
         let (role, encryption): (String, String) =
             unnamed::query_as(SESSION).fetch_one(control.sql()).await?;
-        let mut found = Preflight {
+        let mut found = StoreCheckReport {
             server_version: control.version().to_owned(),
             offsets: names.display(),
             role: Some(role),
@@ -74,12 +74,12 @@ async fn check_tables(
     control: &mut ControlTransaction,
     names: &OwnTableNames,
     applied: &[i32],
-    found: &mut Preflight,
+    found: &mut StoreCheckReport,
 ) -> Result<(), Failure> {
     for (table, needed) in needed(&names.table, applied) {
         let stored_as = storage(control.sql(), &names.schema, table).await?;
         if let Some(problem) = stored_as.problem(&names.schema, table) {
-            let missing = matches!(stored_as, super::storage::Storage::Missing);
+            let missing = matches!(stored_as, super::storage::TableDurability::Missing);
             let fix =
                 missing.then(|| format!(". Run: {}", oncesink_engine::command_hints::command("migrate")));
             found.problems.push(format!("{problem}{}", fix.unwrap_or_default()));

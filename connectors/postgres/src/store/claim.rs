@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use oncesink_engine::store::claim_rules::{self, Locked};
+use oncesink_engine::store::claim_rules::{self, RowLockedForClaim};
 use oncesink_engine::store::{Claim, Fence, Identity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::Row;
@@ -66,7 +66,7 @@ async fn finish(
     identity: &Identity,
     wanted: &[Wanted],
     absent: HashMap<TopicPartition, Claim>,
-    locked: HashMap<TopicPartition, Locked>,
+    locked: HashMap<TopicPartition, RowLockedForClaim>,
 ) -> Result<Vec<Claim>, Failure> {
     let (claims, new_fences) = claim_rules::claims(identity, wanted, absent, locked);
     if new_fences.is_empty() {
@@ -114,8 +114,8 @@ async fn absent(
     Ok(absent)
 }
 
-fn read(row: &PgRow) -> Result<Locked, sqlx::Error> {
-    Ok(Locked {
+fn read(row: &PgRow) -> Result<RowLockedForClaim, sqlx::Error> {
+    Ok(RowLockedForClaim {
         offset: row.try_get("last_offset")?,
         fence: Fence { epoch: row.try_get("owner_epoch")?, token: row.try_get("owner_token")? },
         cluster_id: row.try_get("cluster_id")?,
@@ -133,7 +133,7 @@ async fn lock(
     identity: &Identity,
     wanted: &[Wanted],
     waiting: &str,
-) -> Result<HashMap<TopicPartition, Locked>, Failure> {
+) -> Result<HashMap<TopicPartition, RowLockedForClaim>, Failure> {
     let names = control.names();
     let statement = format!(
         "SELECT o.topic, o.partition_id, o.last_offset, o.owner_epoch, o.owner_token, o.cluster_id, o.topic_id, o.sink, o.leader_epoch, o.owner, o.state

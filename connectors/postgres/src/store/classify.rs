@@ -6,7 +6,7 @@
 //! constraint. The message of an error with an unknown cause is replaced if the error comes from writing
 //! records.
 
-use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
+use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
@@ -45,7 +45,7 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
         failure.data = Some(Box::new(DataError { reason: reason(state), table, column }));
     }
     let suspicion = if lacks_partition {
-        Some(Suspicion::MissingObject)
+        Some(SuspectedCause::MissingObject)
     } else {
         suspicion(state, raised, ErrorContext::from_error(error)).filter(|_| failure.session_alive)
     };
@@ -53,7 +53,7 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
     // Messages about exhausted resources and about the state of an object name settings and objects only.
     let may_quote = own_text.is_none() && !state.starts_with("53") && !state.starts_with("55");
     let redacted = may_quote.then(|| match suspicion {
-        Suspicion::MissingObject => {
+        SuspectedCause::MissingObject => {
             format!("a table or schema that the row needs does not exist ({WITHHELD})")
         }
         _ => format!("the server rejected the statement ({WITHHELD})"),
@@ -100,7 +100,7 @@ impl ErrorContext {
 
 /// Returns what a record may have to do with an error. Returns `None` if the cause is known: data, a lock, a
 /// privilege, a missing object, storage, a timeout or the connection.
-fn suspicion(state: &str, raised: bool, origin: ErrorContext) -> Option<Suspicion> {
+fn suspicion(state: &str, raised: bool, origin: ErrorContext) -> Option<SuspectedCause> {
     let is_known = match (class(state), state.get(..2).unwrap_or_default()) {
         (Class::Fatal | Class::Timeout | Class::WrongServer, _) => true,
         // A function that raises a custom SQLSTATE rejects the row on purpose.
@@ -110,14 +110,16 @@ fn suspicion(state: &str, raised: bool, origin: ErrorContext) -> Option<Suspicio
         (_, "08" | "26" | "40" | "57" | "58") => true,
         _ if origin == ErrorContext::Text => true,
         _ => match state {
-            "42P01" | "3F000" if origin == ErrorContext::Nested => return Some(Suspicion::MissingObject),
+            "42P01" | "3F000" if origin == ErrorContext::Nested => {
+                return Some(SuspectedCause::MissingObject);
+            }
             "42P01" | "3F000" | "42703" | "42P05" | "42P10" | "42501" | "55P03" | "55006" => true,
             // A full disk or a damaged page fails some rows and not others, through no fault of theirs.
             "53100" | "53300" | "XX001" | "XX002" => true,
             _ => false,
         },
     };
-    (!is_known).then_some(Suspicion::Unexplained)
+    (!is_known).then_some(SuspectedCause::Unexplained)
 }
 
 /// Returns the failure class for a SQLSTATE, which decides how the failure is handled.
@@ -254,11 +256,11 @@ mod tests {
     #[test]
     fn only_errors_without_a_known_cause_are_suspicious() {
         use ErrorContext::{Nested, Statement, Text};
-        let unexplained = Some(Suspicion::Unexplained);
+        let unexplained = Some(SuspectedCause::Unexplained);
         for (states, raised, origin, expected) in [
             ("XX000 53400 53200 42601 42704 0A000 55000 38000 ZZ001", false, Statement, unexplained),
             ("XX000 53400 42601 0A000", true, Nested, unexplained),
-            ("42P01 3F000", false, Nested, Some(Suspicion::MissingObject)),
+            ("42P01 3F000", false, Nested, Some(SuspectedCause::MissingObject)),
             ("42601 42704 42883 42P01 0A000", false, Text, None),
             (
                 "42P01 42703 42P10 42501 55P03 40001 40P01 08006 57014 57P01 25006 26000",

@@ -53,7 +53,7 @@ pub(super) async fn with_blocker_watch<T>(
     waiting: impl Future<Output = T>,
 ) -> T {
     tokio::pin!(waiting);
-    let mut watch = BlockerWatcher { store, waiter, age, session: None, ended: HashSet::new() };
+    let mut watch = LockHolderWatcher { store, waiter, age, session: None, ended: HashSet::new() };
     loop {
         // Sleep first, so that an unlocked row needs no second session.
         tokio::select! {
@@ -75,7 +75,7 @@ pub(super) async fn with_blocker_watch<T>(
     }
 }
 
-struct BlockerWatcher<'a> {
+struct LockHolderWatcher<'a> {
     store: &'a Postgres,
     waiter: SessionId,
     age: Duration,
@@ -84,7 +84,7 @@ struct BlockerWatcher<'a> {
     ended: HashSet<i32>,
 }
 
-impl BlockerWatcher<'_> {
+impl LockHolderWatcher<'_> {
     async fn check(&mut self) {
         if let Err(failure) = self.end_blockers().await {
             debug!(%failure, "cannot check for sessions that lock an offset row");

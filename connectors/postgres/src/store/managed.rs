@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::tables::Alteration;
+use oncesink_engine::tables::TableAlteration;
 use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::{SqlTransaction, table_id};
 
@@ -43,7 +43,7 @@ impl DdlTransaction for ControlTransaction {
         Ok(())
     }
 
-    async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure> {
+    async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
         let questions =
             if alteration.creates { &[MAY_NOT_CREATE, TYPE_IN_THE_WAY][..] } else { &[MAY_NOT_ADD] };
         for question in questions {

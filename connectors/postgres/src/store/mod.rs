@@ -42,7 +42,7 @@ mod tables;
 
 mod storage;
 #[doc(hidden)]
-pub use storage::{Storage, storage_of};
+pub use storage::{TableDurability, storage_of};
 
 mod check;
 
@@ -67,6 +67,10 @@ use self::control_transaction::ControlTransaction;
 use self::names::OffsetsTableName;
 use self::session_settings::SessionSettings;
 use self::tables::DIALECT;
+
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::TableDurability as Storage;
 
 /// Stores the offsets of one consumer group in a Postgres database.
 pub struct Postgres {
@@ -280,7 +284,7 @@ impl Store for Postgres {
     }
 
     fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
-        Some(Box::new(offsets::managed::SqlTables(self)))
+        Some(Box::new(offsets::managed::SqlManagedTables(self)))
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
-use oncesink_engine::relay::{Entry, Event, Page};
+use oncesink_engine::relay::{Event, EventPage, LedgerEntry};
 use oncesink_sql::offsets::{OwnTableNames, ResultRow};
 use oncesink_sql::outbox::{
-    OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerCopy,
+    OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerFilledOutbox,
 };
 use sqlx::postgres::PgRow;
 use sqlx::{Executor, Row as _};
@@ -115,8 +115,8 @@ impl OutboxStore for Postgres {
     }
 
     /// The trigger is deferred, so an event gets its position when its transaction holds all of its locks.
-    fn copy_statements(copy: &TriggerCopy) -> String {
-        let TriggerCopy { original, table, name, position, event_id, columns, insert } = copy;
+    fn copy_statements(copy: &TriggerFilledOutbox) -> String {
+        let TriggerFilledOutbox { original, table, name, position, event_id, columns, insert } = copy;
         let body = (DIALECT.text)(&format!("BEGIN {insert}; RETURN NULL; END"));
         format!(
             "CREATE TABLE {table} WITH (vacuum_truncate = false) AS SELECT {columns} FROM {original} WITH NO DATA; \
@@ -128,7 +128,7 @@ impl OutboxStore for Postgres {
         )
     }
 
-    async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut Page) -> Result<(), Failure> {
+    async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut EventPage) -> Result<(), Failure> {
         tx.sql().execute(BY_INDEX).await?;
         let poll = table.poll_query("", floor, page.limit());
         let mut rows = unnamed::query(&poll).fetch(tx.sql());
@@ -140,7 +140,7 @@ impl OutboxStore for Postgres {
         Ok(())
     }
 
-    async fn delete(tx: &mut Tx, table: &OutboxTable, entries: &[Entry<'_>]) -> Result<u64, Failure> {
+    async fn delete(tx: &mut Tx, table: &OutboxTable, entries: &[LedgerEntry<'_>]) -> Result<u64, Failure> {
         let OutboxTable { name, position, id, .. } = table;
         let (positions, ids): (Vec<i64>, Vec<&str>) =
             entries.iter().map(|entry| (entry.position, &*entry.id)).unzip();

@@ -9,7 +9,7 @@ use oncesink_sql::offsets::seen::{COLUMNS, InboxTable, PRIVILEGES, TABLE};
 
 use super::control_transaction::ControlTransaction;
 use super::names::quote;
-use super::storage::{Storage, storage};
+use super::storage::{TableDurability, storage};
 use super::tables::DIALECT;
 use super::tx::Tx;
 use super::{Postgres, check, unnamed, url};
@@ -50,7 +50,7 @@ impl InboxTable for Postgres {
 
     async fn unfit(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
         let names = control.names();
-        if let unfit @ Storage::Unfit { .. } = storage(control.sql(), &names.schema, TABLE).await? {
+        if let unfit @ TableDurability::Unfit { .. } = storage(control.sql(), &names.schema, TABLE).await? {
             return Ok(unfit.problem(&names.schema, TABLE));
         }
         let lacking = check::lacking(control.sql(), &names.schema, TABLE, PRIVILEGES).await?;

@@ -11,7 +11,7 @@ use super::unnamed;
 /// Whether a relation stores its rows as durably as the offsets table does.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Storage {
+pub enum TableDurability {
     /// A permanent, local, logged table. For a partitioned table, this holds for all partitions.
     Permanent,
     /// There is no such relation.
@@ -25,7 +25,7 @@ pub enum Storage {
     },
 }
 
-impl Storage {
+impl TableDurability {
     /// Describes the problem, or returns `None` for a permanent table.
     pub fn problem(&self, schema: &str, table: &str) -> Option<String> {
         match self {
@@ -41,7 +41,7 @@ impl Storage {
 /// # Errors
 /// Returns the classified database error.
 #[doc(hidden)]
-pub async fn storage_of(tx: &mut Tx, schema: &str, table: &str) -> Result<Storage, Failure> {
+pub async fn storage_of(tx: &mut Tx, schema: &str, table: &str) -> Result<TableDurability, Failure> {
     storage(tx.sql(), schema, table).await
 }
 
@@ -50,7 +50,7 @@ pub(super) async fn storage(
     connection: &mut PgConnection,
     schema: &str,
     table: &str,
-) -> Result<Storage, Failure> {
+) -> Result<TableDurability, Failure> {
     let rows = unnamed::query(
         "WITH root AS (
              SELECT c.oid, c.relkind
@@ -73,15 +73,15 @@ pub(super) async fn storage(
     .fetch_all(connection)
     .await?;
     if rows.is_empty() {
-        return Ok(Storage::Missing);
+        return Ok(TableDurability::Missing);
     }
     for row in rows {
         let (kind, persistence): (String, String) = (row.try_get("kind")?, row.try_get("persistence")?);
         if let Some(why) = unfit(&kind, &persistence) {
-            return Ok(Storage::Unfit { relation: row.try_get("relation")?, why });
+            return Ok(TableDurability::Unfit { relation: row.try_get("relation")?, why });
         }
     }
-    Ok(Storage::Permanent)
+    Ok(TableDurability::Permanent)
 }
 
 fn unfit(kind: &str, persistence: &str) -> Option<&'static str> {

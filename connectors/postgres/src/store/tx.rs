@@ -16,7 +16,7 @@ use super::control_transaction::begin_failed;
 use super::partition_lists::{PartitionArrays, by_partition};
 use super::session::{Session, SessionId};
 
-type Manager = <sqlx::Postgres as Database>::TransactionManager;
+type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 
 /// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, and the server rolls it back.
@@ -55,7 +55,7 @@ impl Tx {
     }
 
     fn depth(&self) -> usize {
-        Manager::get_transaction_depth(&self.session.connection)
+        SqlxTransactionManager::get_transaction_depth(&self.session.connection)
     }
 }
 
@@ -64,7 +64,7 @@ impl Tx {
 pub(super) async fn begin(mut session: Session, settings: &str) -> Result<Tx, Failure> {
     let savepoint = format!("oncesink_{}", Uuid::new_v4().simple());
     let begin = format!("{settings}{}; SAVEPOINT {savepoint}", session.id.mark());
-    Manager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
+    SqlxTransactionManager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
     Ok(Tx { session, savepoint })
 }
 
@@ -154,7 +154,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
             Failure::fatal("the connector left a transaction of its own open inside the sink's transaction");
         return Err(CommitFailure::InDoubt(failure));
     }
-    match Manager::commit(tx.sql()).await {
+    match SqlxTransactionManager::commit(tx.sql()).await {
         Ok(()) => Ok(tx.session),
         Err(error) => {
             let failure = Failure::from(error).context("commit");
@@ -180,7 +180,7 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
         return None;
     }
     tx.clear().await.ok()?;
-    Manager::rollback(tx.sql()).await.ok()?;
+    SqlxTransactionManager::rollback(tx.sql()).await.ok()?;
     let nonce = Uuid::new_v4();
     let row = tx.sql().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
     let answer: String = row.try_get(0).ok()?;

@@ -7,7 +7,7 @@
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::NonFinite;
-use oncesink_sql::value::{Fault, Form, Reading, is_null, wrong_type};
+use oncesink_sql::value::{ColumnReadOptions, ConversionError, ValueInterpretation, is_null, wrong_type};
 use serde_json::value::RawValue;
 
 use super::{non_finite, scalar};
@@ -23,15 +23,15 @@ pub(super) fn encode(
     kind: ScalarType,
     element: u32,
     raw: &str,
-    form: &Form,
+    form: &ColumnReadOptions,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     if !raw.starts_with('[') {
         return Err(wrong_type(raw));
     }
     // For JSON elements, a nested array is a single element and not another dimension.
-    let whole =
-        matches!(kind, ScalarType::Json | ScalarType::Jsonb) || form.reading == Some(Reading::JsonText);
+    let whole = matches!(kind, ScalarType::Json | ScalarType::Jsonb)
+        || form.reading == Some(ValueInterpretation::JsonText);
     let elements = split(raw)?;
     let lengths = lengths(&elements, whole)?;
     let start = out.len();
@@ -52,12 +52,12 @@ pub(super) fn encode(
     Ok(())
 }
 
-fn split(raw: &str) -> Result<Vec<&RawValue>, Fault> {
+fn split(raw: &str) -> Result<Vec<&RawValue>, ConversionError> {
     serde_json::from_str(raw).map_err(|_| wrong_type(raw))
 }
 
 /// Returns the length of each dimension, taken from its first element. An empty array has no dimensions.
-fn lengths(elements: &[&RawValue], whole: bool) -> Result<Vec<i32>, Fault> {
+fn lengths(elements: &[&RawValue], whole: bool) -> Result<Vec<i32>, ConversionError> {
     let mut lengths = Vec::new();
     let mut level = elements.to_vec();
     while let Some(first) = level.first().copied() {
@@ -66,20 +66,20 @@ fn lengths(elements: &[&RawValue], whole: bool) -> Result<Vec<i32>, Fault> {
             return Ok(lengths);
         }
         if lengths.len() == DIMENSIONS_MAX {
-            return Err(Fault::new(Reason::WrongType, "an array of more than 6 dimensions"));
+            return Err(ConversionError::new(Reason::WrongType, "an array of more than 6 dimensions"));
         }
         level = split(first.get())?;
     }
     if lengths.is_empty() {
         Ok(lengths)
     } else {
-        Err(Fault::new(Reason::WrongType, "an array of empty arrays"))
+        Err(ConversionError::new(Reason::WrongType, "an array of empty arrays"))
     }
 }
 
 struct ArrayEncoder<'w> {
     kind: ScalarType,
-    form: &'w Form,
+    form: &'w ColumnReadOptions,
     lengths: &'w [i32],
     nulls: bool,
     out: &'w mut Vec<u8>,
@@ -87,7 +87,7 @@ struct ArrayEncoder<'w> {
 
 impl ArrayEncoder<'_> {
     /// Appends the elements of one dimension. `depth` starts at 1.
-    fn level(&mut self, elements: &[&RawValue], depth: usize) -> Result<(), Fault> {
+    fn level(&mut self, elements: &[&RawValue], depth: usize) -> Result<(), ConversionError> {
         for element in elements {
             let raw = element.get();
             if depth == self.lengths.len() {
@@ -106,7 +106,7 @@ impl ArrayEncoder<'_> {
         Ok(())
     }
 
-    fn element(&mut self, raw: &str) -> Result<(), Fault> {
+    fn element(&mut self, raw: &str) -> Result<(), ConversionError> {
         if is_null(raw) {
             self.nulls = true;
             self.out.extend_from_slice(&(-1_i32).to_be_bytes());
@@ -123,7 +123,7 @@ impl ArrayEncoder<'_> {
             if fault.reason == Reason::WrongType && raw.starts_with('[') {
                 not_rectangular()
             } else {
-                Fault::new(fault.reason, format!("an array with {}", fault.what))
+                ConversionError::new(fault.reason, format!("an array with {}", fault.what))
             }
         })?;
         let length = (self.out.len() - start - 4) as i32;
@@ -134,6 +134,6 @@ impl ArrayEncoder<'_> {
     }
 }
 
-fn not_rectangular() -> Fault {
-    Fault::new(Reason::WrongType, "an array of arrays that differ in length")
+fn not_rectangular() -> ConversionError {
+    ConversionError::new(Reason::WrongType, "an array of arrays that differ in length")
 }

@@ -4,27 +4,27 @@
 //! Invariant: a value is never truncated or padded to the length of its column.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::Fault;
+use oncesink_sql::value::ConversionError;
 
 /// Appends a value for a `bit(n)` column, which needs exactly `length` bits.
-pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn exactly(text: &str, length: Option<u32>, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     match length {
         Some(length) if text.len() > length as usize => Err(too_long()),
         Some(length) if text.len() < length as usize => {
-            Err(Fault::new(Reason::WrongType, "a string with fewer bits than the column"))
+            Err(ConversionError::new(Reason::WrongType, "a string with fewer bits than the column"))
         }
         _ => encode(text, out),
     }
 }
 
 /// Appends a value for a `varbit(n)` column, which holds at most `limit` bits.
-pub(super) fn at_most(text: &str, limit: Option<u32>, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn at_most(text: &str, limit: Option<u32>, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     if limit.is_some_and(|limit| text.len() > limit as usize) { Err(too_long()) } else { encode(text, out) }
 }
 
-fn encode(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn encode(text: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     if !text.bytes().all(|digit| matches!(digit, b'0' | b'1')) {
-        return Err(Fault::new(Reason::WrongType, "a string with characters other than 0 and 1"));
+        return Err(ConversionError::new(Reason::WrongType, "a string with characters other than 0 and 1"));
     }
     out.extend_from_slice(&(text.len() as i32).to_be_bytes());
     for eight in text.as_bytes().chunks(8) {
@@ -34,6 +34,6 @@ fn encode(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     Ok(())
 }
 
-fn too_long() -> Fault {
-    Fault::new(Reason::TooLong, "a string with more bits than the column")
+fn too_long() -> ConversionError {
+    ConversionError::new(Reason::TooLong, "a string with more bits than the column")
 }

@@ -5,7 +5,7 @@
 //! seconds may have a fraction, of at most six digits. A value that the column would truncate is rejected.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::Fault;
+use oncesink_sql::value::ConversionError;
 
 use crate::catalog::{IntervalBounds, IntervalField};
 
@@ -22,22 +22,23 @@ struct Interval {
 }
 
 /// Appends an interval, or fails if the column cannot hold it exactly.
-pub(super) fn encode(text: &str, bounds: IntervalBounds, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn encode(text: &str, bounds: IntervalBounds, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let read = match text.strip_prefix('P') {
         Some(rest) => iso(rest),
         None => plain(text),
     };
     let interval = read.map_err(|error| match error {
-        IntervalParseError::Syntax => Fault::new(
+        IntervalParseError::Syntax => ConversionError::new(
             Reason::NotATime,
             "a string that is not an interval of the form P1DT2H3M4.5S or \"1 day 02:03:04.5\"",
         ),
-        IntervalParseError::Fraction => {
-            Fault::new(Reason::Inexact, "an interval with more than six fractional digits in its seconds")
-        }
+        IntervalParseError::Fraction => ConversionError::new(
+            Reason::Inexact,
+            "an interval with more than six fractional digits in its seconds",
+        ),
     })?;
     interval.check(bounds)?;
-    let range = |_| Fault::new(Reason::OutOfRange, "an interval out of range");
+    let range = |_| ConversionError::new(Reason::OutOfRange, "an interval out of range");
     out.extend_from_slice(&i64::try_from(interval.micros).map_err(range)?.to_be_bytes());
     out.extend_from_slice(&i32::try_from(interval.days).map_err(range)?.to_be_bytes());
     out.extend_from_slice(&i32::try_from(interval.months).map_err(range)?.to_be_bytes());
@@ -56,7 +57,7 @@ pub(super) fn key_form(encoded: &[u8], out: &mut Vec<u8>) {
 
 impl Interval {
     /// Checks that the column can store the interval without truncating it.
-    fn check(&self, bounds: IntervalBounds) -> Result<(), Fault> {
+    fn check(&self, bounds: IntervalBounds) -> Result<(), ConversionError> {
         let least = match bounds.least {
             IntervalField::Second => 10_i128.pow(u32::from(6_u8.saturating_sub(bounds.digits))),
             IntervalField::Minute => MINUTE,
@@ -69,7 +70,7 @@ impl Interval {
         if kept {
             return Ok(());
         }
-        Err(Fault::new(Reason::Inexact, "an interval with parts that the column does not keep,"))
+        Err(ConversionError::new(Reason::Inexact, "an interval with parts that the column does not keep,"))
     }
 }
 

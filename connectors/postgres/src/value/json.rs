@@ -3,12 +3,12 @@
 //!
 //! This module changes nothing. A value that passes is sent as it was received.
 
-use oncesink_sql::value::{Decimal, Fault, null_character, unicode};
+use oncesink_sql::value::{ConversionError, Decimal, null_character, unicode};
 
 use super::numeric;
 
 /// Checks that the server will accept this value in a `jsonb` column.
-pub(super) fn check(raw: &str) -> Result<(), Fault> {
+pub(super) fn check(raw: &str) -> Result<(), ConversionError> {
     let bytes = raw.as_bytes();
     let (escape, exponent) = scan(bytes);
     if escape {
@@ -32,7 +32,7 @@ fn scan(bytes: &[u8]) -> (bool, bool) {
 }
 
 /// Checks the escape sequences. It need not track strings, because JSON has no backslashes outside them.
-fn escapes(mut bytes: &[u8]) -> Result<(), Fault> {
+fn escapes(mut bytes: &[u8]) -> Result<(), ConversionError> {
     while let Some(at) = bytes.iter().position(|byte| *byte == b'\\') {
         let escape = bytes.get(at..).unwrap_or_default();
         bytes = match escape {
@@ -47,7 +47,7 @@ fn escapes(mut bytes: &[u8]) -> Result<(), Fault> {
     Ok(())
 }
 
-fn numbers(raw: &str) -> Result<(), Fault> {
+fn numbers(raw: &str) -> Result<(), ConversionError> {
     let bytes = raw.as_bytes();
     let mut at = 0;
     while let Some(byte) = bytes.get(at) {

@@ -13,8 +13,8 @@ pub(crate) mod typed;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::Class;
-use oncesink_sql::plan::{Cell, Detail, NonFinite, Takes};
-use oncesink_sql::value::{self, Fault, Form, TextRule};
+use oncesink_sql::plan::{AcceptedValueKind, Cell, ColumnTypeDetail, NonFinite};
+use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits};
 
 use crate::catalog::{ColumnType, ScalarType, TextSyntax};
 
@@ -30,9 +30,9 @@ const NAME_BYTES_MAX: usize = 63;
 pub(crate) fn encode(
     column_type: &ColumnType,
     cell: Cell<'_>,
-    form: &Form,
+    form: &ColumnReadOptions,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     match (cell, column_type.element) {
         (Cell::Json(raw), None) => scalar(column_type.kind, raw, form, out),
         (Cell::Json(raw), Some(element)) => array::encode(column_type.kind, element, raw, form, out),
@@ -40,12 +40,17 @@ pub(crate) fn encode(
             out.extend_from_slice(bytes);
             Ok(())
         }
-        (Cell::Bytes(_), _) => Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
+        (Cell::Bytes(_), _) => Err(ConversionError::new(Reason::WrongType, "a value that is not JSON")),
     }
 }
 
 /// Appends a scalar value or one element of an array.
-fn scalar(kind: ScalarType, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn scalar(
+    kind: ScalarType,
+    raw: &str,
+    form: &ColumnReadOptions,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     match kind {
         ScalarType::SmallInt => {
             out.extend_from_slice(&value::integer::<i16>(&value::number(raw)?)?.to_be_bytes())
@@ -60,9 +65,11 @@ fn scalar(kind: ScalarType, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result
         ScalarType::Real => out.extend_from_slice(&value::real(&value::number(raw)?)?.to_be_bytes()),
         ScalarType::Double => out.extend_from_slice(&value::double(&value::number(raw)?)?.to_be_bytes()),
         ScalarType::Numeric(bounds) => numeric::encode(value::decimal(&value::number(raw)?)?, bounds, out)?,
-        ScalarType::Text | ScalarType::Citext => TextRule::default().append(raw, form.reading, out)?,
+        ScalarType::Text | ScalarType::Citext => {
+            TextColumnLimits::default().append(raw, form.reading, out)?
+        }
         ScalarType::Varchar(limit) | ScalarType::Char(limit) => {
-            TextRule { limit, ..TextRule::default() }.append(raw, form.reading, out)?
+            TextColumnLimits { limit, ..TextColumnLimits::default() }.append(raw, form.reading, out)?
         }
         ScalarType::OneByte => one_byte(&value::text(raw)?, out)?,
         ScalarType::Name => name(&value::text(raw)?, out)?,
@@ -106,47 +113,49 @@ fn scalar(kind: ScalarType, raw: &str, form: &Form, out: &mut Vec<u8>) -> Result
 
 /// Appends a `"char"` value. The type holds one byte, and returns only ASCII unchanged. The empty string is
 /// stored as zero.
-fn one_byte(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn one_byte(text: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     match storable(text)?.as_bytes() {
         [] => out.push(0),
         [byte] => out.push(*byte),
-        _ => return Err(Fault::new(Reason::TooLong, "a text that is not one ASCII character")),
+        _ => return Err(ConversionError::new(Reason::TooLong, "a text that is not one ASCII character")),
     }
     Ok(())
 }
 
 /// Appends a `name` value. Longer text is rejected here, because the server might silently truncate it.
-fn name(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn name(text: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     if text.len() > NAME_BYTES_MAX {
-        return Err(Fault::new(Reason::TooLong, "a name longer than 63 bytes"));
+        return Err(ConversionError::new(Reason::TooLong, "a name longer than 63 bytes"));
     }
     out.extend_from_slice(storable(text)?.as_bytes());
     Ok(())
 }
 
-fn storable(text: &str) -> Result<&str, Fault> {
+fn storable(text: &str) -> Result<&str, ConversionError> {
     if text.contains('\0') { Err(value::null_character()) } else { Ok(text) }
 }
 
 /// Returns the category of values that a column accepts, which decides the options that apply to it. An array
 /// has the category of its elements, except that it never counts as a JSON document.
-pub(crate) fn takes(column_type: &ColumnType) -> Takes {
+pub(crate) fn takes(column_type: &ColumnType) -> AcceptedValueKind {
     match takes_one(column_type.kind) {
-        Takes::Json if column_type.element.is_some() => Takes::Plain,
+        AcceptedValueKind::Json if column_type.element.is_some() => AcceptedValueKind::Plain,
         takes => takes,
     }
 }
 
 /// Returns the category of values that a scalar type accepts.
-pub(crate) const fn takes_one(kind: ScalarType) -> Takes {
+pub(crate) const fn takes_one(kind: ScalarType) -> AcceptedValueKind {
     match kind {
         ScalarType::TimestampTz(_) | ScalarType::Timestamp(_) | ScalarType::Date | ScalarType::Time(_) => {
-            Takes::Time
+            AcceptedValueKind::Time
         }
-        ScalarType::Text | ScalarType::Citext | ScalarType::Varchar(_) | ScalarType::Char(_) => Takes::Text,
-        ScalarType::Bytea => Takes::Bytes,
-        ScalarType::Json | ScalarType::Jsonb => Takes::Json,
-        _ => Takes::Plain,
+        ScalarType::Text | ScalarType::Citext | ScalarType::Varchar(_) | ScalarType::Char(_) => {
+            AcceptedValueKind::Text
+        }
+        ScalarType::Bytea => AcceptedValueKind::Bytes,
+        ScalarType::Json | ScalarType::Jsonb => AcceptedValueKind::Json,
+        _ => AcceptedValueKind::Plain,
     }
 }
 
@@ -189,8 +198,8 @@ pub(crate) const fn class_of_one(kind: ScalarType) -> Option<Class> {
 }
 
 /// Returns the properties of a type that its class does not cover.
-pub(crate) fn detail(column_type: &ColumnType) -> Detail {
-    let mut detail = Detail::default();
+pub(crate) fn detail(column_type: &ColumnType) -> ColumnTypeDetail {
+    let mut detail = ColumnTypeDetail::default();
     detail.element = column_type.element.and(class_of_one(column_type.kind));
     (detail.is_single, detail.is_varying) =
         (column_type.kind == ScalarType::Real, matches!(column_type.kind, ScalarType::Varbit(_)));
@@ -249,14 +258,14 @@ pub(crate) fn key_form(column_type: &ColumnType, encoded: &[u8], out: &mut Vec<u
 }
 
 /// Converts Unix microseconds to the Postgres epoch. A timestamp must be between 4713 BC and AD 294276.
-fn since_2000(micros: i64) -> Result<i64, Fault> {
+fn since_2000(micros: i64) -> Result<i64, ConversionError> {
     const FIRST: i64 = -211_813_488_000_000_000;
     const BEYOND: i64 = 9_223_371_331_200_000_000;
     micros.checked_sub(MICROS).filter(|micros| (FIRST..BEYOND).contains(micros)).ok_or_else(out_of_range)
 }
 
 /// Converts Unix days to the Postgres epoch. A date must be between 4713 BC and AD 5874897.
-fn days_since_2000(days: i64) -> Result<i32, Fault> {
+fn days_since_2000(days: i64) -> Result<i32, ConversionError> {
     const FIRST: i64 = -2_451_545;
     const BEYOND: i64 = 2_145_031_949;
     let days =
@@ -264,8 +273,8 @@ fn days_since_2000(days: i64) -> Result<i32, Fault> {
     i32::try_from(days).map_err(|_| out_of_range())
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a time out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a time out of range")
 }
 
 #[cfg(test)]

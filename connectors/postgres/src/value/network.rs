@@ -6,28 +6,28 @@
 use std::net::IpAddr;
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::Fault;
+use oncesink_sql::value::ConversionError;
 
 /// The address family codes `PGSQL_AF_INET` and `PGSQL_AF_INET6` (see src/include/utils/inet.h).
 const V4: u8 = 2;
 const V6: u8 = 3;
 
 /// Appends an `inet` value, given as an address with an optional `/` and prefix length.
-pub(super) fn inet(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn inet(text: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let (address, bits) = parse(text).ok_or_else(no_address)?;
     append(address, bits, false, out);
     Ok(())
 }
 
 /// Appends a `cidr` value, whose address must have no bits set outside its prefix.
-pub(super) fn cidr(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn cidr(text: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let (address, bits) = parse(text).ok_or_else(no_address)?;
     let beyond = match address {
         IpAddr::V4(address) => u32::from(address).checked_shl(bits.into()).unwrap_or(0) != 0,
         IpAddr::V6(address) => u128::from(address).checked_shl(bits.into()).unwrap_or(0) != 0,
     };
     if beyond {
-        return Err(Fault::new(Reason::WrongType, "an address with bits set outside its netmask"));
+        return Err(ConversionError::new(Reason::WrongType, "an address with bits set outside its netmask"));
     }
     append(address, bits, true, out);
     Ok(())
@@ -61,14 +61,19 @@ fn append(address: IpAddr, bits: u8, network: bool, out: &mut Vec<u8>) {
     }
 }
 
-fn no_address() -> Fault {
-    Fault::new(Reason::WrongType, "a string that is not an address such as 192.0.2.1/24 or 2001:db8::/32")
+fn no_address() -> ConversionError {
+    ConversionError::new(
+        Reason::WrongType,
+        "a string that is not an address such as 192.0.2.1/24 or 2001:db8::/32",
+    )
 }
 
 /// Appends a MAC address of `BYTES` bytes. Its digits come in pairs separated by colons or hyphens, in groups
 /// of four separated by dots, or without separators.
-pub(super) fn mac<const BYTES: usize>(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
-    let wrong = || Fault::new(Reason::WrongType, "a string that is not an address such as 08:00:2b:01:02:03");
+pub(super) fn mac<const BYTES: usize>(text: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
+    let wrong = || {
+        ConversionError::new(Reason::WrongType, "a string that is not an address such as 08:00:2b:01:02:03")
+    };
     let (separator, width) = match text.bytes().find(|byte| !byte.is_ascii_hexdigit()) {
         None => (None, 2 * BYTES),
         Some(separator @ (b':' | b'-')) => (Some(separator), 2),

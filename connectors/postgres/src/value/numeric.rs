@@ -5,7 +5,7 @@
 //! Invariants: a value that the column would round is rejected. The display scale is the one in the record,
 //! as it would be if the number were sent as text.
 
-use oncesink_sql::value::{Decimal, Fault, Scaled};
+use oncesink_sql::value::{ConversionError, Decimal, ScaledDecimal};
 
 use crate::catalog::NumericBounds;
 
@@ -22,7 +22,7 @@ pub(super) fn encode(
     value: Decimal<'_>,
     bounds: Option<NumericBounds>,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     check(&value, bounds)?;
     let scale = value.written_scale().min(FRACTION_DIGITS_MAX) as u16;
     let (Some(high), Some(low)) = (value.integer_digits(), value.fraction_digits()) else {
@@ -45,7 +45,7 @@ pub(super) fn encode(
 
 /// Appends a scaled integer using arithmetic only. Returns `None` if that would overflow, or if the column
 /// may not hold the value.
-pub(super) fn scaled(value: Scaled, bounds: Option<&NumericBounds>, out: &mut Vec<u8>) -> Option<()> {
+pub(super) fn scaled(value: ScaledDecimal, bounds: Option<&NumericBounds>, out: &mut Vec<u8>) -> Option<()> {
     const BASE: u64 = 10_000;
     if bounds.is_some_and(|bounds| !value.fits(bounds.precision, bounds.scale)) {
         return None;
@@ -66,7 +66,7 @@ pub(super) fn scaled(value: Scaled, bounds: Option<&NumericBounds>, out: &mut Ve
 }
 
 /// Checks that a `numeric` with these bounds, or without any, holds the value exactly.
-pub(super) fn check(value: &Decimal<'_>, bounds: Option<NumericBounds>) -> Result<(), Fault> {
+pub(super) fn check(value: &Decimal<'_>, bounds: Option<NumericBounds>) -> Result<(), ConversionError> {
     let (integer_max, fraction_max) = match bounds {
         Some(NumericBounds { precision, scale }) => (precision - scale, scale),
         None => (INTEGER_DIGITS_MAX, FRACTION_DIGITS_MAX),

@@ -11,7 +11,7 @@ fn bytes(kind: ScalarType, raw: &str) -> Result<Vec<u8>, Reason> {
 }
 
 fn with_zone(kind: ScalarType, zone: Option<&str>, raw: &str) -> Result<Vec<u8>, Reason> {
-    let form = Form { reading: None, zone: zone.map(|name| Zone::find(name).unwrap()) };
+    let form = ColumnReadOptions { reading: None, zone: zone.map(|name| Zone::find(name).unwrap()) };
     let mut out = Vec::new();
     scalar(kind, raw, &form, &mut out).map(|()| out).map_err(|fault| fault.reason)
 }

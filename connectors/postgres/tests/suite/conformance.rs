@@ -1,6 +1,6 @@
 //! The bundled sink in the kit that third parties run.
 
-use oncesink::testing::{Kit, Message};
+use oncesink::testing::{Kit, TestRecord};
 use oncesink_postgres::Tables;
 use oncesink_test_support::Servers;
 
@@ -31,7 +31,7 @@ async fn the_kit_passes_inserts_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_kit_passes_upserts_on_postgres() {
-    let keyed = |n: u64, name: &str| Message::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
+    let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::postgres()
         .url(Servers::shared().await.postgres().url())
         .schema("CREATE TABLE orders (id bigint PRIMARY KEY, name varchar(40))")

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink::plan::{Config, Keys};
+use oncesink::plan::{Config, ConfiguredTableMappings};
 use oncesink::postgres::{Postgres, PostgresConfig, Session, Tx};
 use oncesink::store::Store;
 use oncesink::{BadRecord, Batch, Failure, Part, SinkError, SliceBuilder, TopicPartition, Written};
@@ -127,7 +127,7 @@ impl Fixture {
 
     /// Writes a batch of topic `t` with a table mapping in JSON, which may use every option.
     pub(crate) async fn put_with(&self, table: &str, mut batch: Batch) -> Result<Written, SinkError> {
-        let keys: Keys = serde_json::from_str(&format!(r#"{{"table":{table}}}"#)).unwrap();
+        let keys: ConfiguredTableMappings = serde_json::from_str(&format!(r#"{{"table":{table}}}"#)).unwrap();
         let mut tx = self.begin().await;
         let opened = TableSink::open(&keys, &["t".to_owned()], &mut tx).await;
         self.store.rollback(tx).await;

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::postgres::{Postgres, PostgresConfig, Timeouts, Tx};
-use oncesink::store::operator_rules::{Reset, ResetTo};
+use oncesink::store::operator_rules::{ResetRequest, ResetTarget};
 use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{SliceEnd, Statements, TopicPartition};
 use oncesink_test_support::Servers;
@@ -201,8 +201,8 @@ impl Both {
             }
             2 => self.store.resume(place, None).await.ok() == self.twin.resume(place).ok(),
             3 => {
-                let to = ResetTo::One { partition: place.partition, expect: Some(expect), to: START };
-                let reset = Reset { topic: &topic, cluster_id: "cluster", to, reason: "test" };
+                let to = ResetTarget::One { partition: place.partition, expect: Some(expect), to: START };
+                let reset = ResetRequest { topic: &topic, cluster_id: "cluster", to, reason: "test" };
                 let real = self.store.reset(&reset).await.ok();
                 real == self.twin.reset(place, Some(expect), START, "id").ok().map(|moved| vec![moved])
             }

@@ -1,11 +1,11 @@
 //! The changes that a batch makes to one target table, in the form that connectors read.
 
-use super::merge::Merge;
-use super::rows::{Group, Groups, RowAt};
+use super::merge::MergeRules;
+use super::rows::{RowGroup, RowGroups, RowPosition};
 
 /// The position of a record in its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RecordAt {
+pub struct RecordPosition {
     /// The index of the batch part that contains the record.
     pub part: usize,
     /// The record's offset.
@@ -17,31 +17,31 @@ pub struct RecordAt {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RowSelection {
     pub(crate) rows: Vec<usize>,
-    pub(crate) sources: Vec<Vec<RecordAt>>,
+    pub(crate) sources: Vec<Vec<RecordPosition>>,
 }
 
 impl RowSelection {
-    fn in_group<'c>(&'c self, group: &'c Group) -> SelectedRows<'c> {
+    fn in_group<'c>(&'c self, group: &'c RowGroup) -> SelectedRows<'c> {
         SelectedRows { group, rows: &self.rows, sources: &self.sources }
     }
 }
 
 /// The changes to write to one target table: first the deletes, then the rows of each group.
 ///
-/// A truncate, [`Changes::updates`] and a [`Merge`] result only from options that
+/// A truncate, [`Changes::updates`] and a [`MergeRules`] result only from options that
 /// [`TableConfig`](crate::plan::TableConfig) does not have.
 #[derive(Debug)]
 pub struct Changes {
-    pub(crate) groups: Groups,
+    pub(crate) groups: RowGroups,
     /// The rows to write, indexed by group.
     pub(crate) rows: Vec<RowSelection>,
     pub(crate) updates: Vec<RowSelection>,
-    pub(crate) deletes: (Group, RowSelection),
+    pub(crate) deletes: (RowGroup, RowSelection),
     /// The deleted rows that earlier records of the batch updated, with those records.
     pub(crate) before: RowSelection,
-    pub(crate) order: Vec<RowAt>,
-    pub(crate) truncate: Option<RecordAt>,
-    pub(crate) merge: Merge,
+    pub(crate) order: Vec<RowPosition>,
+    pub(crate) truncate: Option<RecordPosition>,
+    pub(crate) merge: MergeRules,
     pub(crate) is_one_each: bool,
 }
 
@@ -49,16 +49,16 @@ pub struct Changes {
 #[derive(Clone, Copy, Debug)]
 pub struct SelectedRows<'c> {
     /// The group that holds the encoded rows.
-    pub group: &'c Group,
+    pub group: &'c RowGroup,
     /// The indices of the rows within the group, in the order in which they are written.
     pub rows: &'c [usize],
     /// The source records of each row. The slice is empty if no error can have to name them.
-    pub sources: &'c [Vec<RecordAt>],
+    pub sources: &'c [Vec<RecordPosition>],
 }
 
 impl<'c> SelectedRows<'c> {
     /// Returns the cells of the `nth` row.
-    pub fn cells(&self, nth: usize) -> super::rows::Cells<'c> {
+    pub fn cells(&self, nth: usize) -> super::rows::EncodedCellIter<'c> {
         self.group.cells(self.rows.get(nth).copied().unwrap_or(usize::MAX))
     }
 
@@ -75,23 +75,27 @@ impl<'c> SelectedRows<'c> {
 
 impl Changes {
     /// Returns empty changes, for which the caller then selects rows from `groups`.
-    pub(crate) fn empty(groups: Groups) -> Self {
+    pub(crate) fn empty(groups: RowGroups) -> Self {
         Self {
             rows: vec![RowSelection::default(); groups.groups().len()],
             updates: vec![RowSelection::default(); groups.groups().len()],
             groups,
-            deletes: (Group::new(Vec::new(), 0), RowSelection::default()),
+            deletes: (RowGroup::new(Vec::new(), 0), RowSelection::default()),
             before: RowSelection::default(),
             order: Vec::new(),
             truncate: None,
-            merge: Merge::default(),
+            merge: MergeRules::default(),
             is_one_each: false,
         }
     }
 
     /// Returns changes that write every row of every group in record order. `order` is the order across all
     /// groups, and `sources` belongs to the rows of the first group. Both may be empty.
-    pub(crate) fn from_all_rows(groups: Groups, order: Vec<RowAt>, mut sources: Vec<Vec<RecordAt>>) -> Self {
+    pub(crate) fn from_all_rows(
+        groups: RowGroups,
+        order: Vec<RowPosition>,
+        mut sources: Vec<Vec<RecordPosition>>,
+    ) -> Self {
         let rows = groups.groups().iter().map(|group| RowSelection {
             rows: (0..group.len()).collect(),
             sources: std::mem::take(&mut sources),
@@ -105,7 +109,7 @@ impl Changes {
             truncate: self.truncate.take(),
             before: std::mem::take(&mut self.before),
             merge: self.merge.clone(),
-            ..Self::empty(Groups::default())
+            ..Self::empty(RowGroups::default())
         };
         std::mem::swap(&mut taken.deletes, &mut self.deletes);
         taken
@@ -113,12 +117,12 @@ impl Changes {
 
     /// Returns the record that truncates the table, if there is one. The truncate must run before all other
     /// changes.
-    pub fn truncate(&self) -> Option<RecordAt> {
+    pub fn truncate(&self) -> Option<RecordPosition> {
         self.truncate
     }
 
     /// Returns how the rows and deletes are combined with existing rows.
-    pub fn merge(&self) -> &Merge {
+    pub fn merge(&self) -> &MergeRules {
         &self.merge
     }
 
@@ -138,12 +142,12 @@ impl Changes {
     ///
     /// This order is needed for `insert-ignore` without a key, where the first of two conflicting rows wins.
     /// The iterator is empty in all other modes.
-    pub fn in_order(&self) -> impl Iterator<Item = (&Group, usize)> {
+    pub fn in_order(&self) -> impl Iterator<Item = (&RowGroup, usize)> {
         self.order.iter().filter_map(|at| Some((self.groups.groups().get(at.group)?, at.row)))
     }
 
     /// Returns the keys of the rows to delete, before any row is written. The group has the key columns and
-    /// the [`Merge::version`] column, which is null for a delete without a version.
+    /// the [`MergeRules::version`] column, which is null for a delete without a version.
     pub fn deletes(&self) -> SelectedRows<'_> {
         self.deletes.1.in_group(&self.deletes.0)
     }

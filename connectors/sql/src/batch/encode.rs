@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
 
-use super::changes::{Changes, RecordAt};
+use super::changes::{Changes, RecordPosition};
 use super::equal_keys::EqualKeys;
 use super::stages::StageBuilder;
 use crate::compat::column::Table;
@@ -19,7 +19,7 @@ use crate::route::topic::{TableRoute, TopicRoutes};
 
 /// A table with a write mode and a key. Topics that have all three in common are written together.
 #[derive(Debug)]
-pub struct Target<T> {
+pub struct WriteTarget<T> {
     /// The table.
     pub table: Arc<T>,
     /// How rows are written.
@@ -30,20 +30,20 @@ pub struct Target<T> {
 
 /// The mappings of a sink's topics.
 #[derive(Debug)]
-pub struct Mappings<T> {
+pub struct TopicMappings<T> {
     pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
-    targets: Vec<Target<T>>,
+    targets: Vec<WriteTarget<T>>,
     /// Present if the mappings write to the scratch tables of a verification.
-    pub(crate) usages: Option<crate::inspect::scratch::ScratchUsages>,
+    pub(crate) usages: Option<crate::inspect::scratch::ColumnUsageByTable>,
 }
 
-impl<T> Default for Mappings<T> {
+impl<T> Default for TopicMappings<T> {
     fn default() -> Self {
         Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None }
     }
 }
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     /// Adds a topic with a single table mapping.
     pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
         self.add_sections(topic, vec![TableRoute::Write(Box::new(mapping))]);
@@ -71,7 +71,7 @@ impl<T: Table> Mappings<T> {
                 known.find(|(other, _)| other.mapping().is_some_and(is_alike)).map(|(_, target)| *target);
             targets.push(known.unwrap_or_else(|| {
                 let (table, mode, key) = (Arc::clone(&mapping.table), mapping.mode, mapping.key.clone());
-                self.targets.push(Target { table, mode, key });
+                self.targets.push(WriteTarget { table, mode, key });
                 self.targets.len() - 1
             }));
         }
@@ -93,7 +93,7 @@ impl<T: Table> Mappings<T> {
     }
 
     /// Returns the target tables of all topics.
-    pub fn targets(&self) -> &[Target<T>] {
+    pub fn targets(&self) -> &[WriteTarget<T>] {
         &self.targets
     }
 
@@ -109,7 +109,7 @@ impl<T: Table> Mappings<T> {
     /// Encodes a batch, and treats the keys in `same` as equal because the database does.
     ///
     /// # Errors
-    /// Returns the same errors as [`Mappings::encode`].
+    /// Returns the same errors as [`TopicMappings::encode`].
     pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
         let mut stages = StageBuilder::new(self.targets.len(), batch, same);
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
@@ -124,7 +124,7 @@ impl<T: Table> Mappings<T> {
 pub fn missing_rows<'r>(
     batch: &Batch,
     table: &str,
-    records: impl Iterator<Item = &'r RecordAt>,
+    records: impl Iterator<Item = &'r RecordPosition>,
 ) -> Vec<BadRecord> {
     missing_row_errors(batch, table, format!("no row of {table} has this key"), records)
 }
@@ -136,7 +136,7 @@ pub fn missing_rows<'r>(
 /// Returns `records` as bad records, unless there are none.
 pub fn none_unmatched<'r>(
     batch: &Batch,
-    records: impl Iterator<Item = &'r RecordAt>,
+    records: impl Iterator<Item = &'r RecordPosition>,
 ) -> Result<(), SinkError> {
     let message = "the UPDATE in sql matches no row (set missing_row = \"ignore\" to allow that)";
     let bad = missing_row_errors(batch, crate::statement::NAME, message.to_owned(), records);
@@ -147,7 +147,7 @@ fn missing_row_errors<'r>(
     batch: &Batch,
     table: &str,
     message: String,
-    records: impl Iterator<Item = &'r RecordAt>,
+    records: impl Iterator<Item = &'r RecordPosition>,
 ) -> Vec<BadRecord> {
     let wanted: HashSet<(usize, i64)> = records.map(|at| (at.part, at.offset)).collect();
     if wanted.is_empty() {
@@ -173,8 +173,8 @@ fn not_opened(topic: &str) -> Failure {
 #[derive(Debug)]
 pub struct EncodedBatch {
     /// The changes in the order in which they must be written, each with the index of its target in
-    /// [`Mappings::targets`]. A target appears more than once if its records cannot be folded into one change
-    /// per key.
+    /// [`TopicMappings::targets`]. A target appears more than once if its records cannot be folded into one
+    /// change per key.
     pub targets: Vec<(usize, Changes)>,
     /// The counts of written, deleted, skipped and collapsed records.
     pub written: Written,

@@ -5,8 +5,8 @@
 
 use std::collections::HashMap;
 
-use super::encode::{Target, append_key};
-use super::rows::Group;
+use super::encode::{WriteTarget, append_key};
+use super::rows::RowGroup;
 use crate::compat::column::Table;
 
 /// Maps a key to the representative of the keys that are equal to it.
@@ -19,7 +19,8 @@ pub struct EqualKeys {
 }
 
 impl EqualKeys {
-    /// Records that `key` equals `other`, which represents both. The keys must come from [`Target::key_of`].
+    /// Records that `key` equals `other`, which represents both. The keys must come from
+    /// [`WriteTarget::key_of`].
     pub fn add(&mut self, target: usize, key: &[u8], other: &[u8]) {
         self.by_target.entry(target).or_default().insert(key.into(), other.into());
     }
@@ -38,10 +39,10 @@ impl EqualKeys {
     }
 }
 
-impl<T: Table> Target<T> {
+impl<T: Table> WriteTarget<T> {
     /// Appends the key of a row, in the form in which the keys of a batch are compared. Nothing is appended
     /// if the target has no key.
-    pub fn key_of(&self, group: &Group, row: usize, key: &mut Vec<u8>) {
+    pub fn key_of(&self, group: &RowGroup, row: usize, key: &mut Vec<u8>) {
         for column in &self.key {
             let nth = group.columns.binary_search(column).unwrap_or(usize::MAX);
             let cell = group.cells(row).nth(nth).flatten().unwrap_or_default();

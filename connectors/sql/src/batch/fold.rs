@@ -8,18 +8,18 @@
 use oncesink_engine::Counts;
 
 use super::by_key::BytesMap;
-use super::changes::{Changes, RecordAt};
+use super::changes::{Changes, RecordPosition};
 use super::merge::RowVersion;
-use super::rows::{Group, Groups, RowAt};
+use super::rows::{RowGroup, RowGroups, RowPosition};
 use crate::compat::column::{Cell, Table};
 use crate::compat::table_config::Mode;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
-use crate::value::{self, DecimalSum, Form, Value};
+use crate::value::{self, ColumnReadOptions, DecimalSum, Value};
 
 /// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RowOp {
+pub(crate) enum MissingRowAction {
     /// The row is inserted.
     Upsert,
     /// The record is a bad record.
@@ -38,7 +38,7 @@ pub(crate) struct CountedRecord {
 /// One write or delete to fold into the change of its key.
 pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) key: &'e [u8],
-    pub(crate) from: RecordAt,
+    pub(crate) from: RecordPosition,
     /// `None` if the record has other steps, in which case it counts as written even if this step is
     /// collapsed.
     pub(crate) counted: Option<CountedRecord>,
@@ -63,7 +63,7 @@ struct NetChange {
     /// The delete that runs first: its index in the group of deletes, and whether it has a version.
     deleted: Option<(usize, bool)>,
     /// The row that is written after the delete, with the count of the last record that contributed to it.
-    put: Option<(RowAt, RowOp, Option<CountedRecord>)>,
+    put: Option<(RowPosition, MissingRowAction, Option<CountedRecord>)>,
     /// Whether an earlier record has created the row, so that later updates are sure to find it.
     is_created: bool,
     /// The remaining state. It is boxed because plain upserts do not need it.
@@ -73,17 +73,17 @@ struct NetChange {
 #[derive(Debug, Default)]
 struct NetChangeExtras {
     /// The records in `put` that are bad records if the row does not exist.
-    sources: Vec<RecordAt>,
+    sources: Vec<RecordPosition>,
     /// The records that updated the row before it was deleted. They also require the row to have existed.
-    sources_before: Vec<RecordAt>,
+    sources_before: Vec<RecordPosition>,
     version: Option<RowVersion>,
     /// For each `add` column, the running total and, once there are several amounts, the encoded total.
     sums: Vec<(Option<DecimalSum>, Vec<u8>)>,
     /// The earlier rows that `put` does not overwrite completely. They are merged once at the end, because a
     /// large value would otherwise be copied for each small change after it.
-    earlier_rows: Vec<RowAt>,
+    earlier_rows: Vec<RowPosition>,
     /// The rows to write under [`FoldRule::All`], which does not use `put`.
-    rows: Vec<RowAt>,
+    rows: Vec<RowPosition>,
 }
 
 /// How several rows with the same key are combined.
@@ -101,7 +101,7 @@ enum FoldRule {
 #[derive(Debug)]
 pub(crate) struct KeyFolder {
     by_key: BytesMap<NetChange>,
-    deletes: Group,
+    deletes: RowGroup,
     rule: FoldRule,
 }
 
@@ -117,7 +117,7 @@ impl KeyFolder {
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
         // Every group has its columns in table order, regardless of their order in the configuration.
         columns.sort_unstable();
-        Some(Self { by_key: BytesMap::default(), deletes: Group::new(columns, 0), rule })
+        Some(Self { by_key: BytesMap::default(), deletes: RowGroup::new(columns, 0), rule })
     }
 
     pub(crate) fn has(&self, key: &[u8]) -> bool {
@@ -133,16 +133,16 @@ impl KeyFolder {
     pub(crate) fn put<T: Table>(
         &mut self,
         entry: &FoldInput<'_, '_, T>,
-        row: RowAt,
-        op: RowOp,
-        groups: &Groups,
+        row: RowPosition,
+        op: MissingRowAction,
+        groups: &RowGroups,
         counts: &mut [Counts],
     ) -> FoldOutcome {
         let net = self.by_key.entry(entry.key);
         let (mapping, version) = (entry.mapping, &entry.row.version);
         match (self.rule, net.put) {
             (FoldRule::All, _) => net.more().rows.push(row),
-            (_, None) if op == RowOp::Update && matches!(net.deleted, Some((_, false))) => {
+            (_, None) if op == MissingRowAction::Update && matches!(net.deleted, Some((_, false))) => {
                 return FoldOutcome::RowDeleted;
             }
             (_, None) => {
@@ -159,7 +159,7 @@ impl KeyFolder {
                     (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
                     _ => return FoldOutcome::NeedsNewStage,
                 };
-                if (earlier_op == RowOp::UpdateIfExists && !covers) || !net.add(entry) {
+                if (earlier_op == MissingRowAction::UpdateIfExists && !covers) || !net.add(entry) {
                     return FoldOutcome::NeedsNewStage;
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
@@ -167,14 +167,15 @@ impl KeyFolder {
                     // The earlier row is also kept if its key is spelled differently, because a row keeps the
                     // spelling with which it was inserted.
                     if !covers
-                        || (earlier_op != RowOp::UpdateIfExists && groups.differ(earlier, row, &mapping.key))
+                        || (earlier_op != MissingRowAction::UpdateIfExists
+                            && groups.differ(earlier, row, &mapping.key))
                     {
                         net.more().earlier_rows.push(earlier);
                     }
                     net.set(
                         (
                             row,
-                            if earlier_op == RowOp::UpdateIfExists { op } else { earlier_op },
+                            if earlier_op == MissingRowAction::UpdateIfExists { op } else { earlier_op },
                             entry.counted,
                         ),
                         version,
@@ -182,8 +183,8 @@ impl KeyFolder {
                 }
             }
         }
-        net.is_created |= op == RowOp::Upsert;
-        if op == RowOp::Update && !net.is_created {
+        net.is_created |= op == MissingRowAction::Upsert;
+        if op == MissingRowAction::Update && !net.is_created {
             net.more().sources.push(entry.from);
         }
         FoldOutcome::Merged
@@ -224,7 +225,7 @@ impl KeyFolder {
 
     /// Returns the net changes. They are sorted by key, so that transactions that write the same keys lock
     /// them in the same order.
-    pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: Groups) -> Changes {
+    pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: RowGroups) -> Changes {
         let mut changes = Changes::empty(groups);
         changes.deletes.0 = self.deletes;
         for net in self.by_key.into_sorted() {
@@ -250,13 +251,13 @@ impl KeyFolder {
                     Some(&more.sums[mapping.merge.sums.iter().position(|sum| *sum == column)?].1)
                 });
             }
-            let picked = if op == RowOp::Upsert || mapping.mode == Mode::Update {
+            let picked = if op == MissingRowAction::Upsert || mapping.mode == Mode::Update {
                 &mut changes.rows
             } else {
                 &mut changes.updates
             };
             picked[at.group].rows.push(at.row);
-            if op != RowOp::Upsert {
+            if op != MissingRowAction::Upsert {
                 picked[at.group].sources.push(more.sources);
             }
         }
@@ -269,7 +270,11 @@ impl NetChange {
         self.more.get_or_insert_default()
     }
 
-    fn set(&mut self, put: (RowAt, RowOp, Option<CountedRecord>), version: &Option<RowVersion>) {
+    fn set(
+        &mut self,
+        put: (RowPosition, MissingRowAction, Option<CountedRecord>),
+        version: &Option<RowVersion>,
+    ) {
         self.put = Some(put);
         if version.is_some() {
             self.more().version.clone_from(version);
@@ -279,7 +284,7 @@ impl NetChange {
     /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit
     /// its column, because it may still fit once it is added to the stored value.
     fn add<T: Table>(&mut self, entry: &FoldInput<'_, '_, T>) -> bool {
-        let (columns, form) = (&entry.mapping.merge.sums, Form::default());
+        let (columns, form) = (&entry.mapping.merge.sums, ColumnReadOptions::default());
         if !columns.iter().any(|column| entry.row.carries(*column)) {
             return true;
         }
@@ -303,11 +308,11 @@ impl NetChange {
     }
 }
 
-fn covers(groups: &Groups, later: RowAt, earlier: RowAt) -> bool {
+fn covers(groups: &RowGroups, later: RowPosition, earlier: RowPosition) -> bool {
     if later.group == earlier.group {
         return true;
     }
-    let columns = |at: RowAt| groups.groups().get(at.group).map_or(&[][..], |group| &group.columns);
+    let columns = |at: RowPosition| groups.groups().get(at.group).map_or(&[][..], |group| &group.columns);
     columns(earlier).iter().all(|column| columns(later).binary_search(column).is_ok())
 }
 

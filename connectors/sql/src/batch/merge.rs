@@ -15,13 +15,13 @@ use crate::decode::arena::RecordArena;
 use crate::map::convert::ColumnConverter;
 use crate::map::mapping::{Mapping, column_of};
 use crate::map::source::ColumnSource;
-use crate::value::{self, Fault, Value};
+use crate::value::{self, ConversionError, Value};
 use oncesink_engine::path::Path;
 
 /// What a write by key does in addition to setting columns.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Merge {
+pub struct MergeRules {
     /// The columns whose values are added to the stored ones. A stored NULL counts as 0.
     pub sums: Vec<usize>,
     /// The version column. A stored row whose version is greater than that of the change is not modified.
@@ -31,7 +31,7 @@ pub struct Merge {
     pub(crate) expressions: Vec<crate::expression::ColumnExpression>,
 }
 
-impl Merge {
+impl MergeRules {
     pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
         let mut merge = Self::default();
         for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {
@@ -167,14 +167,14 @@ impl RowVersion {
         value: Value<'b>,
         converter: &ColumnConverter,
         arena: &'b RecordArena,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, ConversionError> {
         let value = converter.untyped(value, arena);
         let (raw, form) = match (converter.json_and_form(value, arena), value) {
             (Some(text), _) => text,
             (_, Value::NonFinite(NonFinite::Infinity)) => return Ok(Self::Greatest),
             (_, Value::NonFinite(NonFinite::MinusInfinity)) => return Ok(Self::Least),
             (_, Value::Invalid(fault)) => return Err(fault.clone()),
-            _ => return Err(Fault::new(Reason::WrongType, "a value that cannot be ordered")),
+            _ => return Err(ConversionError::new(Reason::WrongType, "a value that cannot be ordered")),
         };
         Ok(match converter.class {
             Class::Instant => Self::Time(value::instant(raw, converter.detail.digits, &form)?),

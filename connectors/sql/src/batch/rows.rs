@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 /// Encoded rows that have values for the same columns.
 #[derive(Debug)]
-pub struct Group {
+pub struct RowGroup {
     /// The indices of the table's columns, in ascending order.
     pub columns: Vec<usize>,
     bytes: Vec<u8>,
@@ -16,7 +16,7 @@ pub struct Group {
     starts: Vec<usize>,
 }
 
-impl Group {
+impl RowGroup {
     pub(crate) fn new(columns: Vec<usize>, capacity: usize) -> Self {
         Self { columns, bytes: Vec::with_capacity(capacity), starts: Vec::new() }
     }
@@ -45,13 +45,13 @@ impl Group {
         self.bytes.get(*start..end).unwrap_or_default()
     }
 
-    /// Returns the cells of one row, in the order of [`Group::columns`]. `None` stands for NULL.
+    /// Returns the cells of one row, in the order of [`RowGroup::columns`]. `None` stands for NULL.
     #[inline]
-    pub fn cells(&self, row: usize) -> Cells<'_> {
-        Cells { rest: self.row(row).get(2..).unwrap_or_default() }
+    pub fn cells(&self, row: usize) -> EncodedCellIter<'_> {
+        EncodedCellIter { rest: self.row(row).get(2..).unwrap_or_default() }
     }
 
-    /// Begins a row. The caller then appends one cell per column, or calls [`Group::drop_row`].
+    /// Begins a row. The caller then appends one cell per column, or calls [`RowGroup::drop_row`].
     #[inline]
     pub(crate) fn begin_row(&mut self) {
         self.starts.push(self.bytes.len());
@@ -98,11 +98,11 @@ impl Group {
 
 /// An iterator over the encoded cells of a row.
 #[derive(Clone, Debug)]
-pub struct Cells<'g> {
+pub struct EncodedCellIter<'g> {
     rest: &'g [u8],
 }
 
-impl<'g> Iterator for Cells<'g> {
+impl<'g> Iterator for EncodedCellIter<'g> {
     type Item = Option<&'g [u8]>;
 
     #[inline]
@@ -122,9 +122,9 @@ impl<'g> Iterator for Cells<'g> {
     }
 }
 
-/// The position of a row within [`Groups`].
+/// The position of a row within [`RowGroups`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RowAt {
+pub struct RowPosition {
     /// The index of the group.
     pub group: usize,
     /// The index of the row within its group.
@@ -133,8 +133,8 @@ pub struct RowAt {
 
 /// All row groups of one target in one batch.
 #[derive(Debug, Default)]
-pub struct Groups {
-    groups: Vec<Group>,
+pub struct RowGroups {
+    groups: Vec<RowGroup>,
     index: HashMap<Box<[u64]>, usize>,
     /// A bit set of the columns that the current row has values for.
     present: Vec<u64>,
@@ -144,19 +144,19 @@ pub struct Groups {
     capacity: usize,
 }
 
-impl Groups {
+impl RowGroups {
     /// Returns an empty collection whose first group will reserve this many bytes.
     pub(crate) fn with_capacity(capacity: usize) -> Self {
         Self { capacity, ..Self::default() }
     }
 
     /// Returns the groups, in the order in which their first rows arrived.
-    pub fn groups(&self) -> &[Group] {
+    pub fn groups(&self) -> &[RowGroup] {
         &self.groups
     }
 
     #[inline]
-    pub(crate) fn group_mut(&mut self, index: usize) -> &mut Group {
+    pub(crate) fn group_mut(&mut self, index: usize) -> &mut RowGroup {
         &mut self.groups[index]
     }
 
@@ -187,7 +187,7 @@ impl Groups {
         }
         let columns = (0..self.present.len() * 64).filter(|column| self.is_present(*column)).collect();
         let capacity = std::mem::take(&mut self.capacity);
-        self.groups.push(Group::new(columns, capacity));
+        self.groups.push(RowGroup::new(columns, capacity));
         self.index.insert(self.present.as_slice().into(), self.groups.len() - 1);
         self.groups.len() - 1
     }
@@ -197,13 +197,13 @@ impl Groups {
     }
 
     /// Returns whether two rows differ in any of these columns.
-    pub(crate) fn differ(&self, one: RowAt, other: RowAt, columns: &[usize]) -> bool {
+    pub(crate) fn differ(&self, one: RowPosition, other: RowPosition, columns: &[usize]) -> bool {
         columns.iter().any(|column| self.cell(one, *column) != self.cell(other, *column))
     }
 
     /// Returns the cell that a row has in a column.
     #[inline]
-    pub(crate) fn cell(&self, at: RowAt, column: usize) -> Option<&[u8]> {
+    pub(crate) fn cell(&self, at: RowPosition, column: usize) -> Option<&[u8]> {
         let group = self.groups.get(at.group)?;
         group.cells(at.row).nth(group.columns.binary_search(&column).ok()?).flatten()
     }
@@ -211,21 +211,21 @@ impl Groups {
     /// Appends a copy of a row in which the cells that `other` returns are replaced.
     pub(crate) fn copy_row_with<'c>(
         &mut self,
-        at: RowAt,
+        at: RowPosition,
         other: impl Fn(usize) -> Option<&'c [u8]>,
-    ) -> RowAt {
+    ) -> RowPosition {
         let group = &mut self.groups[at.group];
         let old = group.cells(at.row).rest.to_vec();
         group.begin_row();
-        for (nth, cell) in (Cells { rest: &old }).enumerate() {
+        for (nth, cell) in (EncodedCellIter { rest: &old }).enumerate() {
             group.cell(other(group.columns[nth]).or(cell));
         }
-        RowAt { row: group.len() - 1, ..at }
+        RowPosition { row: group.len() - 1, ..at }
     }
 
     /// Appends a row that has the columns of all `rows`. Each cell comes from the last row that has it,
     /// except that the `keep` columns come from the first row.
-    pub(crate) fn merge(&mut self, columns: usize, rows: &[RowAt], keep: &[usize]) -> RowAt {
+    pub(crate) fn merge(&mut self, columns: usize, rows: &[RowPosition], keep: &[usize]) -> RowPosition {
         let mut cells = std::collections::BTreeMap::new();
         for (nth, at) in rows.iter().enumerate() {
             let group = &self.groups[at.group];
@@ -238,7 +238,7 @@ impl Groups {
         let group = &mut self.groups[at];
         group.begin_row();
         cells.iter().for_each(|(_, cell)| group.cell(cell.as_deref()));
-        RowAt { group: at, row: group.len() - 1 }
+        RowPosition { group: at, row: group.len() - 1 }
     }
 }
 
@@ -246,22 +246,22 @@ impl Groups {
 mod tests {
     use super::*;
 
-    fn put(groups: &mut Groups, cells: &[(usize, Option<&[u8]>)]) -> RowAt {
+    fn put(groups: &mut RowGroups, cells: &[(usize, Option<&[u8]>)]) -> RowPosition {
         let group = groups.index_for(70, cells.iter().map(|(column, _)| *column));
         let into = groups.group_mut(group);
         into.begin_row();
         cells.iter().for_each(|(_, cell)| into.cell(*cell));
-        RowAt { group, row: into.len() - 1 }
+        RowPosition { group, row: into.len() - 1 }
     }
 
     #[test]
     fn rows_are_grouped_by_what_they_carry_and_read_back() {
-        let mut groups = Groups::default();
+        let mut groups = RowGroups::default();
         let first = put(&mut groups, &[(0, Some(b"a")), (69, None)]);
         let second = put(&mut groups, &[(0, Some(b"b"))]);
         let third = put(&mut groups, &[(0, Some(b"")), (69, Some(b"z"))]);
         assert_eq!((first.group, second.group, third.group, third.row), (0, 1, 0, 1));
-        let cells = |at: RowAt| groups.groups()[at.group].cells(at.row).collect::<Vec<_>>();
+        let cells = |at: RowPosition| groups.groups()[at.group].cells(at.row).collect::<Vec<_>>();
         assert_eq!(cells(first), [Some(b"a".as_slice()), None]);
         assert_eq!(cells(second), [Some(b"b".as_slice())]);
         assert_eq!(cells(third), [Some(b"".as_slice()), Some(b"z")]);
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn merged_rows_carry_the_columns_of_both_and_the_later_values() {
-        let mut groups = Groups::default();
+        let mut groups = RowGroups::default();
         let earlier = put(&mut groups, &[(0, Some(b"k")), (1, Some(b"1")), (2, Some(b"2"))]);
         let later = put(&mut groups, &[(0, Some(b"k")), (2, None), (3, Some(b"3"))]);
         let merged = groups.merge(70, &[earlier, later], &[]);
@@ -284,7 +284,7 @@ mod tests {
 
     #[test]
     fn a_row_that_was_dropped_leaves_nothing() {
-        let mut group = Group::new(vec![0], 0);
+        let mut group = RowGroup::new(vec![0], 0);
         group.begin_row();
         group.cell(Some(b"x"));
         group.drop_row();

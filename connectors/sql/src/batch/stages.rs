@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
-use super::changes::{Changes, RecordAt};
+use super::changes::{Changes, RecordPosition};
 use super::encode::{EncodedBatch, append_key};
 use super::equal_keys::EqualKeys;
-use super::fold::{CountedRecord, FoldInput, FoldOutcome, KeyFolder, RowOp};
-use super::rows::{Groups, RowAt};
+use super::fold::{CountedRecord, FoldInput, FoldOutcome, KeyFolder, MissingRowAction};
+use super::rows::{RowGroups, RowPosition};
 use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
 use crate::decode::arena::RecordArena;
@@ -29,22 +29,22 @@ const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
 /// The changes that the current stage has collected for one target.
 struct TargetStage<'m, T> {
     mapping: &'m Mapping<T>,
-    groups: Groups,
+    groups: RowGroups,
     /// `None` if the rows are not folded by key.
     fold: Option<KeyFolder>,
     /// The order of the rows across groups. It is kept for `insert-ignore` if no key shows which rows
     /// conflict.
-    order: Vec<RowAt>,
+    order: Vec<RowPosition>,
     /// The source record of each row. It is kept only for a custom statement.
-    sources: Vec<Vec<RecordAt>>,
-    truncate: Option<RecordAt>,
+    sources: Vec<Vec<RecordPosition>>,
+    truncate: Option<RecordPosition>,
     has_rows: bool,
     has_deletes: bool,
 }
 
 impl<'m, T: Table> TargetStage<'m, T> {
     fn new(mapping: &'m Mapping<T>, capacity: usize) -> Self {
-        let (groups, fold) = (Groups::with_capacity(capacity), KeyFolder::new(mapping));
+        let (groups, fold) = (RowGroups::with_capacity(capacity), KeyFolder::new(mapping));
         Self {
             mapping,
             groups,
@@ -148,7 +148,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     _ => self.counts[index].records += 1,
                 }
                 self.rows[index] += usize::from(step.action == RowAction::Write);
-                self.add_step(topic, step, row, RecordAt { part: index, offset: record.offset() })?;
+                self.add_step(topic, step, row, RecordPosition { part: index, offset: record.offset() })?;
                 steps += 1;
                 Ok(())
             });
@@ -198,7 +198,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         topic: &'m TopicRoutes<T>,
         step: &RowStep<'_, '_, T>,
         row: &RowBuilder<'_>,
-        from: RecordAt,
+        from: RecordPosition,
     ) -> RecordResult {
         let Some(mapping) = topic.sections[step.section].mapping() else { return Ok(()) };
         let target = topic.targets[step.section];
@@ -313,7 +313,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
 /// Replaces the content of `key` with the key of an encoded row.
 #[inline]
-fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut Vec<u8>) {
+fn key_of<T: Table>(mapping: &Mapping<T>, groups: &RowGroups, at: RowPosition, key: &mut Vec<u8>) {
     key.clear();
     for column in &mapping.key {
         append_key(&*mapping.table, *column, groups.cell(at, *column).unwrap_or_default(), key);
@@ -321,7 +321,7 @@ fn key_of<T: Table>(mapping: &Mapping<T>, groups: &Groups, at: RowAt, key: &mut 
 }
 
 /// Returns what a step does if its row does not exist.
-fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> RowOp {
+fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> MissingRowAction {
     let mapping = step.mapping;
     let is_whole = || {
         mapping
@@ -335,10 +335,10 @@ fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> RowOp {
         // A soft delete that arrives before its row inserts a row to hold its version, provided that it has
         // all required columns.
         RowAction::Delete if mapping.mode == Mode::Upsert && row.version.is_some() && is_whole() => {
-            RowOp::Upsert
+            MissingRowAction::Upsert
         }
-        RowAction::Delete => RowOp::UpdateIfExists,
-        _ if mapping.mode == Mode::Update || row.is_partial => RowOp::Update,
-        _ => RowOp::Upsert,
+        RowAction::Delete => MissingRowAction::UpdateIfExists,
+        _ if mapping.mode == Mode::Update || row.is_partial => MissingRowAction::Update,
+        _ => MissingRowAction::Upsert,
     }
 }

@@ -8,7 +8,7 @@ use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartiti
 use proptest::prelude::*;
 
 use crate::plan::*;
-use crate::value::{Fault, Form};
+use crate::value::{ColumnReadOptions, ConversionError};
 
 /// An in-memory table with the columns `id`, `a`, `b` and `p`. If `cascades` is set, deleting a row also
 /// deletes the rows whose `p` refers to it.
@@ -26,7 +26,7 @@ impl MemoryTable {
         let columns = ["id", "a", "b", "p"].map(|name| Column {
             name: name.to_owned(),
             type_name: "number".to_owned(),
-            takes: Takes::Plain,
+            takes: AcceptedValueKind::Plain,
             not_null: name == "id",
             required: name == "id",
             insert_only: false,
@@ -46,10 +46,16 @@ impl Table for MemoryTable {
         &self.columns
     }
 
-    fn encode(&self, _: usize, cell: Cell<'_>, _: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        _: usize,
+        cell: Cell<'_>,
+        _: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         match cell {
             Cell::Json(raw) => out.extend_from_slice(raw.as_bytes()),
-            Cell::Bytes(_) => return Err(Fault::new(Reason::WrongType, "bytes")),
+            Cell::Bytes(_) => return Err(ConversionError::new(Reason::WrongType, "bytes")),
         }
         Ok(())
     }
@@ -201,17 +207,18 @@ fn apply(changes: &Changes, mode: Mode, cascades: bool, rows: &mut Rows) -> Reco
     bad
 }
 
-fn mappings(mode: Mode, cascades: bool) -> Mappings<MemoryTable> {
+fn mappings(mode: Mode, cascades: bool) -> TopicMappings<MemoryTable> {
     let delete = if mode.folds() { r#","delete":"tombstone""# } else { "" };
     let keys = format!(r#"{{"mode":"{}","key":["id"]{delete}}}"#, mode.name());
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     mappings.add("t", mapping(&keys, cascades));
     mappings
 }
 
 /// Compiles a table mapping for the topic `t` from its options in JSON.
 fn mapping(keys: &str, cascades: bool) -> Mapping<MemoryTable> {
-    let keys: Keys = serde_json::from_str(&format!(r#"{{"tables":{{"t":{keys}}}}}"#)).unwrap();
+    let keys: ConfiguredTableMappings =
+        serde_json::from_str(&format!(r#"{{"tables":{{"t":{keys}}}}}"#)).unwrap();
     Mapping::of(keys.sections("t").remove(0).1, Arc::new(MemoryTable::new(cascades))).unwrap()
 }
 
@@ -283,7 +290,7 @@ fn changes_where(
     records: &[(Option<&str>, Option<&str>)],
     same: &EqualKeys,
 ) -> Result<EncodedBatch, SinkError> {
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     mappings.add("t", mapping(keys, false));
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
     for (offset, (key, value)) in records.iter().enumerate() {
@@ -339,7 +346,7 @@ fn a_record_that_deletes_is_read_for_its_key_only() {
 #[test]
 fn a_preview_says_of_a_record_that_deletes_what_a_batch_does() {
     let keys = r#"{"mode":"upsert","key":["id"],"delete":"tombstone"}"#;
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     mappings.add("t", mapping(keys, false));
     let reason = |error| match error {
         SinkError::Bad(bad) => bad[0].reason,
@@ -382,7 +389,7 @@ fn without_a_key_rows_of_several_shapes_keep_the_order_of_their_records() {
 
 #[test]
 fn the_outlook_counts_fields_that_go_somewhere() {
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     let keys = r#"{"mode":"upsert","key":["id"],"delete":"none","columns":{"a":"value.x"}}"#;
     mappings.add("t", mapping(keys, false));
     let outlook = mappings.outlook("t", &["id", "x", "b", "z"]).unwrap();
@@ -479,7 +486,7 @@ mod reports {
 
     /// Returns the report on which field paths these records have.
     fn account(keys: &str, records: &[(Option<&str>, &str)]) -> Account {
-        let mut mappings = Mappings::default();
+        let mut mappings = TopicMappings::default();
         mappings.add("t", mapping(keys, false));
         let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         for (offset, (key, value)) in records.iter().enumerate() {

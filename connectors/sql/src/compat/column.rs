@@ -8,8 +8,8 @@ use oncesink_engine::Reason;
 use super::capability::{Class, Target};
 use super::quote;
 use super::table_config::Mode;
-use super::typed::Typed;
-use crate::value::{Fault, Form, Reading};
+use super::typed::TypedValue;
+use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
 
 /// The properties of a column that a mapping needs.
 #[derive(Clone, Debug)]
@@ -19,7 +19,7 @@ pub struct Column {
     /// The type as the database prints it, for use in messages.
     pub type_name: String,
     /// The kind of values that the column accepts.
-    pub takes: Takes,
+    pub takes: AcceptedValueKind,
     /// Whether a null value makes the record bad. It is false if a trigger may still fill the column, in
     /// which case the server decides.
     pub not_null: bool,
@@ -35,7 +35,7 @@ pub struct Column {
 
 /// The kind of values that a column accepts, as far as it affects the mapping options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Takes {
+pub enum AcceptedValueKind {
     /// Values that can be read in only one way.
     Plain,
     /// Dates and times. A number needs a unit.
@@ -55,13 +55,15 @@ pub enum Takes {
     Generated,
 }
 
-impl Takes {
+impl AcceptedValueKind {
     /// Returns whether this value of the option `as` applies to such a column.
-    pub fn allows(self, reading: Reading) -> bool {
+    pub fn allows(self, reading: ValueInterpretation) -> bool {
         match reading {
-            Reading::Epoch(_) => self == Self::Time,
-            Reading::JsonText => self == Self::Text,
-            Reading::Base64 | Reading::Hex | Reading::Utf8 => self == Self::Bytes,
+            ValueInterpretation::Epoch(_) => self == Self::Time,
+            ValueInterpretation::JsonText => self == Self::Text,
+            ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8 => {
+                self == Self::Bytes
+            }
         }
     }
 }
@@ -78,7 +80,7 @@ pub enum Cell<'v> {
 /// The properties of a column's type that its class does not determine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Detail {
+pub struct ColumnTypeDetail {
     /// The class of the elements, if the type is an array. The other fields then describe the elements.
     pub element: Option<Class>,
     /// The number of fractional digits of a second that a time type stores.
@@ -88,7 +90,7 @@ pub struct Detail {
     /// Whether the type is a bit string of variable length.
     pub is_varying: bool,
     /// The connector sends the text of a value, and the database parses it. An array of such a type has no
-    /// [`Detail::element`].
+    /// [`ColumnTypeDetail::element`].
     pub is_parsed: bool,
     /// Debezium never sends values of this parsed type as encoded text.
     pub is_sent_as_text: bool,
@@ -166,23 +168,29 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// Appends a value in the connector's own encoding. After an error, the caller removes what was appended.
     ///
     /// # Errors
-    /// Returns a [`Fault`] if the column cannot hold the value exactly.
-    fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault>;
+    /// Returns a [`ConversionError`] if the column cannot hold the value exactly.
+    fn encode(
+        &self,
+        column: usize,
+        cell: Cell<'_>,
+        form: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError>;
 
     /// Appends a typed value without converting it to text first, and returns whether it succeeded.
     ///
     /// The bytes must be the same that [`Table::encode`] appends for the value's JSON. If this returns false,
     /// the caller removes what was appended and passes the JSON to [`Table::encode`], which alone reports
     /// errors.
-    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+    fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         let _ = (column, value, out);
         false
     }
 
     /// Returns further properties of a column's type.
-    fn detail(&self, column: usize) -> Detail {
+    fn detail(&self, column: usize) -> ColumnTypeDetail {
         let _ = column;
-        Detail::default()
+        ColumnTypeDetail::default()
     }
 
     /// Returns the server's default time zone, if other clients write instants in it and it is not UTC.

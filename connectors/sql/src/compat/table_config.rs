@@ -10,8 +10,8 @@ use serde::Deserialize;
 use serde::de::{self, Deserializer, Visitor};
 
 use super::capability::{self, OptionRule};
-use crate::config::{ColumnOptions, Section};
-use crate::value::Reading;
+use crate::config::{ColumnOptions, TableMappingSection};
+use crate::value::ValueInterpretation;
 use oncesink_engine::path::Path;
 
 /// The table mappings of a sink.
@@ -46,9 +46,9 @@ impl Config {
 /// A table mapping, which says where the records of a topic go and how they are written.
 ///
 /// Programs construct this type with all its fields, so it cannot gain more. The other options of a
-/// configuration file are in [`Keys`](crate::plan::Keys).
+/// configuration file are in [`ConfiguredTableMappings`](crate::plan::ConfiguredTableMappings).
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(try_from = "Section")]
+#[serde(try_from = "TableMappingSection")]
 pub struct TableConfig {
     /// The name of the table, `${topic}` by default. A dot in this text separates the schema from the table,
     /// but a dot that comes from `${topic}` does not.
@@ -65,7 +65,7 @@ pub struct TableConfig {
     pub key_from: Option<KeyFrom>,
     /// What to do with a tombstone, which is a record without a value. The option is required for `upsert`
     /// and `update`. If it is omitted in another mode, a tombstone is a bad record.
-    pub delete: Option<Delete>,
+    pub delete: Option<TombstoneAction>,
     /// What to do with a field that has no column.
     pub unknown_fields: UnknownFields,
     /// The time zone of timestamps that have none: an IANA name, `UTC`, or an offset such as `+02:00`. If it
@@ -97,7 +97,7 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
     if config.key.is_empty() && config.key_from.is_some() && !rules.folds {
         return Err("key_from without key: set key to the key columns".to_owned());
     }
-    if rules.tombstone == OptionRule::Not && config.delete == Some(Delete::Tombstone) {
+    if rules.tombstone == OptionRule::Not && config.delete == Some(TombstoneAction::Tombstone) {
         return Err(format!(
             "delete = \"tombstone\" requires {}; with mode = {mode:?}, set it to \"none\" or remove it",
             modes_with(|rules| rules.tombstone)
@@ -113,7 +113,7 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
 }
 
 /// Returns the modes that allow an option, as in `mode = "upsert" or "update"`.
-fn modes_with(key: impl Fn(capability::Rules) -> OptionRule) -> String {
+fn modes_with(key: impl Fn(capability::WriteModeRules) -> OptionRule) -> String {
     let modes = Mode::ALL.iter().filter(|mode| key(capability::rules(**mode)) != OptionRule::Not);
     let names: Vec<String> = modes.map(|mode| format!("{:?}", mode.name())).collect();
     format!("mode = {}", names.join(" or "))
@@ -166,14 +166,14 @@ pub enum KeyFrom {
 
 /// What to do with a tombstone, which is a record without a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Delete {
+pub enum TombstoneAction {
     /// The tombstone is skipped, and counted as such.
     None,
     /// The row with the tombstone's key is deleted.
     Tombstone,
 }
 
-impl<'de> Deserialize<'de> for Delete {
+impl<'de> Deserialize<'de> for TombstoneAction {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let name = String::deserialize(deserializer)?;
         match name.as_str() {
@@ -229,7 +229,7 @@ pub struct ColumnConfig {
     /// The source of the column's values. `None` keeps the default source.
     pub from: Option<ColumnFrom>,
     /// How the values are read, as set by the option `as`.
-    pub reading: Option<Reading>,
+    pub reading: Option<ValueInterpretation>,
 }
 
 /// Where a column's values come from.
@@ -282,7 +282,10 @@ mod tests {
         .unwrap();
         assert_eq!(config.mode, Mode::Upsert);
         assert_eq!(config.unknown_fields, UnknownFields::Column("extra".to_owned()));
-        assert_eq!((config.delete, config.key_from), (Some(Delete::Tombstone), Some(KeyFrom::Value)));
+        assert_eq!(
+            (config.delete, config.key_from),
+            (Some(TombstoneAction::Tombstone), Some(KeyFrom::Value))
+        );
     }
 
     #[test]
@@ -295,7 +298,7 @@ mod tests {
         assert_eq!(of("a").from, Some(ColumnFrom::Path(Path::parse("value.x.y").unwrap())));
         assert_eq!(
             of("b").reading,
-            Reading::ALL.iter().find(|(name, _)| *name == "epoch-ms").map(|(_, r)| *r)
+            ValueInterpretation::ALL.iter().find(|(name, _)| *name == "epoch-ms").map(|(_, r)| *r)
         );
         assert_eq!(of("c").from, Some(ColumnFrom::Constant("\"eu\"".to_owned())));
         assert_eq!(of("d").from, Some(ColumnFrom::Constant("7".to_owned())));

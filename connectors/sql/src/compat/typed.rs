@@ -1,12 +1,12 @@
-//! [`Typed`], a value that reaches a connector without being printed as JSON first.
+//! [`TypedValue`], a value that reaches a connector without being printed as JSON first.
 
-use crate::value::Scaled;
+use crate::value::ScaledDecimal;
 
 /// A value whose type is known from a schema or from its JSON. See
 /// [`Table::encode_typed`](crate::plan::Table::encode_typed).
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
-pub enum Typed<'v> {
+pub enum TypedValue<'v> {
     /// A boolean.
     Bool(bool),
     /// A signed integer.
@@ -18,7 +18,7 @@ pub enum Typed<'v> {
     /// A finite 64-bit float.
     Double(f64),
     /// A decimal that fits in 64 bits. Longer decimals are passed as JSON.
-    Decimal(Scaled),
+    Decimal(ScaledDecimal),
     /// A string, which can contain any character including U+0000.
     Text(&'v str),
     /// Raw bytes, for a binary column.

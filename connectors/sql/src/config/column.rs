@@ -9,7 +9,7 @@ use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::place::FieldPath;
 use crate::compat::table_config::{ColumnConfig, ColumnFrom};
-use crate::value::Reading;
+use crate::value::ValueInterpretation;
 
 /// The options of one column, or of one parameter of a custom statement.
 #[derive(Clone, Debug, Default)]
@@ -21,7 +21,7 @@ pub(crate) struct ColumnOptions {
     pub(crate) join: Option<String>,
     /// The JSON value to write for every record.
     pub(crate) constant: Option<String>,
-    pub(crate) reading: Option<Reading>,
+    pub(crate) reading: Option<ValueInterpretation>,
     pub(crate) conversion: Option<ValueConversion>,
     /// Whether the value is added to the stored one.
     pub(crate) add: bool,
@@ -34,8 +34,8 @@ pub(crate) struct ColumnOptions {
     pub(crate) field: Option<String>,
 }
 
-/// The values of `as` that the mapping applies itself. The others are a [`Reading`], which the connector
-/// applies.
+/// The values of `as` that the mapping applies itself. The others are a [`ValueInterpretation`], which the
+/// connector applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ValueConversion {
     /// Reads a key or header of 1, 2, 4 or 8 bytes as an integer.
@@ -64,7 +64,8 @@ impl ColumnOptions {
     }
 
     fn read_as(&mut self, name: &str) -> Result<(), String> {
-        self.reading = Reading::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
+        self.reading =
+            ValueInterpretation::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
         self.conversion = match name {
             "big-endian" => Some(ValueConversion::BigEndian),
             "number" => Some(ValueConversion::Number),
@@ -79,7 +80,7 @@ impl ColumnOptions {
         if self.reading.is_some() || self.conversion.is_some() {
             return Ok(());
         }
-        let names = Reading::ALL.iter().map(|(name, _)| *name).chain([
+        let names = ValueInterpretation::ALL.iter().map(|(name, _)| *name).chain([
             "big-endian",
             "decimal:<scale>",
             "number",

@@ -10,7 +10,7 @@ use crate::decode::key::RecordKey;
 /// How a record that is not a full change event is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum FlattenedRecords {
+pub(super) enum FlattenedRecordOption {
     /// `__deleted` and `__op` say what happened to the row.
     Event,
     /// Every field is a column.
@@ -20,7 +20,7 @@ pub(super) enum FlattenedRecords {
 /// What a delete event does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum DeleteEvents {
+pub(super) enum DeleteEventAction {
     /// It does what `delete` says.
     Apply,
     /// It does what `delete` says, but tombstones are skipped.
@@ -32,12 +32,12 @@ pub(super) enum DeleteEvents {
 
 /// The two options of a table mapping.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct EventOptions {
-    pub(super) flattened: Option<FlattenedRecords>,
-    pub(super) deletes: Option<DeleteEvents>,
+pub(crate) struct ChangeEventOptions {
+    pub(super) flattened: Option<FlattenedRecordOption>,
+    pub(super) deletes: Option<DeleteEventAction>,
 }
 
-impl EventOptions {
+impl ChangeEventOptions {
     /// Returns the event that a record counts as.
     pub(crate) fn read<'b>(
         self,
@@ -49,8 +49,8 @@ impl EventOptions {
             return Ok(ChangeEvent::Bare(RowLocation::TopLevel));
         }
         Ok(match (ChangeEvent::read_for_table(value, key, is_column)?, self.deletes) {
-            (ChangeEvent::Delete(Some(row)), Some(DeleteEvents::Write)) => ChangeEvent::Row(row),
-            (ChangeEvent::Delete(_), Some(DeleteEvents::Skip)) => ChangeEvent::Other,
+            (ChangeEvent::Delete(Some(row)), Some(DeleteEventAction::Write)) => ChangeEvent::Row(row),
+            (ChangeEvent::Delete(_), Some(DeleteEventAction::Skip)) => ChangeEvent::Other,
             (event, _) => event,
         })
     }
@@ -62,15 +62,15 @@ impl EventOptions {
     }
 
     pub(crate) fn keeps_flat_rows(self) -> bool {
-        self.flattened == Some(FlattenedRecords::Row)
+        self.flattened == Some(FlattenedRecordOption::Row)
     }
 
     pub(crate) fn writes_deletes(self) -> bool {
-        self.deletes == Some(DeleteEvents::Write)
+        self.deletes == Some(DeleteEventAction::Write)
     }
 
     pub(crate) fn skips_tombstones(self) -> bool {
-        self.deletes == Some(DeleteEvents::ApplyOnly)
+        self.deletes == Some(DeleteEventAction::ApplyOnly)
     }
 }
 

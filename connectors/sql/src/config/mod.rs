@@ -17,7 +17,7 @@ mod when;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use oncesink_engine::config::WithTopics;
+use oncesink_engine::config::ConfigWithTopics;
 use oncesink_engine::{Failure, Topics};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
@@ -25,29 +25,29 @@ use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visi
 
 pub(crate) use column::{ColumnOptions, ValueConversion};
 pub(crate) use place::FieldPath;
-pub use section::Section;
+pub use section::TableMappingSection;
 pub(crate) use section::{EpochUnitOption, TruncateAction, WriteMode};
 pub(crate) use when::RecordFilter;
 
 use crate::compat::table_config::Config;
 
 /// The table mappings with which a table sink is opened: either a [`Config`] that a program built, or the
-/// [`Keys`] of a configuration file.
-pub trait TableKeys: DeserializeOwned + Send + Sync + 'static {
+/// [`ConfiguredTableMappings`] of a configuration file.
+pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
     /// Returns the table mappings of a topic in order, each with a unique name for use in messages.
-    fn sections(&self, topic: &str) -> Vec<(String, Section)>;
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)>;
 }
 
-impl TableKeys for Config {
-    fn sections(&self, topic: &str) -> Vec<(String, Section)> {
+impl TableSinkConfig for Config {
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
         vec![(self.section(topic), self.of(topic).into())]
     }
 }
 
 /// All table mappings of a sink, as read from the configuration file.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(from = "WithTopics<RawTableMappings>")]
-pub struct Keys {
+#[serde(from = "ConfigWithTopics<RawTableMappings>")]
+pub struct ConfiguredTableMappings {
     table: SectionList,
     tables: BTreeMap<String, SectionList>,
     /// The topics of the sink. Table names can use the capture groups of their patterns.
@@ -63,21 +63,25 @@ struct RawTableMappings {
     tables: BTreeMap<String, SectionList>,
 }
 
-impl From<WithTopics<RawTableMappings>> for Keys {
-    fn from(written: WithTopics<RawTableMappings>) -> Self {
+impl From<ConfigWithTopics<RawTableMappings>> for ConfiguredTableMappings {
+    fn from(written: ConfigWithTopics<RawTableMappings>) -> Self {
         Self { table: written.value.table, tables: written.value.tables, topics: written.topics }
     }
 }
 
-impl Keys {
+impl ConfiguredTableMappings {
     /// Returns whether any table mapping creates its table or adds columns to it.
     pub fn manage_tables(&self) -> bool {
-        self.tables.values().chain([&self.table]).flat_map(|sections| &sections.0).any(Section::manages)
+        self.tables
+            .values()
+            .chain([&self.table])
+            .flat_map(|sections| &sections.0)
+            .any(TableMappingSection::manages)
     }
 }
 
-impl TableKeys for Keys {
-    fn sections(&self, topic: &str) -> Vec<(String, Section)> {
+impl TableSinkConfig for ConfiguredTableMappings {
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
         let (path, SectionList(sections)) = match self.tables.get(topic) {
             Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
             None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
@@ -86,18 +90,21 @@ impl TableKeys for Keys {
             if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
         };
         let pattern = self.topics.pattern_of(topic);
-        let with_pattern = |section: &Section| Section { pattern: pattern.cloned(), ..section.clone() };
+        let with_pattern = |section: &TableMappingSection| TableMappingSection {
+            pattern: pattern.cloned(),
+            ..section.clone()
+        };
         (1..).map(name).zip(sections.iter().map(with_pattern)).collect()
     }
 }
 
 /// The table mappings of a topic, which can be written as a single table or as a list.
 #[derive(Clone, Debug)]
-struct SectionList(Vec<Section>);
+struct SectionList(Vec<TableMappingSection>);
 
 impl Default for SectionList {
     fn default() -> Self {
-        Self(vec![Section::default()])
+        Self(vec![TableMappingSection::default()])
     }
 }
 
@@ -117,18 +124,18 @@ impl<'de> Visitor<'de> for SectionListVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<SectionList, A::Error> {
-        Ok(SectionList(vec![Section::deserialize(MapAccessDeserializer::new(map))?]))
+        Ok(SectionList(vec![TableMappingSection::deserialize(MapAccessDeserializer::new(map))?]))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<SectionList, A::Error> {
-        let sections = Vec::<Section>::deserialize(SeqAccessDeserializer::new(list))?;
+        let sections = Vec::<TableMappingSection>::deserialize(SeqAccessDeserializer::new(list))?;
         check_compatible(&sections).map_err(de::Error::custom)?;
         Ok(SectionList(sections))
     }
 }
 
 /// Checks that the table mappings of one topic do not conflict with each other.
-fn check_compatible(sections: &[Section]) -> Result<(), &'static str> {
+fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &'static str> {
     let Some((_, before_last)) = sections.split_last() else {
         return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");
     };
@@ -146,7 +153,7 @@ fn check_compatible(sections: &[Section]) -> Result<(), &'static str> {
              mapping that writes must have the same format, fields, delimiter, header and null",
         );
     }
-    let replaces_beside = |one: &Section| {
+    let replaces_beside = |one: &TableMappingSection| {
         sections.iter().any(|other| other.write_mode == WriteMode::Replace && !other.when.excludes(&one.when))
     };
     if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 /// A part of a replacement.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Replacement {
+pub enum ReplacementPart {
     /// Literal text.
     Text(String),
     /// The capture group with this number.
@@ -14,30 +14,30 @@ pub enum Replacement {
 
 /// A regex and its replacement.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(try_from = "RawRouter")]
-pub struct Router {
+#[serde(try_from = "RawRegexRouter")]
+pub struct RegexRouter {
     regex: Regex,
     anchored: Regex,
     replacement: String,
-    parts: Vec<Replacement>,
+    parts: Vec<ReplacementPart>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table with regex and replacement")]
-struct RawRouter {
+struct RawRegexRouter {
     regex: String,
     replacement: String,
 }
 
-impl TryFrom<RawRouter> for Router {
+impl TryFrom<RawRegexRouter> for RegexRouter {
     type Error = String;
 
-    fn try_from(written: RawRouter) -> Result<Self, String> {
+    fn try_from(written: RawRegexRouter) -> Result<Self, String> {
         Self::new(&written.regex, &written.replacement)
     }
 }
 
-impl Router {
+impl RegexRouter {
     /// Compiles a regex, and a replacement in Java's syntax.
     ///
     /// # Errors
@@ -66,7 +66,7 @@ impl Router {
     }
 
     /// Returns the parts of the replacement.
-    pub fn parts(&self) -> &[Replacement] {
+    pub fn parts(&self) -> &[ReplacementPart] {
         &self.parts
     }
 
@@ -82,25 +82,25 @@ impl Router {
         let found = groups.get(0)?;
         let mut renamed = topic[..found.start()].to_owned();
         renamed.extend(self.parts.iter().map(|part| match part {
-            Replacement::Text(text) => text.as_str(),
-            Replacement::Group(number) => groups.get(*number).map_or("", |group| group.as_str()),
+            ReplacementPart::Text(text) => text.as_str(),
+            ReplacementPart::Group(number) => groups.get(*number).map_or("", |group| group.as_str()),
         }));
         Some(renamed + &topic[found.end()..])
     }
 }
 
-fn parse(replacement: &str, regex: &Regex) -> Option<Vec<Replacement>> {
+fn parse(replacement: &str, regex: &Regex) -> Option<Vec<ReplacementPart>> {
     let (mut parts, mut rest) = (Vec::new(), replacement.chars().peekable());
     while let Some(next) = rest.next() {
         if next != '$' {
             let literal = if next == '\\' { rest.next()? } else { next };
             match parts.last_mut() {
-                Some(Replacement::Text(text)) => text.push(literal),
-                _ => parts.push(Replacement::Text(literal.into())),
+                Some(ReplacementPart::Text(text)) => text.push(literal),
+                _ => parts.push(ReplacementPart::Text(literal.into())),
             }
         } else if rest.next_if_eq(&'{').is_some() {
             let name: String = rest.by_ref().take_while(|next| *next != '}').collect();
-            parts.push(Replacement::Group(regex.capture_names().position(|known| known == Some(&name))?));
+            parts.push(ReplacementPart::Group(regex.capture_names().position(|known| known == Some(&name))?));
         } else {
             // Java reads further digits only while they give the number of a group that exists.
             let longer = |number: usize, digit: &char| {
@@ -111,7 +111,7 @@ fn parse(replacement: &str, regex: &Regex) -> Option<Vec<Replacement>> {
                 number = next;
                 rest.next();
             }
-            parts.push(Replacement::Group(number));
+            parts.push(ReplacementPart::Group(number));
         }
     }
     Some(parts)
@@ -131,16 +131,16 @@ mod tests {
             (r"shop\.(.*?)", "x_$1", "x_public.boats"),
             ("(x)?.*", "$1$0", "shop.public.boats"),
         ] {
-            let routers = [Router::new(regex, replacement).unwrap()];
-            assert_eq!(Router::rename(&routers, "shop.public.boats"), renamed, "{regex}");
+            let routers = [RegexRouter::new(regex, replacement).unwrap()];
+            assert_eq!(RegexRouter::rename(&routers, "shop.public.boats"), renamed, "{regex}");
         }
     }
 
     #[test]
     fn mistakes_are_named() {
-        assert!(Router::new("(?!a).*", "b").unwrap_err().contains("Look-around"));
+        assert!(RegexRouter::new("(?!a).*", "b").unwrap_err().contains("Look-around"));
         for replacement in ["$2", "${name}", "a$"] {
-            assert!(Router::new("(.*)", replacement).unwrap_err().contains("does not name a group"));
+            assert!(RegexRouter::new("(.*)", replacement).unwrap_err().contains("does not name a group"));
         }
     }
 }

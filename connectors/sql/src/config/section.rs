@@ -8,13 +8,15 @@ use oncesink_engine::config::Located;
 use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
-use super::events::{DeleteEvents, EventOptions, FlattenedRecords};
+use super::events::{ChangeEventOptions, DeleteEventAction, FlattenedRecordOption};
 use super::format::ValueFormat;
 use super::{ColumnOptions, FieldPath, RecordFilter};
-use crate::compat::table_config::{ColumnConfig, Delete, KeyFrom, Mode, TableConfig, UnknownFields, rules};
+use crate::compat::table_config::{
+    ColumnConfig, KeyFrom, Mode, TableConfig, TombstoneAction, UnknownFields, rules,
+};
 use crate::config::naming::FieldNaming;
-use crate::config::router::Router;
-use crate::config::template::{TableName, TopicName};
+use crate::config::router::RegexRouter;
+use crate::config::template::{PlaceholderValues, TableName};
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
 use oncesink_engine::path::Path;
@@ -23,7 +25,7 @@ use oncesink_engine::path::Path;
 /// options of [`TableConfig`] and those that only a configuration file can set.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "RawSection")]
-pub struct Section {
+pub struct TableMappingSection {
     /// The options that `TableConfig` has, with implied defaults filled in. Its `columns` is empty.
     pub(crate) config: TableConfig,
     pub(crate) columns: BTreeMap<String, Located<ColumnOptions>>,
@@ -40,7 +42,7 @@ pub struct Section {
     /// The column that a soft delete sets.
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<TruncateAction>,
-    pub(crate) events: EventOptions,
+    pub(crate) events: ChangeEventOptions,
     pub(crate) times: Option<EpochUnitOption>,
     /// Whether `non_finite = "null"` is set.
     pub(crate) nulls_non_finite: bool,
@@ -57,7 +59,7 @@ pub struct Section {
     /// `exclude`: the fields of a row that are not written by name.
     pub(crate) excluded: Vec<String>,
     /// The entries of `rename_topic`.
-    pub(crate) routers: Vec<Router>,
+    pub(crate) routers: Vec<RegexRouter>,
     /// `ignore_key_fields`, as paths within the record key.
     pub(crate) ignored_key_fields: Vec<Vec<String>>,
     /// The first pattern in the sink's `topics` that matches the topic of this section.
@@ -115,16 +117,16 @@ enum MissingRowOption {
 /// The value of the option `delete`, with the column name if it is `soft:<column>`.
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
-struct DeleteOption(Delete, Option<String>);
+struct DeleteOption(TombstoneAction, Option<String>);
 
 impl TryFrom<String> for DeleteOption {
     type Error = String;
 
     fn try_from(word: String) -> Result<Self, String> {
         match (word.as_str(), word.strip_prefix("soft:")) {
-            ("none", _) => Ok(Self(Delete::None, None)),
-            ("tombstone", _) => Ok(Self(Delete::Tombstone, None)),
-            (_, Some(column)) => Ok(Self(Delete::Tombstone, Some(column.to_owned()))),
+            ("none", _) => Ok(Self(TombstoneAction::None, None)),
+            ("tombstone", _) => Ok(Self(TombstoneAction::Tombstone, None)),
+            (_, Some(column)) => Ok(Self(TombstoneAction::Tombstone, Some(column.to_owned()))),
             _ => Err(format!(
                 "unknown delete {word:?}; expected one of: \"none\", \"tombstone\", \"soft:<column>\""
             )),
@@ -179,7 +181,7 @@ struct RawSection {
     #[serde(default)]
     exclude: Vec<String>,
     #[serde(default)]
-    rename_topic: Vec<Router>,
+    rename_topic: Vec<RegexRouter>,
     #[serde(default)]
     columns: BTreeMap<String, Located<ColumnOptions>>,
     format: Option<ValueFormat>,
@@ -192,8 +194,8 @@ struct RawSection {
     #[serde(default)]
     when: RecordFilter,
     truncate: Option<TruncateAction>,
-    flattened: Option<FlattenedRecords>,
-    delete_events: Option<DeleteEvents>,
+    flattened: Option<FlattenedRecordOption>,
+    delete_events: Option<DeleteEventAction>,
     times: Option<EpochUnitOption>,
     non_finite: Option<NonFiniteOption>,
     newer: Option<Located<String>>,
@@ -254,7 +256,7 @@ impl RawSection {
         let by_key = matches!(write_mode, WriteMode::Upsert | WriteMode::Update);
         let delete = self.delete.as_ref().map(|delete| &delete.value);
         let (deletes, soft) = (
-            matches!(delete, Some(DeleteOption(Delete::Tombstone, _))),
+            matches!(delete, Some(DeleteOption(TombstoneAction::Tombstone, _))),
             matches!(delete, Some(DeleteOption(_, Some(_)))),
         );
         let truncates = self.truncate == Some(TruncateAction::Apply);
@@ -379,7 +381,7 @@ impl RawSection {
     }
 }
 
-impl TryFrom<RawSection> for Section {
+impl TryFrom<RawSection> for TableMappingSection {
     type Error = String;
 
     fn try_from(written: RawSection) -> Result<Self, String> {
@@ -399,9 +401,14 @@ impl TryFrom<RawSection> for Section {
             Some(Located { value: DeleteOption(delete, soft), at }) => {
                 (Some(delete), soft.map(|value| Located { value, at }))
             }
-            None => {
-                (is_debezium.then_some(if mode.folds() { Delete::Tombstone } else { Delete::None }), None)
-            }
+            None => (
+                is_debezium.then_some(if mode.folds() {
+                    TombstoneAction::Tombstone
+                } else {
+                    TombstoneAction::None
+                }),
+                None,
+            ),
         };
         let rows = match written.rows {
             None => None,
@@ -453,7 +460,7 @@ impl TryFrom<RawSection> for Section {
             when,
             soft,
             truncate,
-            events: EventOptions { flattened: written.flattened, deletes: written.delete_events },
+            events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },
             times,
             nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
             newer,
@@ -470,7 +477,7 @@ impl TryFrom<RawSection> for Section {
     }
 }
 
-impl Section {
+impl TableMappingSection {
     /// Returns the write mode. It is `Insert` for `mode = "replace"`.
     pub fn mode(&self) -> Mode {
         self.config.mode
@@ -483,15 +490,16 @@ impl Section {
 
     /// Returns whether this mapping can delete rows from its table.
     pub fn deletes(&self) -> bool {
-        let by_key =
-            self.config.mode.folds() && self.config.delete == Some(Delete::Tombstone) && self.soft.is_none();
+        let by_key = self.config.mode.folds()
+            && self.config.delete == Some(TombstoneAction::Tombstone)
+            && self.soft.is_none();
         by_key || self.write_mode == WriteMode::Replace || self.truncate == Some(TruncateAction::Apply)
     }
 
     /// Returns the name of the table for a topic.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
-        let renamed = &Router::rename(&self.routers, topic);
-        let topic = TopicName { original: topic, renamed, pattern: self.pattern.as_ref() };
+        let renamed = &RegexRouter::rename(&self.routers, topic);
+        let topic = PlaceholderValues { original: topic, renamed, pattern: self.pattern.as_ref() };
         topic.expand(self.config.table.as_deref().unwrap_or("${topic}"))
     }
 
@@ -548,7 +556,7 @@ impl Section {
     }
 }
 
-impl From<&TableConfig> for Section {
+impl From<&TableConfig> for TableMappingSection {
     fn from(config: &TableConfig) -> Self {
         let columns = config
             .columns
@@ -565,10 +573,10 @@ impl From<&TableConfig> for Section {
     }
 }
 
-impl TryFrom<Section> for TableConfig {
+impl TryFrom<TableMappingSection> for TableConfig {
     type Error = &'static str;
 
-    fn try_from(section: Section) -> Result<Self, Self::Error> {
+    fn try_from(section: TableMappingSection) -> Result<Self, Self::Error> {
         let columns =
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;

@@ -34,11 +34,11 @@ pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
 
 /// Like [`expand`], but the template can also use the capture groups of the pattern that matches the topic.
 fn expand_with_groups(template: &str, topic: &str, pattern: Option<&Pattern>) -> Result<TableName, String> {
-    TopicName { original: topic, renamed: topic, pattern }.expand(template)
+    PlaceholderValues { original: topic, renamed: topic, pattern }.expand(template)
 }
 
 /// What the placeholders of a template refer to.
-pub(crate) struct TopicName<'t> {
+pub(crate) struct PlaceholderValues<'t> {
     /// The name that the capture groups come from.
     pub(crate) original: &'t str,
     /// The name after `rename_topic`.
@@ -46,7 +46,7 @@ pub(crate) struct TopicName<'t> {
     pub(crate) pattern: Option<&'t Pattern>,
 }
 
-impl<'t> TopicName<'t> {
+impl<'t> PlaceholderValues<'t> {
     pub(crate) fn expand(&self, template: &str) -> Result<TableName, String> {
         let (mut parts, mut rest, mut is_qualified) = (vec![String::new()], template, false);
         while let Some(next) = rest.find(['.', '$']) {

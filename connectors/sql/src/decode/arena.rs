@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::registry::CachedSchema;
 use super::schema::Schema;
-use crate::value::{Fault, Value};
+use crate::value::{ConversionError, Value};
 
 /// The number of bytes at which an arena should be replaced before the next record.
 const FULL: usize = 1 << 20;
@@ -16,7 +16,7 @@ const FULL: usize = 1 << 20;
 #[derive(Default)]
 pub(crate) struct RecordArena {
     texts: typed_arena::Arena<u8>,
-    faults: typed_arena::Arena<Fault>,
+    faults: typed_arena::Arena<ConversionError>,
     registry_schemas: typed_arena::Arena<Arc<CachedSchema>>,
     connect_schemas: typed_arena::Arena<Arc<Schema>>,
     /// The buffer into which a value is printed before it is kept.
@@ -58,8 +58,8 @@ impl RecordArena {
 
     /// Returns the value that stands for a failed conversion.
     #[cold]
-    pub(crate) fn invalid(&self, fault: Fault) -> Value<'_> {
-        self.size.update(|size| size + size_of::<Fault>() + fault.what.len());
+    pub(crate) fn invalid(&self, fault: ConversionError) -> Value<'_> {
+        self.size.update(|size| size + size_of::<ConversionError>() + fault.what.len());
         Value::Invalid(self.faults.alloc(fault))
     }
 

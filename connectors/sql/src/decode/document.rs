@@ -6,7 +6,7 @@ use std::fmt;
 use std::rc::Rc;
 
 use oncesink_engine::Record;
-use oncesink_engine::schemas::Framed;
+use oncesink_engine::schemas::FramedPayload;
 
 use super::arena::RecordArena;
 use super::connect::{EnvelopeReader, may_be_envelope};
@@ -261,7 +261,7 @@ impl<'b> DocumentDecoder<'b> {
     pub(super) fn framed(
         &mut self,
         record: &Record<'b>,
-        framed: Framed<'b>,
+        framed: FramedPayload<'b>,
         part: RecordPart,
     ) -> Result<Document<'b>, RecordError> {
         self.registry.decode(record, framed, part, &self.context)

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use oncesink_engine::schemas::Lack;
+use oncesink_engine::schemas::SchemaUnavailable;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 /// Why a record is bad. The message never contains a value of the record.
@@ -60,8 +60,8 @@ impl RecordError {
     }
 }
 
-impl From<Lack> for RecordError {
-    fn from(missing_schema: Lack) -> Self {
+impl From<SchemaUnavailable> for RecordError {
+    fn from(missing_schema: SchemaUnavailable) -> Self {
         let (code, message) = missing_schema.code_and_message();
         Self { code: ErrorCode::Finer(code), message }
     }

@@ -4,14 +4,15 @@
 //! real times, so the result depends on the type, the unit and the release, and often overflows.
 
 use crate::plan::NonFinite::{self, Infinity, MinusInfinity};
-use crate::value::{DAY, Unit};
+use crate::value::{DAY, EpochUnit};
 
 /// The constants of the Postgres JDBC driver for `infinity` and `-infinity`.
 const LATEST: i64 = 9_223_372_036_825_200_000;
 const EARLIEST: i64 = -9_223_372_036_832_400_000;
 
 /// The units in which Debezium sends times, from the longest to the shortest.
-pub(crate) const UNITS: [Unit; 3] = [Unit::Milliseconds, Unit::Microseconds, Unit::Nanoseconds];
+pub(crate) const UNITS: [EpochUnit; 3] =
+    [EpochUnit::Milliseconds, EpochUnit::Microseconds, EpochUnit::Nanoseconds];
 /// The microseconds of an average year.
 pub(crate) const YEAR: i64 = 365 * DAY + DAY / 4;
 /// 0001-01-01 and 10000-01-01, in microseconds since 1970.
@@ -29,9 +30,9 @@ pub(crate) fn day(days: i64) -> Option<NonFinite> {
 }
 
 /// Returns the infinity that a timestamp in this unit stands for.
-pub(crate) fn timestamp(count: i64, unit: Unit) -> Option<NonFinite> {
+pub(crate) fn timestamp(count: i64, unit: EpochUnit) -> Option<NonFinite> {
     // Some releases take the constants for microseconds, and divide them for a column of milliseconds.
-    let micros = if unit == Unit::Milliseconds { count.checked_mul(1000) } else { None };
+    let micros = if unit == EpochUnit::Milliseconds { count.checked_mul(1000) } else { None };
     match micros.filter(|micros| [LATEST, EARLIEST].contains(micros)).unwrap_or(count) {
         LATEST | i64::MAX => Some(Infinity),
         EARLIEST | i64::MIN => Some(MinusInfinity),

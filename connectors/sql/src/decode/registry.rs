@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use oncesink_engine::Record;
-use oncesink_engine::schemas::{Framed, Id, Language, Registered};
+use oncesink_engine::schemas::{FramedPayload, Language, RegisteredSchema, SchemaId};
 
 use super::decoder::CompiledSchema;
 use super::document::{Document, DocumentContext, JsonNode};
@@ -34,7 +34,7 @@ pub(super) struct CachedSchema {
 }
 
 impl CachedSchema {
-    fn compile(schema: &Registered) -> Self {
+    fn compile(schema: &RegisteredSchema) -> Self {
         let compiled = match (schema.file(), schema.language) {
             (Some(file), _) => super::schema_file::compile(schema, file),
             (None, Language::Protobuf) => super::protobuf::compile(schema),
@@ -46,8 +46,8 @@ impl CachedSchema {
 }
 
 /// Returns a schema and all that it refers to. Each comes once, and after the schemas that it needs.
-pub(super) fn with_references(schema: &Registered) -> Vec<&Registered> {
-    fn add<'s>(schema: &'s Registered, all: &mut Vec<&'s Registered>) {
+pub(super) fn with_references(schema: &RegisteredSchema) -> Vec<&RegisteredSchema> {
+    fn add<'s>(schema: &'s RegisteredSchema, all: &mut Vec<&'s RegisteredSchema>) {
         if !all.iter().any(|known| std::ptr::eq(*known, schema)) {
             schema.references.iter().for_each(|(_, other)| add(other, all));
             all.push(schema);
@@ -62,7 +62,7 @@ pub(super) fn with_references(schema: &Registered) -> Vec<&Registered> {
 pub(super) struct RegistryDecoder<'b> {
     /// The topic for which `schemas` is valid.
     topic: &'b str,
-    schemas: BTreeMap<(RecordPart, Id), &'b CachedSchema>,
+    schemas: BTreeMap<(RecordPart, SchemaId), &'b CachedSchema>,
     /// The fields of each type that has been decoded, or `None` if it is not a struct.
     field_lists: BTreeMap<*const Schema, Option<Rc<FieldList<'b>>>>,
     pub(super) out: JsonWriter<'b>,
@@ -84,7 +84,7 @@ impl<'b> RegistryDecoder<'b> {
     pub(super) fn decode(
         &mut self,
         record: &Record<'b>,
-        (id, bytes): Framed<'b>,
+        (id, bytes): FramedPayload<'b>,
         part: RecordPart,
         context: &Rc<DocumentContext<'b>>,
     ) -> Result<Document<'b>, RecordError> {
@@ -108,7 +108,7 @@ impl<'b> RegistryDecoder<'b> {
     fn look_up(
         &mut self,
         record: &Record<'b>,
-        id: Id,
+        id: SchemaId,
         part: RecordPart,
     ) -> Result<&'b CachedSchema, RecordError> {
         let registered = match part {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::error::RecordError;
 use super::structured;
-use crate::value::Unit;
+use crate::value::EpochUnit;
 
 /// The deepest nesting of a schema. Values are converted by recursion along their schema, so this bounds the
 /// stack and the time.
@@ -79,15 +79,15 @@ pub(crate) enum Encoding {
     /// Days since 1970.
     Day,
     /// A count of this unit since midnight.
-    TimeOfDay(Unit),
+    TimeOfDay(EpochUnit),
     /// A count of this unit since 1970, on a clock without a time zone.
-    LocalTimestamp(Unit),
+    LocalTimestamp(EpochUnit),
     /// A count of this unit since 1970 in UTC.
-    Instant(Unit),
+    Instant(EpochUnit),
     /// ISO 8601 with a trailing `Z`, although the time has no zone.
     Unzoned,
     /// A length of time as a count of this unit. Seconds may have a fraction.
-    Duration(Unit),
+    Duration(EpochUnit),
     /// This many bits in base64, with the least significant byte first.
     Bits(usize),
     /// A string that contains a JSON document.
@@ -206,7 +206,7 @@ impl Schema {
     /// Returns the schema for a logical type of Kafka Connect or Debezium. Returns `None` for a name that
     /// adds nothing to the underlying type.
     pub(crate) fn from_logical_name(name: &str, parameters: &Value) -> Result<Option<Self>, &'static str> {
-        use Unit::{Microseconds, Milliseconds, Nanoseconds};
+        use EpochUnit::{Microseconds, Milliseconds, Nanoseconds};
         let parameter = |name: &str| parameters[name].to_string().trim_matches('"').to_owned();
         let Some(short) =
             name.strip_prefix("org.apache.kafka.").or_else(|| name.strip_prefix("io.debezium."))

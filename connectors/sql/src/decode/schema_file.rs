@@ -2,7 +2,7 @@
 //!
 //! Invariant: bytes that may have been written with a schema id are never decoded as if they had none.
 
-use oncesink_engine::schemas::{Language, Registered, SchemaFile, Schemas};
+use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaFile, Schemas};
 
 use super::arena::RecordArena;
 use super::decoder::{CompiledSchema, TypeDecoder};
@@ -19,7 +19,7 @@ const PLAUSIBLE_IDS: std::ops::Range<u32> = 1..1 << 20;
 /// Returns one message for each file that cannot, with the place of its option.
 #[doc(hidden)]
 pub fn check_schema_files(schemas: &Schemas) -> Result<(), String> {
-    let problem = |schema: &Registered| {
+    let problem = |schema: &RegisteredSchema| {
         let file = schema.file()?;
         let why = compile(schema, file).err()?;
         Some(format!("{}: the schema in {} {why}", file.option, file.path.display()))
@@ -29,7 +29,10 @@ pub fn check_schema_files(schemas: &Schemas) -> Result<(), String> {
 }
 
 /// Compiles a schema from a file. The error completes "the schema ...".
-pub(super) fn compile(schema: &Registered, file: &SchemaFile) -> Result<Box<dyn CompiledSchema>, String> {
+pub(super) fn compile(
+    schema: &RegisteredSchema,
+    file: &SchemaFile,
+) -> Result<Box<dyn CompiledSchema>, String> {
     let types = match schema.language {
         Language::Protobuf => super::protobuf::compile_message(schema, file.message.as_deref())?,
         Language::Avro | Language::Json => super::avro::compile(schema)?,

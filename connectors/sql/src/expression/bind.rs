@@ -5,8 +5,8 @@ use std::sync::Arc;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::{ColumnExpression, ParsedExpression, UNSUPPORTED};
-use crate::compat::column::{Column, Table, Takes};
-use crate::config::Section;
+use crate::compat::column::{AcceptedValueKind, Column, Table};
+use crate::config::TableMappingSection;
 use crate::inspect::dry::{DeclaredTable, TableFactory};
 use crate::map::mapping::Mapping;
 use crate::route::topic::TableRoute;
@@ -17,7 +17,7 @@ pub(crate) struct ExpressionBinding<T> {
     /// The table as the catalog describes it, without parameter columns.
     table: Arc<T>,
     /// The table mapping as the configuration has it.
-    section: Section,
+    section: TableMappingSection,
     /// Each expression, with a description that has one column for each of its parameters.
     expressions: Arc<[(ParsedExpression, T)]>,
 }
@@ -26,7 +26,7 @@ impl<T: Table> TableFactory<T> {
     /// Like [`TableFactory::map_table`], for a table mapping that may have expressions.
     pub(crate) fn with_expressions(
         self,
-        written: Section,
+        written: TableMappingSection,
         table: Arc<T>,
         expressions: Arc<[(ParsedExpression, T)]>,
     ) -> Result<TableRoute<T>, String> {
@@ -49,7 +49,8 @@ impl<T: Table> TableFactory<T> {
             let columns = extended.columns_mut().ok_or_else(|| expression.mistake(UNSUPPORTED))?;
             let computed = &mut columns[expression.column];
             let Column { name, required, .. } = computed.clone();
-            (computed.takes, computed.required, computed.not_null) = (Takes::Generated, false, false);
+            (computed.takes, computed.required, computed.not_null) =
+                (AcceptedValueKind::Generated, false, false);
             for column in &mut columns[first..] {
                 let keys = expression.probe_section.columns.get(&column.name).cloned();
                 column.name = format!("{name}(:{})", column.name);
@@ -83,7 +84,7 @@ impl<T: Table> TableFactory<T> {
     pub(crate) fn recompile(
         self,
         mapping: &Mapping<T>,
-        section: Section,
+        section: TableMappingSection,
         table: Arc<T>,
     ) -> Result<TableRoute<T>, String> {
         match &mapping.binding {
@@ -101,7 +102,7 @@ impl<T: Table> TableFactory<T> {
 /// before the database has evaluated anything.
 fn refuse_identifying_column<T: Table>(
     expression: &ParsedExpression,
-    section: &Section,
+    section: &TableMappingSection,
     table: &T,
 ) -> Result<(), String> {
     let is_it = |name: &String| section.naming.matches(name, &table.columns()[expression.column].name);
@@ -127,7 +128,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the options that [`TableFactory::recompile`] needs to give the same mapping.
-    pub(crate) fn written_section(&self) -> &Section {
+    pub(crate) fn written_section(&self) -> &TableMappingSection {
         self.binding.as_ref().map_or(&self.section, |binding| &binding.section)
     }
 

@@ -17,7 +17,7 @@ use std::ops::Range;
 pub(crate) use bind::ExpressionBinding;
 pub(crate) use parse::{ParsedExpression, UNSUPPORTED};
 
-use crate::batch::merge::Merge;
+use crate::batch::merge::MergeRules;
 
 /// The SQL expression of one column, ready to be placed in a statement.
 #[doc(hidden)]
@@ -52,7 +52,7 @@ impl ColumnExpression {
 }
 
 #[doc(hidden)]
-impl Merge {
+impl MergeRules {
     /// Returns whether some column is computed by an expression.
     pub fn has_expressions(&self) -> bool {
         !self.expressions.is_empty()

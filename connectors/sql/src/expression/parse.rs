@@ -3,10 +3,10 @@
 use oncesink_engine::config::Located;
 
 use crate::compat::capability::Target;
-use crate::compat::column::{Table, Takes};
-use crate::config::{ColumnOptions, Section};
+use crate::compat::column::{AcceptedValueKind, Table};
+use crate::config::{ColumnOptions, TableMappingSection};
 use crate::map::mapping::column_of;
-use crate::statement::{Statement, Token, token};
+use crate::statement::{SqlTokenKind, Statement, token};
 
 /// The error for a connector that cannot place expressions in its statements.
 pub(crate) const UNSUPPORTED: &str = "this connector does not support a SQL expression for a column";
@@ -22,12 +22,16 @@ pub(crate) struct ParsedExpression {
     /// A statement around the expression. It is prepared to find mistakes and parameter types, and never run.
     pub(crate) probe: Statement,
     /// The table mapping of the probe. It has an entry in `columns` for each parameter.
-    pub(crate) probe_section: Section,
+    pub(crate) probe_section: TableMappingSection,
 }
 
 impl ParsedExpression {
     /// Parses all expressions of a table mapping. The error is a message for the user.
-    pub(crate) fn all<T: Table>(section: &Section, table: &T, target: Target) -> Result<Vec<Self>, String> {
+    pub(crate) fn all<T: Table>(
+        section: &TableMappingSection,
+        table: &T,
+        target: Target,
+    ) -> Result<Vec<Self>, String> {
         let mut all: Vec<Self> = Vec::new();
         for (name, keys) in &section.columns {
             let Some(sql) = &keys.value.sql else { continue };
@@ -46,7 +50,7 @@ impl ParsedExpression {
     fn parse<T: Table>(
         option: Located<String>,
         sql: &str,
-        section: &Section,
+        section: &TableMappingSection,
         table: &T,
         target: Target,
     ) -> Result<Self, String> {
@@ -56,7 +60,7 @@ impl ParsedExpression {
         };
         let name = resolve(&option.value);
         let column = column_of(table, "sql", &name)?;
-        if table.columns()[column].takes == Takes::Generated {
+        if table.columns()[column].takes == AcceptedValueKind::Generated {
             return Err("the column is computed by the database; remove this option".to_owned());
         }
         let sql = single_expression(sql, target)?;
@@ -73,7 +77,8 @@ impl ParsedExpression {
                 option.value
             ));
         }
-        let mut probe_section = Section { is_debezium: section.is_debezium, ..Section::default() };
+        let mut probe_section =
+            TableMappingSection { is_debezium: section.is_debezium, ..TableMappingSection::default() };
         for parameter in parameters {
             let written = section.columns.get(&parameter.name);
             let keys = written.map(|keys| keys.value.clone()).unwrap_or_default();
@@ -119,7 +124,7 @@ fn single_expression(text: &str, target: Target) -> Result<String, String> {
             "," | ";" => return Err(format!("sql must be a single expression; remove the {word:?}")),
             _ => {}
         }
-        let is_comment = matches!(kind, Token::Blank) && !word.trim().is_empty();
+        let is_comment = matches!(kind, SqlTokenKind::Blank) && !word.trim().is_empty();
         expression.push_str(if is_comment { " " } else { word });
     }
     match expression.trim() {

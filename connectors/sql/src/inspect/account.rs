@@ -10,7 +10,7 @@ use oncesink_engine::config::nearest;
 use oncesink_engine::{Account, FieldPathMatch, Reason, Record, names};
 
 use super::ambiguous::{self, MisreadDetector};
-use crate::batch::encode::Mappings;
+use crate::batch::encode::TopicMappings;
 use crate::compat::column::Table;
 use crate::config::FieldPath;
 use crate::decode::arena::RecordArena;
@@ -32,7 +32,7 @@ const RECORDS_FOR_FIELDS: usize = 20;
 
 /// The sampled data that one table mapping received, grouped by the root of a field path.
 #[derive(Default)]
-struct SampledRoots<'r> {
+struct SamplesByPathRoot<'r> {
     values: Vec<PathRoot<'r>>,
     rows: Vec<PathRoot<'r>>,
     keys: Vec<PathRoot<'r>>,
@@ -40,14 +40,14 @@ struct SampledRoots<'r> {
     readings: MisreadDetector,
 }
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     /// Reports which of the configured field paths these records of a topic have. Returns `None` if the topic
     /// has no mapping.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
         let arena = RecordArena::default();
-        let mut seen: Vec<SampledRoots<'_>> =
-            topic.sections.iter().map(|_| SampledRoots::default()).collect();
+        let mut seen: Vec<SamplesByPathRoot<'_>> =
+            topic.sections.iter().map(|_| SamplesByPathRoot::default()).collect();
         let (mut left, mut known, mut router) =
             (Vec::new(), BTreeMap::new(), RecordRouter::new(topic, &arena));
         let names_places =
@@ -118,7 +118,7 @@ impl<T: Table> Mappings<T> {
     }
 }
 
-impl<'r> SampledRoots<'r> {
+impl<'r> SamplesByPathRoot<'r> {
     fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
         let input = step.input;
         self.readings.note(step);

@@ -16,18 +16,18 @@ use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::decode::schema::{Encoding, LogicalType};
-use crate::map::convert::{ColumnConverter, SourceKind, is_hex};
+use crate::map::convert::{ColumnConverter, ValueProducerKind, is_hex};
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::value::{self, DAY, Reading, Unit, Zone};
+use crate::value::{self, DAY, EpochUnit, ValueInterpretation, Zone};
 
 /// Another way to read a value.
 #[derive(Clone, Copy, PartialEq)]
 enum AlternativeReading {
     Hex,
     /// The unit in use, and the one that gives a plausible time.
-    Unit(Unit, Unit),
+    Unit(EpochUnit, EpochUnit),
     Unsigned,
 }
 
@@ -76,7 +76,7 @@ impl MisreadDetector {
         if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
-        let (mapping, writer) = (step.mapping, SourceKind::Debezium(step.input.value));
+        let (mapping, writer) = (step.mapping, ValueProducerKind::Debezium(step.input.value));
         let mut slots = vec![None; mapping.slots.len()];
         if let Some(row) = step.row() {
             for (name, raw) in json::fields(row.raw).unwrap_or_default() {
@@ -117,7 +117,8 @@ impl MisreadDetector {
                     "base64",
                 ),
                 AlternativeReading::Unit(used, plausible) if count(suspicion) * 2 >= values.len() => {
-                    let [used, plausible] = [used, plausible].map(|unit| Reading::Epoch(unit).name());
+                    let [used, plausible] =
+                        [used, plausible].map(|unit| ValueInterpretation::Epoch(unit).name());
                     let finding = format!(
                         "the sampled numbers are read as {used:?}, which gives implausible times. If the \
                          source sends {plausible:?}"
@@ -177,7 +178,7 @@ fn find<'b, T: Table>(
 fn check_reading(
     converter: &ColumnConverter,
     node: &JsonNode<'_>,
-    writer: SourceKind<'_, '_>,
+    writer: ValueProducerKind<'_, '_>,
 ) -> Option<Option<AlternativeReading>> {
     let (raw, schema) = (node.raw, node.schema);
     if converter.class == Class::Bytes {
@@ -194,7 +195,7 @@ fn check_reading(
     if schema.is_some_and(|schema| !matches!(schema.encoding, Encoding::Plain)) {
         return None;
     }
-    let used = converter.unit(raw, writer).ok()?.filter(|unit| *unit != Unit::Days)?;
+    let used = converter.unit(raw, writer).ok()?.filter(|unit| *unit != EpochUnit::Days)?;
     if markers::timestamp(count, used).is_some() {
         return None;
     }

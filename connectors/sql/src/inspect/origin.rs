@@ -2,21 +2,21 @@
 
 use oncesink_engine::Origin;
 
-use crate::batch::encode::Mappings;
-use crate::compat::column::{Table, Takes};
+use crate::batch::encode::TopicMappings;
+use crate::compat::column::{AcceptedValueKind, Table};
 use crate::map::source::ColumnSource;
-use crate::offsets::undo::TracedTable;
+use crate::offsets::undo::TableWithSourceOffsets;
 use crate::plan::{Mapping, Mode};
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     /// Returns the columns that name the record of each row. Returns `None` unless both the partition and the
     /// offset are stored as numbers.
     pub fn origin(&self, topic: &str) -> Option<Origin> {
         self.of(topic)?.origin()
     }
 
-    /// See [`TracesRows::traced_tables`](crate::offsets::undo::TracesRows::traced_tables).
-    pub(crate) fn traced_tables(&self, topic: &str) -> Result<Vec<TracedTable>, String> {
+    /// See [`FindRowsByOffset::traced_tables`](crate::offsets::undo::FindRowsByOffset::traced_tables).
+    pub(crate) fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
         let mut tables = Vec::new();
         for mapping in self.all_of(topic).unwrap_or_default() {
             let name = mapping.table.display();
@@ -38,7 +38,7 @@ impl<T: Table> Mappings<T> {
                      \"partition\" and columns.kafka_offset = \"offset\""
                 )
             })?;
-            let table = TracedTable { name, origin };
+            let table = TableWithSourceOffsets { name, origin };
             if !tables.contains(&table) {
                 tables.push(table);
             }
@@ -53,7 +53,7 @@ impl<T: Table> Mapping<T> {
             let sources = self.sources.iter().zip(self.real_table().columns());
             let found =
                 sources.filter(|(source, _)| source.as_ref() == Some(&wanted)).map(|(_, column)| column);
-            let mut found = found.filter(|column| !number || column.takes == Takes::Plain);
+            let mut found = found.filter(|column| !number || column.takes == AcceptedValueKind::Plain);
             found.next().map(|column| self.table.quoted(&column.name))
         };
         Some(Origin {

@@ -2,11 +2,11 @@
 
 use oncesink_engine::MappingSummary;
 
-use crate::batch::encode::Mappings;
+use crate::batch::encode::TopicMappings;
 use crate::compat::column::Table;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     /// Returns how many of these top-level fields are written, and a description of the write mode. Returns
     /// `None` if the topic has no mapping.
     pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {

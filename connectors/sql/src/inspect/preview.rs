@@ -2,7 +2,7 @@
 
 use oncesink_engine::{Preview, Record, SinkError, Touches};
 
-use crate::batch::encode::Mappings;
+use crate::batch::encode::TopicMappings;
 use crate::compat::capability::Class;
 use crate::compat::column::Table;
 use crate::decode::arena::RecordArena;
@@ -12,7 +12,7 @@ use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
 use crate::value::{self, Value, iso};
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     /// Returns the row or delete that a record would produce, with each value as JSON. Returns the first one
     /// if there are several, and `None` if the record is skipped.
     ///

@@ -13,7 +13,7 @@ use crate::compat::capability::Target;
 use crate::config::{ColumnOptions, FieldPath};
 use crate::map::mapping::TombstonePolicy;
 use crate::map::source::ColumnSource;
-use crate::plan::{Changes, EncodedBatch, Mapping, Mappings, Mode, Path, Table, TableName};
+use crate::plan::{Changes, EncodedBatch, Mapping, Mode, Path, Table, TableName, TopicMappings};
 use crate::route::topic::TableRoute;
 
 /// The columns that a scratch table has after those of its real table. They identify the record that last
@@ -137,7 +137,7 @@ impl ColumnUsage {
 
 /// The usage of each scratch table, by its name.
 #[derive(Debug)]
-pub(crate) struct ScratchUsages(Mutex<BTreeMap<String, ColumnUsage>>);
+pub(crate) struct ColumnUsageByTable(Mutex<BTreeMap<String, ColumnUsage>>);
 
 impl<T: Table> TableFactory<T> {
     /// Returns a table with the [`RECORD_COLUMNS`] appended.
@@ -149,7 +149,7 @@ impl<T: Table> TableFactory<T> {
     }
 }
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     fn each_mapping(&self) -> impl Iterator<Item = (&str, &Mapping<T>)> {
         let topics = self.by_topic.iter();
         topics.flat_map(|(name, topic)| topic.mappings().map(move |mapping| (name.as_str(), mapping)))
@@ -186,13 +186,13 @@ impl<T: Table> Mappings<T> {
             redirected.add_sections(name, topic.sections.iter().map(redirect).collect::<Result<_, _>>()?);
         }
         let usages = scratch.iter().map(|(_, table)| (table.sql(), ColumnUsage::default()));
-        redirected.usages = Some(ScratchUsages(Mutex::new(usages.collect())));
+        redirected.usages = Some(ColumnUsageByTable(Mutex::new(usages.collect())));
         Ok(redirected)
     }
 
     /// If the mappings are redirected, drops all work that is not for a scratch table and records the rest.
     pub(crate) fn confine_to_scratch(&self, mut planned: EncodedBatch) -> EncodedBatch {
-        let Some(ScratchUsages(usages)) = &self.usages else { return planned };
+        let Some(ColumnUsageByTable(usages)) = &self.usages else { return planned };
         let mut usages = usages.lock().unwrap_or_else(PoisonError::into_inner);
         planned.targets.retain(|(index, changes)| {
             let target = &self.targets()[*index];
@@ -204,7 +204,7 @@ impl<T: Table> Mappings<T> {
 
     /// Returns what the records so far did to a scratch table.
     pub(crate) fn usage(&self, scratch: &T) -> ColumnUsage {
-        let Some(ScratchUsages(usages)) = &self.usages else { return ColumnUsage::default() };
+        let Some(ColumnUsageByTable(usages)) = &self.usages else { return ColumnUsage::default() };
         let usages = usages.lock().unwrap_or_else(PoisonError::into_inner);
         usages.get(&scratch.sql()).cloned().unwrap_or_default()
     }

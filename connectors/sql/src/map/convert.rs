@@ -17,7 +17,7 @@ use oncesink_engine::Reason;
 pub(crate) use self::debezium::is_hex;
 pub(crate) use self::document::{convert_for_document, map_entry};
 use crate::compat::capability::{Class, Target};
-use crate::compat::column::{Detail, NonFinite, Table, Takes};
+use crate::compat::column::{AcceptedValueKind, ColumnTypeDetail, NonFinite, Table};
 use crate::config::{EpochUnitOption, ValueConversion};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{SourceDatabase, source_database};
@@ -26,15 +26,17 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
-use crate::value::{self, Fault, Form, Reading, TimeKind, Value, unscaled};
+use crate::value::{
+    self, ColumnReadOptions, ConversionError, TimeKind, Value, ValueInterpretation, unscaled,
+};
 
 /// Converts values for one column. It holds the type of the column and the options that apply to it.
 #[derive(Clone, Debug)]
 pub(crate) struct ColumnConverter {
     /// The class of the column's type, or of its elements if it is an array.
     pub(crate) class: Class,
-    pub(crate) detail: Detail,
-    pub(crate) form: Form,
+    pub(crate) detail: ColumnTypeDetail,
+    pub(crate) form: ColumnReadOptions,
     pub(crate) conversion: Option<ValueConversion>,
     pub(crate) times: Option<EpochUnitOption>,
     /// The option `non_finite = "null"`.
@@ -53,13 +55,13 @@ pub(crate) struct ColumnConverter {
 
 /// What kind of program wrote a value.
 #[derive(Clone, Copy)]
-pub(crate) enum SourceKind<'e, 'b> {
+pub(crate) enum ValueProducerKind<'e, 'b> {
     Generic,
     /// Debezium wrote it for a column of its source table. This holds the change event, if there is one.
     Debezium(Option<&'e Document<'b>>),
 }
 
-impl SourceKind<'_, '_> {
+impl ValueProducerKind<'_, '_> {
     #[inline]
     fn is_debezium(self) -> bool {
         matches!(self, Self::Debezium(_))
@@ -77,31 +79,31 @@ impl SourceKind<'_, '_> {
 /// What a conversion needs besides the value and its column.
 #[derive(Clone, Copy)]
 pub(crate) struct ConversionContext<'e, 'b> {
-    pub(crate) source: SourceKind<'e, 'b>,
+    pub(crate) source: ValueProducerKind<'e, 'b>,
     /// Owns the text of converted values.
     pub(crate) arena: &'b RecordArena,
 }
 
 impl<'b> ConversionContext<'_, 'b> {
     pub(crate) fn generic(arena: &'b RecordArena) -> Self {
-        Self { source: SourceKind::Generic, arena }
+        Self { source: ValueProducerKind::Generic, arena }
     }
 }
 
-type Converted<'b> = Result<Value<'b>, Fault>;
+type ConversionResult<'b> = Result<Value<'b>, ConversionError>;
 
 impl ColumnConverter {
     pub(crate) fn new<T: Table>(
         table: &T,
         column: usize,
-        form: Form,
+        form: ColumnReadOptions,
         times: Option<EpochUnitOption>,
     ) -> Self {
         let (detail, takes) = (table.detail(column), table.columns()[column].takes);
         let class = detail.element.or(table.target().and_then(|_| table.class(column)));
         let class = class.unwrap_or(match takes {
-            Takes::Json => Class::Json,
-            Takes::Bytes => Class::Bytes,
+            AcceptedValueKind::Json => Class::Json,
+            AcceptedValueKind::Bytes => Class::Bytes,
             _ => Class::Untyped,
         });
         let is_mysql = table.target() == Some(Target::Mysql);
@@ -114,7 +116,9 @@ impl ColumnConverter {
             utc_suffix: if class == Class::Untyped && is_mysql { "" } else { "Z" },
             has_long_times: is_mysql,
             is_idle: times.is_none() && without_offset.is_none(),
-            takes_typed: takes != Takes::Unsupported && detail.element.is_none() && form.reading.is_none(),
+            takes_typed: takes != AcceptedValueKind::Unsupported
+                && detail.element.is_none()
+                && form.reading.is_none(),
             class,
             detail,
             form,
@@ -128,8 +132,8 @@ impl ColumnConverter {
     fn for_documents(nulls_non_finite: bool) -> Self {
         Self {
             class: Class::Json,
-            detail: Detail::default(),
-            form: Form::default(),
+            detail: ColumnTypeDetail::default(),
+            form: ColumnReadOptions::default(),
             conversion: None,
             times: None,
             nulls_non_finite,
@@ -147,7 +151,11 @@ impl ColumnConverter {
     }
 
     /// Applies the column's option `as`.
-    pub(crate) fn read_as(&mut self, reading: Option<Reading>, conversion: Option<ValueConversion>) {
+    pub(crate) fn read_as(
+        &mut self,
+        reading: Option<ValueInterpretation>,
+        conversion: Option<ValueConversion>,
+    ) {
         (self.form.reading, self.conversion) = (reading, conversion);
         self.is_idle &= conversion.is_none();
         self.takes_typed &= reading.is_none() && conversion.is_none();
@@ -219,7 +227,9 @@ impl ColumnConverter {
         let (FieldValue { value, schema }, arena) = (*field, context.arena);
         let converted = match value {
             Value::Null => return Value::Null,
-            _ if self.form.reading == Some(Reading::JsonText) => self.as_document(value, schema, arena),
+            _ if self.form.reading == Some(ValueInterpretation::JsonText) => {
+                self.as_document(value, schema, arena)
+            }
             _ if self.detail.is_parsed => self.parsed(arena.json(value), schema, context),
             Value::Json(raw) if self.detail.element.is_some() && value.is_array() => {
                 self.array(raw, schema, context)
@@ -235,7 +245,7 @@ impl ColumnConverter {
         raw: &'b str,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         let schema = schema.and_then(Schema::element).map(|element| &**element);
         let (mut texts, mut format) = (Vec::new(), (self.form.reading, true));
         for raw in json::elements(raw).map_err(schema_mismatch)? {
@@ -266,7 +276,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         if value.is_null() {
             return Ok(Value::Null);
         }
@@ -295,7 +305,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         let (arena, is_debezium) = (context.arena, context.source.is_debezium());
         match (self.conversion, schema.map_or(&Encoding::Plain, |schema| &schema.encoding)) {
             (Some(ValueConversion::Decimal(scale)), Encoding::Plain | Encoding::Bytes) => {
@@ -327,7 +337,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Option<Converted<'b>> {
+    ) -> Option<ConversionResult<'b>> {
         let is_float_field = schema
             .is_some_and(|schema| matches!(schema.logical_type, LogicalType::Float32 | LogicalType::Float64));
         let has_words = matches!(self.class, Class::Float | Class::Decimal)
@@ -364,7 +374,12 @@ impl ColumnConverter {
     }
 
     /// Converts a value whose encoding is known.
-    fn decode<'b>(&self, value: Value<'b>, encoding: &Encoding, arena: &'b RecordArena) -> Converted<'b> {
+    fn decode<'b>(
+        &self,
+        value: Value<'b>,
+        encoding: &Encoding,
+        arena: &'b RecordArena,
+    ) -> ConversionResult<'b> {
         let (raw, json) = (|| arena.json(value), |text: String| Value::Json(arena.keep(&text)));
         Ok(match (encoding, self.class) {
             (Encoding::Decimal(scale), _) if value.is_string() => match unscaled::small(value) {
@@ -378,15 +393,19 @@ impl ColumnConverter {
             },
             (Encoding::Bytes | Encoding::Bits(_), Class::Bytes) => match value {
                 Value::Bytes(_) => value,
-                _ => Value::Formatted { json: raw(), reading: Some(Reading::Base64), uses_zone: false },
+                _ => Value::Formatted {
+                    json: raw(),
+                    reading: Some(ValueInterpretation::Base64),
+                    uses_zone: false,
+                },
             },
             (Encoding::Bytes, class) if class != Class::Json => {
-                return Err(Fault::new(Reason::WrongType, "a binary value"));
+                return Err(ConversionError::new(Reason::WrongType, "a binary value"));
             }
             (Encoding::Bits(length), Class::Bits) => {
                 const LENGTH_MAX: usize = 4096;
                 if self.detail.is_varying || *length > LENGTH_MAX {
-                    return Err(Fault::new(
+                    return Err(ConversionError::new(
                         Reason::Inexact,
                         "a bit string whose length the source does not specify (use a numeric column, \
                          which stores it as a number)",
@@ -411,7 +430,12 @@ impl ColumnConverter {
             (Encoding::Json, Class::Json) => match value::text(raw())? {
                 // The JSON document `null` is not SQL's NULL.
                 inner if json::is_value(&inner) => Value::Json(arena.keep(inner.trim_ascii())),
-                _ => return Err(Fault::new(Reason::InvalidJson, "a string that is not a JSON document")),
+                _ => {
+                    return Err(ConversionError::new(
+                        Reason::InvalidJson,
+                        "a string that is not a JSON document",
+                    ));
+                }
             },
             (Encoding::Struct(_) | Encoding::Array(_) | Encoding::Map(..), Class::Json) => {
                 json(self.compound(raw(), encoding, arena)?)
@@ -429,16 +453,19 @@ fn unchanged<'b>(value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
 }
 
 /// Returns the error for infinity or NaN in a column that cannot hold it.
-pub(crate) fn no_non_finite() -> Fault {
-    Fault::new(Reason::OutOfRange, "infinity or NaN (set non_finite = \"null\" to write NULL instead)")
+pub(crate) fn no_non_finite() -> ConversionError {
+    ConversionError::new(
+        Reason::OutOfRange,
+        "infinity or NaN (set non_finite = \"null\" to write NULL instead)",
+    )
 }
 
-fn schema_mismatch(_: RecordError) -> Fault {
-    Fault::new(Reason::InvalidJson, "a value that does not match its schema")
+fn schema_mismatch(_: RecordError) -> ConversionError {
+    ConversionError::new(Reason::InvalidJson, "a value that does not match its schema")
 }
 
 /// Applies `as = "number"`, which reads a string as a number.
-fn number_from_text<'b>(raw: &str, arena: &'b RecordArena) -> Converted<'b> {
+fn number_from_text<'b>(raw: &str, arena: &'b RecordArena) -> ConversionResult<'b> {
     let text = value::number(raw)?;
     value::decimal(&text)?;
     // A JSON number must begin with a digit or a minus sign.
@@ -449,7 +476,7 @@ fn number_from_text<'b>(raw: &str, arena: &'b RecordArena) -> Converted<'b> {
 }
 
 /// Returns the digits of Debezium's `VariableScaleDecimal`, which is an object of `scale` and `value`.
-fn variable_decimal(raw: &str) -> Result<String, Fault> {
+fn variable_decimal(raw: &str) -> Result<String, ConversionError> {
     let members = json::members(raw).map_err(schema_mismatch)?;
     let scale = json::member(&members, "scale").and_then(|scale| scale.parse().ok());
     match (members.len(), scale, json::member(&members, "value")) {

@@ -12,7 +12,7 @@ use oncesink_engine::{Reason, names};
 
 use super::mapping::Mapping;
 use super::matcher::NameMatcher;
-use super::projection::{Projection, Unmapped};
+use super::projection::{Projection, UnmappedFieldPart};
 use super::row_fields::RowFields;
 use crate::config::naming::lower_case;
 use crate::decode::arena::RecordArena;
@@ -101,14 +101,18 @@ impl RowFlattener {
         for (name, _) in self.projections.iter().filter(|(name, _)| self.opens(name)) {
             closed.retain(|(other, _)| other != name);
             let field = fields.values[self.slots[name]];
-            closed.extend(field.map(|field| (name.clone().into(), Unmapped::Whole(arena.json(field.value)))));
+            closed.extend(
+                field.map(|field| (name.clone().into(), UnmappedFieldPart::Whole(arena.json(field.value)))),
+            );
         }
         let mut row = FlatteningPass { flattener: self, schema, fields, is_taken, nulls: Vec::new() };
         for (name, rest) in closed {
             let projection =
                 self.projections.iter().find(|(other, _)| *other == name).map(|(_, parts)| parts);
             let rest = match rest {
-                Unmapped::Whole(raw) => row.open(&name, field_node(schema, &name, raw), projection)?,
+                UnmappedFieldPart::Whole(raw) => {
+                    row.open(&name, field_node(schema, &name, raw), projection)?
+                }
                 rest => Some(rest),
             };
             row.fields.unmapped.extend(rest.map(|rest| (name, rest)));
@@ -137,7 +141,7 @@ impl<'b> FlatteningPass<'_, 'b> {
         name: &str,
         node: JsonNode<'b>,
         projection: Option<&Projection>,
-    ) -> Result<Option<Unmapped<'b>>, RecordError> {
+    ) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
         let flattener = self.flattener;
         if node.raw == "null" {
             let has = |rest: &str| node.schema.is_none_or(|schema| flattener.has_field(schema, rest));
@@ -149,7 +153,8 @@ impl<'b> FlatteningPass<'_, 'b> {
             }
         }
         if !node.raw.starts_with('{') || !flattener.opens(name) {
-            return projection.map_or(Ok(Some(Unmapped::Whole(node.raw))), |parts| parts.unmapped(node.raw));
+            return projection
+                .map_or(Ok(Some(UnmappedFieldPart::Whole(node.raw))), |parts| parts.unmapped(node.raw));
         }
         let mut unmapped = Vec::new();
         for (inner, raw) in json::members(node.raw)? {
@@ -162,7 +167,7 @@ impl<'b> FlatteningPass<'_, 'b> {
             let rest = self.place(&joined, field_node(node.schema, &inner, raw), projection)?;
             unmapped.extend(rest.map(|rest| (inner, rest)));
         }
-        Ok((!unmapped.is_empty()).then_some(Unmapped::Fields(unmapped)))
+        Ok((!unmapped.is_empty()).then_some(UnmappedFieldPart::Fields(unmapped)))
     }
 
     /// Puts a nested field into the slot of its joined name, or else opens it.
@@ -171,7 +176,7 @@ impl<'b> FlatteningPass<'_, 'b> {
         name: &str,
         node: JsonNode<'b>,
         projection: Option<&Projection>,
-    ) -> Result<Option<Unmapped<'b>>, RecordError> {
+    ) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
         let slot = match self.flattener.slots.get(name) {
             Some(slot) => Some(*slot),
             None => self.flattener.matcher.only_match(name)?,

@@ -8,8 +8,8 @@ use oncesink_engine::names;
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
-use crate::compat::column::{Table, Takes};
-use crate::config::{FieldPath, Section};
+use crate::compat::column::{AcceptedValueKind, Table};
+use crate::config::{FieldPath, TableMappingSection};
 use crate::decode::document::Document;
 use crate::decode::error::RecordError;
 use crate::route::step::{RecordResult, RowStep};
@@ -18,7 +18,7 @@ use oncesink_engine::path::Path;
 /// The field that Debezium's router adds to the key when it sends several source tables to one topic.
 const SOURCE_TABLE: &str = "__dbz__physicalTableIdentifier";
 
-impl Section {
+impl TableMappingSection {
     /// Returns whether a top-level field of the record key is known not to distinguish rows.
     pub(crate) fn ignores_key_field(&self, field: &str) -> bool {
         self.ignored_key_fields.iter().any(|path| *path == [field])
@@ -106,7 +106,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         }
         if let [key] = mapping.key[..]
             && let column = &mapping.table.columns()[key]
-            && column.takes == Takes::Bytes
+            && column.takes == AcceptedValueKind::Bytes
         {
             let advice = format!(" (set columns.{} = \"key\" to store its bytes as they are)", column.name);
             return Err(error.clone().with_suffix(advice));

@@ -13,13 +13,13 @@ use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
 use super::projection::{Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
-use crate::batch::merge::Merge;
-use crate::compat::capability::{self, Choice, Target};
-use crate::compat::column::{Column, Table, Takes};
-use crate::compat::table_config::{Delete, Mode, TableConfig, UnknownFields};
-use crate::config::{FieldPath, Section, WriteMode};
+use crate::batch::merge::MergeRules;
+use crate::compat::capability::{self, OptionalFeature, Target};
+use crate::compat::column::{AcceptedValueKind, Column, Table};
+use crate::compat::table_config::{Mode, TableConfig, TombstoneAction, UnknownFields};
+use crate::config::{FieldPath, TableMappingSection, WriteMode};
 use crate::decode::error::RecordError;
-use crate::value::{Fault, Form, Zone};
+use crate::value::{ColumnReadOptions, ConversionError, Zone};
 
 /// Says how the records of one table mapping become rows of its table.
 #[derive(Debug)]
@@ -30,8 +30,8 @@ pub struct Mapping<T> {
     pub mode: Mode,
     /// The indices of the key columns, in the order of the configuration.
     pub key: Vec<usize>,
-    pub(crate) section: Section,
-    pub(crate) merge: Merge,
+    pub(crate) section: TableMappingSection,
+    pub(crate) merge: MergeRules,
     pub(crate) unknown: UnknownFieldPolicy,
     pub(crate) tombstones: TombstonePolicy,
     /// The names of the top-level fields that the mapping reads. The index of a name is its slot. Fields that
@@ -109,7 +109,7 @@ impl<T: Table> Mapping<T> {
     ///
     /// # Errors
     /// Fails like [`Mapping::compile`].
-    pub fn of(mut section: Section, table: Arc<T>) -> Result<Self, String> {
+    pub fn of(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
         if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
             return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
         }
@@ -147,7 +147,7 @@ impl<T: Table> Mapping<T> {
         let zone = config.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
         let converter = |column| {
-            let form = Form { reading: None, zone: zone.clone() };
+            let form = ColumnReadOptions { reading: None, zone: zone.clone() };
             let mut converter = ColumnConverter::new(&*table, column, form, section.times);
             converter.nulls_non_finite = section.nulls_non_finite;
             converter
@@ -158,8 +158,8 @@ impl<T: Table> Mapping<T> {
             unknown,
             tombstones: match config.delete {
                 None => TombstonePolicy::Bad,
-                Some(Delete::None) => TombstonePolicy::Skip,
-                Some(Delete::Tombstone) => TombstonePolicy::Delete,
+                Some(TombstoneAction::None) => TombstonePolicy::Skip,
+                Some(TombstoneAction::Tombstone) => TombstonePolicy::Delete,
             },
             slots: Vec::new(),
             by_field: HashMap::new(),
@@ -172,7 +172,7 @@ impl<T: Table> Mapping<T> {
             optional: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),
-            merge: Merge::default(),
+            merge: MergeRules::default(),
             reads_key: false,
             key_projection: Projection::default(),
             identity: None,
@@ -197,7 +197,7 @@ impl<T: Table> Mapping<T> {
                 .flat_map(|key| &mapping.sources[*key])
                 .any(|source| mapping.is_in_before(source));
         mapping.flatten = RowFlattener::new(&mapping);
-        mapping.merge = Merge::from_mapping(&mapping)?;
+        mapping.merge = MergeRules::from_mapping(&mapping)?;
         mapping.identity = mapping.find_identity();
         Ok(mapping)
     }
@@ -284,7 +284,12 @@ impl<T: Table> Mapping<T> {
 
     /// Returns the bad record for a value that does not fit its column.
     #[cold]
-    pub(crate) fn value_error(&self, record: &Record<'_>, index: usize, fault: &Fault) -> Box<BadRecord> {
+    pub(crate) fn value_error(
+        &self,
+        record: &Record<'_>,
+        index: usize,
+        fault: &ConversionError,
+    ) -> Box<BadRecord> {
         let Column { name, type_name, .. } = &self.table.columns()[index];
         let (field, table) = (names::field(name), self.table.display());
         let message = format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
@@ -365,12 +370,12 @@ impl<T: Table> Mapping<T> {
 }
 
 /// Returns the capabilities that the options require of the database.
-fn required_capabilities(config: &TableConfig) -> Vec<Choice> {
+fn required_capabilities(config: &TableConfig) -> Vec<OptionalFeature> {
     [
-        (config.delete == Some(Delete::Tombstone), Choice::Tombstone),
-        (!config.accept_unique_indexes.is_empty(), Choice::AcceptUniqueIndexes),
-        (matches!(config.unknown_fields, UnknownFields::Column(_)), Choice::ExtraColumn),
-        (config.zone.is_some(), Choice::Zone),
+        (config.delete == Some(TombstoneAction::Tombstone), OptionalFeature::Tombstone),
+        (!config.accept_unique_indexes.is_empty(), OptionalFeature::AcceptUniqueIndexes),
+        (matches!(config.unknown_fields, UnknownFields::Column(_)), OptionalFeature::ExtraColumn),
+        (config.zone.is_some(), OptionalFeature::Zone),
     ]
     .into_iter()
     .filter_map(|(asked, choice)| asked.then_some(choice))
@@ -399,7 +404,7 @@ fn is_constrained<T: Table>(table: &T, index: usize) -> bool {
     table.columns().get(index).is_some_and(|column| column.not_null || column.required)
 }
 
-fn primary_key<T: Table>(table: &T, section: &Section) -> Result<Vec<String>, String> {
+fn primary_key<T: Table>(table: &T, section: &TableMappingSection) -> Result<Vec<String>, String> {
     let key = table.primary_key();
     if !key.is_empty() {
         return Ok(key);
@@ -426,7 +431,7 @@ fn extra_column<T: Table>(target: &T, name: &str) -> Result<usize, String> {
             "unknown_fields = \"column:{name}\": table {table} has no such column (it has {names})"
         ));
     };
-    if column.takes != Takes::Json {
+    if column.takes != AcceptedValueKind::Json {
         let (table, type_name) = (target.display(), &column.type_name);
         return Err(format!(
             "unknown_fields = \"column:{name}\": column {table}.{name} is {type_name}; it must be {}",

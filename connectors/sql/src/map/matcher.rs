@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use oncesink_engine::{Reason, names};
 
 use super::mapping::Mapping;
-use super::projection::Unmapped;
+use super::projection::UnmappedFieldPart;
 use crate::compat::column::Table;
 use crate::config::naming::{FieldNaming, lower_case};
 use crate::decode::error::RecordError;
@@ -110,7 +110,7 @@ impl NameMatcher {
     pub(crate) fn near_miss_within(
         &self,
         field: &str,
-        left: &Unmapped<'_>,
+        left: &UnmappedFieldPart<'_>,
         joint: Option<&str>,
         is_filled: &dyn Fn(usize) -> bool,
     ) -> Option<(Vec<String>, &str)> {
@@ -121,17 +121,18 @@ impl NameMatcher {
         if self.with_prefix(&prefix).is_empty() {
             return None;
         }
-        let within = |inner: &str, left: &Unmapped<'_>| {
+        let within = |inner: &str, left: &UnmappedFieldPart<'_>| {
             let (mut path, column) =
                 self.near_miss_within(&format!("{prefix}{inner}"), left, joint, is_filled)?;
             path.insert(0, inner.to_owned());
             Some((path, column))
         };
         match left {
-            Unmapped::Fields(fields) => fields.iter().find_map(|(inner, left)| within(inner, left)),
-            Unmapped::Whole(raw) => {
-                json::fields(raw).ok()?.iter().find_map(|(inner, raw)| within(inner, &Unmapped::Whole(raw)))
-            }
+            UnmappedFieldPart::Fields(fields) => fields.iter().find_map(|(inner, left)| within(inner, left)),
+            UnmappedFieldPart::Whole(raw) => json::fields(raw)
+                .ok()?
+                .iter()
+                .find_map(|(inner, raw)| within(inner, &UnmappedFieldPart::Whole(raw))),
         }
     }
 }

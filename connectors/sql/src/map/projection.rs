@@ -1,4 +1,5 @@
-//! [`Projection`], the parts of a value that a mapping reads, and [`Unmapped`], the parts that it does not.
+//! [`Projection`], the parts of a value that a mapping reads, and [`UnmappedFieldPart`], the parts that it
+//! does not.
 //!
 //! Invariant: at any depth, each part of a value is either read or unmapped. A value is only parsed as deeply
 //! as the projection goes.
@@ -65,16 +66,16 @@ impl Projection {
 
     /// Returns what is not read of a value. Null leaves nothing, and any other value without fields is left
     /// whole.
-    pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<Unmapped<'b>>, RecordError> {
+    pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
         if *self == Self::All || value::is_null(raw) {
             return Ok(None);
         }
         if !raw.starts_with('{') {
-            return Ok(Some(Unmapped::Whole(raw)));
+            return Ok(Some(UnmappedFieldPart::Whole(raw)));
         }
         // The syntax has already been checked as part of the whole record.
         let left = self.unmapped_of(fields(raw).unwrap_or_default())?;
-        Ok((!left.is_empty()).then_some(Unmapped::Fields(left)))
+        Ok((!left.is_empty()).then_some(UnmappedFieldPart::Fields(left)))
     }
 
     /// Returns what is not read of an object with these fields.
@@ -87,7 +88,7 @@ impl Projection {
         let mut left = Vec::new();
         for (name, raw) in fields {
             match used.get(name.as_ref()) {
-                None => left.push((name, Unmapped::Whole(raw))),
+                None => left.push((name, UnmappedFieldPart::Whole(raw))),
                 Some(used) => left.extend(used.unmapped(raw)?.map(|rest| (name, rest))),
             }
         }
@@ -96,11 +97,11 @@ impl Projection {
 }
 
 /// The fields that no column takes, or takes only in part.
-pub(crate) type UnmappedFields<'b> = Vec<(Cow<'b, str>, Unmapped<'b>)>;
+pub(crate) type UnmappedFields<'b> = Vec<(Cow<'b, str>, UnmappedFieldPart<'b>)>;
 
 /// The part of a field that no column takes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Unmapped<'b> {
+pub(crate) enum UnmappedFieldPart<'b> {
     /// The whole value, as it was received.
     Whole(&'b str),
     /// An object without the parts that are read.
@@ -109,27 +110,27 @@ pub(crate) enum Unmapped<'b> {
 
 /// Returns the paths of unmapped fields, with dots between the names. It returns at most one more than a
 /// message shows.
-pub(crate) fn paths(left: &[(Cow<'_, str>, Unmapped<'_>)]) -> Vec<String> {
+pub(crate) fn paths(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)]) -> Vec<String> {
     let mut places = Vec::new();
     add_paths(left, "", &mut places);
     places
 }
 
-fn add_paths(left: &[(Cow<'_, str>, Unmapped<'_>)], above: &str, places: &mut Vec<String>) {
+fn add_paths(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)], above: &str, places: &mut Vec<String>) {
     for (name, rest) in left {
         if places.len() > names::SHOWN {
             return;
         }
         let place = format!("{above}{name}");
         match rest {
-            Unmapped::Whole(_) => places.push(place),
-            Unmapped::Fields(fields) => add_paths(fields, &format!("{place}."), places),
+            UnmappedFieldPart::Whole(_) => places.push(place),
+            UnmappedFieldPart::Fields(fields) => add_paths(fields, &format!("{place}."), places),
         }
     }
 }
 
 /// Writes unmapped fields as one JSON object, with their values as they were received.
-pub(crate) fn write_object(left: &[(Cow<'_, str>, Unmapped<'_>)], out: &mut String) {
+pub(crate) fn write_object(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)], out: &mut String) {
     out.push('{');
     for (nth, (name, rest)) in left.iter().enumerate() {
         if nth > 0 {
@@ -138,8 +139,8 @@ pub(crate) fn write_object(left: &[(Cow<'_, str>, Unmapped<'_>)], out: &mut Stri
         out.push_str(&serde_json::Value::from(name.as_ref()).to_string());
         out.push(':');
         match rest {
-            Unmapped::Whole(raw) => out.push_str(raw),
-            Unmapped::Fields(fields) => write_object(fields, out),
+            UnmappedFieldPart::Whole(raw) => out.push_str(raw),
+            UnmappedFieldPart::Fields(fields) => write_object(fields, out),
         }
     }
     out.push('}');
@@ -178,7 +179,7 @@ mod tests {
             (vec!["id", "name.first", "address", "tags"], vec!["name"], r#"{"name":"Zoe"}"#),
         ] {
             let left = used(&read).unmapped(raw).unwrap();
-            let Some(Unmapped::Fields(left)) = left else {
+            let Some(UnmappedFieldPart::Fields(left)) = left else {
                 assert_eq!((left, places_left.len()), (None, 0), "{read:?}");
                 continue;
             };
@@ -195,10 +196,13 @@ mod tests {
     #[test]
     fn a_value_without_fields_is_left_as_it_is_and_null_leaves_nothing() {
         let used = used(&["a.b"]);
-        assert_eq!(used.unmapped("7").unwrap(), Some(Unmapped::Whole("7")));
+        assert_eq!(used.unmapped("7").unwrap(), Some(UnmappedFieldPart::Whole("7")));
         assert_eq!((used.unmapped("null").unwrap(), used.unmapped("{}").unwrap()), (None, None));
         let left = used.unmapped(r#"{"a":[1]}"#).unwrap();
-        assert_eq!(left, Some(Unmapped::Fields(vec![("a".into(), Unmapped::Whole("[1]"))])));
+        assert_eq!(
+            left,
+            Some(UnmappedFieldPart::Fields(vec![("a".into(), UnmappedFieldPart::Whole("[1]"))]))
+        );
         assert_eq!(used.unmapped(r#"{"a":{"b":1,"b":2}}"#).unwrap_err().into_parts().0, Reason::InvalidJson);
     }
 
@@ -206,11 +210,11 @@ mod tests {
     fn no_more_places_are_made_than_told() {
         let fields: Vec<String> = (0..1000).map(|nth| format!("\"f{nth}\":0")).collect();
         let raw = format!("{{\"a\":{{{}}}}}", fields.join(","));
-        let Some(Unmapped::Fields(left)) = Projection::default().unmapped(&raw).unwrap() else {
+        let Some(UnmappedFieldPart::Fields(left)) = Projection::default().unmapped(&raw).unwrap() else {
             panic!("nothing left")
         };
         assert_eq!(paths(&left), ["a"]);
-        let Some(Unmapped::Fields(left)) = used(&["a.x"]).unmapped(&raw).unwrap() else {
+        let Some(UnmappedFieldPart::Fields(left)) = used(&["a.x"]).unmapped(&raw).unwrap() else {
             panic!("nothing left")
         };
         assert_eq!(paths(&left).len(), names::SHOWN + 1);

@@ -9,16 +9,16 @@ mod find;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::convert::{ConversionContext, SourceKind, no_non_finite};
+use super::convert::{ConversionContext, ValueProducerKind, no_non_finite};
 use super::mapping::{Mapping, UnknownFieldPolicy};
-use super::projection::{self, Unmapped, UnmappedFields};
+use super::projection::{self, UnmappedFieldPart, UnmappedFields};
 use super::row_fields::RowFields;
 use super::source::ColumnSource;
 use crate::batch::encode::append_key;
 use crate::batch::merge::RowVersion;
-use crate::batch::rows::{Groups, RowAt};
+use crate::batch::rows::{RowGroups, RowPosition};
 use crate::compat::capability;
-use crate::compat::column::{Table, Takes};
+use crate::compat::column::{AcceptedValueKind, Table};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::is_unavailable;
 use crate::decode::document::RowLocation;
@@ -191,7 +191,11 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     fn context<'s, T: Table>(&self, step: &RowStep<'s, 'b, T>) -> ConversionContext<'s, 'b> {
         let is_debezium = step.mapping.section.is_debezium;
-        let source = if is_debezium { SourceKind::Debezium(step.input.value) } else { SourceKind::Generic };
+        let source = if is_debezium {
+            ValueProducerKind::Debezium(step.input.value)
+        } else {
+            ValueProducerKind::Generic
+        };
         ConversionContext { source, arena: self.arena }
     }
 
@@ -231,8 +235,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Rejects a row whose JSON column would receive Debezium's placeholder in place of a large value.
     fn check_documents_are_complete<T: Table>(&self, mapping: &Mapping<T>) -> Result<(), RecordError> {
-        let is_placeholder =
-            |(_, rest): &(_, Unmapped<'_>)| matches!(rest, Unmapped::Whole(raw) if is_unavailable(raw));
+        let is_placeholder = |(_, rest): &(_, UnmappedFieldPart<'_>)| matches!(rest, UnmappedFieldPart::Whole(raw) if is_unavailable(raw));
         let is_unmapped = self.fields.unmapped.iter().any(is_placeholder);
         if (is_unmapped && matches!(mapping.unknown, UnknownFieldPolicy::Column(_)))
             || ((is_unmapped || self.is_partial) && mapping.has(&ColumnSource::Row))
@@ -337,8 +340,8 @@ impl<'b> RowBuilder<'b> {
     pub(crate) fn encode<T: Table>(
         &self,
         step: &RowStep<'_, '_, T>,
-        groups: &mut Groups,
-    ) -> Result<RowAt, Box<BadRecord>> {
+        groups: &mut RowGroups,
+    ) -> Result<RowPosition, Box<BadRecord>> {
         let (mapping, record) = (step.mapping, step.input.record);
         let carried =
             self.cells.iter().enumerate().filter_map(|(column, cell)| cell.as_ref().map(|_| column));
@@ -357,7 +360,7 @@ impl<'b> RowBuilder<'b> {
                     .inspect_err(|_| group.drop_row())?,
             }
         }
-        Ok(RowAt { group: at, row: group.len() - 1 })
+        Ok(RowPosition { group: at, row: group.len() - 1 })
     }
 
     /// Appends a value for a column in the connector's encoding. A null appends nothing.
@@ -439,7 +442,7 @@ fn check_is_writable<T: Table>(
     value: &Value<'_>,
 ) -> RecordResult {
     let column = &mapping.table.columns()[index];
-    if column.takes == Takes::Unsupported && !value.is_null() {
+    if column.takes == AcceptedValueKind::Unsupported && !value.is_null() {
         let why = capability::unwritten(mapping.table.target(), &column.type_name);
         return Err(Box::new(mapping.column_error(record, index, Reason::WrongType, &format!("is {why}"))));
     }

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::rc::Rc;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
-use super::projection::{Unmapped, UnmappedFields};
+use super::projection::{UnmappedFieldPart, UnmappedFields};
 use super::source::ColumnSource;
 use crate::compat::column::Table;
 use crate::decode::arena::RecordArena;
@@ -26,11 +26,11 @@ pub(crate) struct RowFields<'b> {
     /// objects that they lead into.
     pub(crate) unmapped: UnmappedFields<'b>,
     /// The most recently used assignment comes first.
-    assignments: Vec<SlotAssignment<'b>>,
+    assignments: Vec<FieldSlotAssignment<'b>>,
 }
 
 /// Says which field goes into which slot, for all rows that have the same list of fields.
-struct SlotAssignment<'b> {
+struct FieldSlotAssignment<'b> {
     list: Rc<FieldList<'b>>,
     /// The index of the field for each slot.
     fields: Vec<Option<usize>>,
@@ -40,7 +40,7 @@ struct SlotAssignment<'b> {
     ambiguity: Option<RecordError>,
 }
 
-impl<'b> SlotAssignment<'b> {
+impl<'b> FieldSlotAssignment<'b> {
     fn new<T: Table>(list: &Rc<FieldList<'b>>, mapping: &Mapping<T>) -> Self {
         let (mut fields, mut unmapped, mut next_slot) = (vec![None; mapping.slots.len()], Vec::new(), 0);
         for (nth, name) in list.names.iter().enumerate() {
@@ -117,7 +117,8 @@ impl<'b> RowFields<'b> {
         }
         self.unmapped.clear();
         for nth in &assignment.unmapped {
-            self.unmapped.push((row.list.names[*nth].clone(), Unmapped::Whole(arena.json(row.values[*nth]))));
+            self.unmapped
+                .push((row.list.names[*nth].clone(), UnmappedFieldPart::Whole(arena.json(row.values[*nth]))));
         }
         for (slot, projection) in mapping.checked_projections() {
             if let Some(field) = self.values[*slot].filter(|field| field.value != Value::Null)
@@ -136,7 +137,7 @@ impl<'b> RowFields<'b> {
             Some(nth) => self.assignments[..=nth].rotate_right(1),
             None => {
                 self.assignments.truncate(ASSIGNMENTS_MAX - 1);
-                self.assignments.insert(0, SlotAssignment::new(list, mapping));
+                self.assignments.insert(0, FieldSlotAssignment::new(list, mapping));
             }
         }
     }

@@ -7,12 +7,12 @@ use super::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy, column_of};
 use super::matcher::NameMatcher;
 use super::projection::Projection;
 use crate::compat::capability::Class;
-use crate::compat::column::{Column, Table, Takes};
+use crate::compat::column::{AcceptedValueKind, Column, Table};
 use crate::compat::table_config::{KeyFrom, Mode};
 use crate::config::naming::FieldNaming;
-use crate::config::{ColumnOptions, FieldPath, Section, ValueConversion};
+use crate::config::{ColumnOptions, FieldPath, TableMappingSection, ValueConversion};
 use crate::decode::debezium::DELETED;
-use crate::value::{Reading, Unit};
+use crate::value::{EpochUnit, ValueInterpretation};
 use oncesink_engine::path::Path;
 
 /// Where in a record the value of a column comes from.
@@ -80,7 +80,7 @@ impl ColumnSource {
 }
 
 impl<T: Table> Mapping<T> {
-    pub(crate) fn find_sources(&mut self, section: &Section) -> Result<(), String> {
+    pub(crate) fn find_sources(&mut self, section: &TableMappingSection) -> Result<(), String> {
         let table = Arc::clone(&self.table);
         let mut written: BTreeMap<usize, &ColumnOptions> = BTreeMap::new();
         for (name, keys) in &section.columns {
@@ -131,7 +131,7 @@ impl<T: Table> Mapping<T> {
                     // A parameter of an expression can read the same field as a column.
                     let slot =
                         self.slot_of(named.and_then(|keys| keys.field.as_ref()).unwrap_or(&column.name));
-                    if (section.naming != FieldNaming::Exact || column.takes != Takes::Generated)
+                    if (section.naming != FieldNaming::Exact || column.takes != AcceptedValueKind::Generated)
                         && !named_slots.contains(&slot)
                     {
                         named_slots.push(slot);
@@ -152,7 +152,7 @@ impl<T: Table> Mapping<T> {
                     _ => {}
                 }
             }
-            self.sources[index] = (column.takes != Takes::Generated).then_some(source);
+            self.sources[index] = (column.takes != AcceptedValueKind::Generated).then_some(source);
         }
         // An excluded field gets a slot, so that it does not count as unknown.
         for field in &section.excluded {
@@ -204,23 +204,30 @@ impl<T: Table> Mapping<T> {
         };
         let takes_numbers = converter.is_number()
             || converter.class == Class::Money
-            || matches!(column.takes, Takes::Text | Takes::Json);
+            || matches!(column.takes, AcceptedValueKind::Text | AcceptedValueKind::Json);
         let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
         let is_bytes = |place: &FieldPath| {
             matches!(place, FieldPath::Record(Path::Header(_)))
                 || *place == FieldPath::Record(Path::Key(Vec::new()))
         };
         match (keys.reading, keys.conversion) {
-            _ if keys.has_source() && column.takes == Takes::Generated => {
+            _ if keys.has_source() && column.takes == AcceptedValueKind::Generated => {
                 return Err("the column is computed by the database".to_owned());
             }
-            (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), _) if converter.detail.is_parsed => {}
-            _ if keys.join.is_some() && (column.takes != Takes::Text || self.key.contains(&index)) => {
+            (Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8), _)
+                if converter.detail.is_parsed => {}
+            _ if keys.join.is_some()
+                && (column.takes != AcceptedValueKind::Text || self.key.contains(&index)) =>
+            {
                 return Err("join needs a text column that is not a key column".to_owned());
             }
             (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
-            (Some(reading @ Reading::Epoch(Unit::Days)), _) if has_hours => return unsuited(reading.name()),
-            (_, Some(ValueConversion::Time)) if column.takes != Takes::Time => return unsuited("time"),
+            (Some(reading @ ValueInterpretation::Epoch(EpochUnit::Days)), _) if has_hours => {
+                return unsuited(reading.name());
+            }
+            (_, Some(ValueConversion::Time)) if column.takes != AcceptedValueKind::Time => {
+                return unsuited("time");
+            }
             (_, Some(ValueConversion::Date)) if converter.class != Class::Date => return unsuited("date"),
             (_, Some(ValueConversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
             (_, Some(ValueConversion::Number)) if !takes_numbers => return unsuited("number"),
@@ -249,7 +256,7 @@ impl<T: Table> Mapping<T> {
         let is_time = matches!(converter.class, Class::Instant | Class::WallTime) && !column.not_null;
         let is_free = !self.key.contains(&index)
             && !self.section.columns.contains_key(name)
-            && column.takes != Takes::Generated;
+            && column.takes != AcceptedValueKind::Generated;
         let is_flag = matches!(converter.class, Class::Boolean | Class::Text | Class::FoldedText);
         if is_free && converter.detail.element.is_none() && (is_time || is_flag) {
             return Ok(index);
@@ -273,7 +280,7 @@ impl<T: Table> Mapping<T> {
         if keys.from.iter().all(may_lack) && !keys.optional {
             self.places.push((index, keys.from.clone()));
         }
-        let takes_bytes = self.table.columns()[index].takes == Takes::Bytes;
+        let takes_bytes = self.table.columns()[index].takes == AcceptedValueKind::Bytes;
         let mut source = |place: &FieldPath| match self.source(place) {
             ColumnSource::Key(path) if path.is_empty() && takes_bytes => ColumnSource::KeyBytes,
             ColumnSource::Key(_) if keys.conversion == Some(ValueConversion::BigEndian) => {
@@ -333,7 +340,7 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn stores_value_raw(&self) -> bool {
         let (section, whole) = (&self.section, ColumnSource::Value(Vec::new()));
         let needs_no_parsing = |(sources, column): (&Option<ColumnSource>, &Column)| {
-            let is_raw = |source: &ColumnSource| *source == whole && column.takes == Takes::Bytes;
+            let is_raw = |source: &ColumnSource| *source == whole && column.takes == AcceptedValueKind::Bytes;
             sources
                 .iter()
                 .flat_map(ColumnSource::each)
@@ -352,7 +359,7 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn stores_key_as_text(&self) -> bool {
         self.sources.iter().zip(self.table.columns()).all(|(sources, column)| {
             sources.iter().flat_map(ColumnSource::each).all(|source| match source {
-                ColumnSource::Key(path) => path.is_empty() && column.takes == Takes::Text,
+                ColumnSource::Key(path) => path.is_empty() && column.takes == AcceptedValueKind::Text,
                 source => !matches!(source, ColumnSource::KeyColumn { .. }),
             })
         })

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use oncesink_engine::schemas::{Id, Language, Registered, Schemas};
+use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
 
-use crate::plan::{Cell, Column, Mapping, Mappings, Table, Takes, Typed};
-use crate::value::{Fault, Form};
+use crate::plan::{AcceptedValueKind, Cell, Column, Mapping, Table, TopicMappings, TypedValue};
+use crate::value::{ColumnReadOptions, ConversionError};
 
 #[derive(Debug)]
 struct EchoTable {
@@ -27,9 +27,15 @@ impl Table for EchoTable {
         &self.columns
     }
 
-    fn encode(&self, _: usize, cell: Cell<'_>, _: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        _: usize,
+        cell: Cell<'_>,
+        _: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         match cell {
-            Cell::Json("13") => return Err(Fault::new(Reason::OutOfRange, "a number")),
+            Cell::Json("13") => return Err(ConversionError::new(Reason::OutOfRange, "a number")),
             Cell::Json(raw) => out.extend(raw.bytes()),
             Cell::Bytes(bytes) => out.extend(hex::encode(bytes).bytes()),
         }
@@ -37,9 +43,9 @@ impl Table for EchoTable {
     }
 
     /// Declines numbers from 2 on, and leaves bytes behind that the caller must remove.
-    fn encode_typed(&self, _: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+    fn encode_typed(&self, _: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         self.typed.fetch_add(1, Ordering::Relaxed);
-        let Typed::Int(number) = value else { return false };
+        let TypedValue::Int(number) = value else { return false };
         out.extend(number.to_string().bytes());
         number < 2
     }
@@ -63,8 +69,8 @@ fn schemas() -> Schemas {
     let all = ["id", "id a", "b a", "a x", "id b"].map(record).into_iter().chain([json!("int")]);
     Schemas::fixed(
         (1..)
-            .map(Id::Number)
-            .zip(all.map(|schema| Registered::new(Language::Avro, schema.to_string(), vec![]))),
+            .map(SchemaId::Number)
+            .zip(all.map(|schema| RegisteredSchema::new(Language::Avro, schema.to_string(), vec![]))),
     )
 }
 
@@ -96,7 +102,7 @@ fn encode_with_headers(
     let columns = ["id", "a", "b", "raw"].map(|name| Column {
         name: name.to_owned(),
         type_name: "any".to_owned(),
-        takes: if name == "raw" { Takes::Bytes } else { Takes::Plain },
+        takes: if name == "raw" { AcceptedValueKind::Bytes } else { AcceptedValueKind::Plain },
         not_null: name == "a",
         required: name == "a",
         insert_only: false,
@@ -104,7 +110,7 @@ fn encode_with_headers(
         updatable: true,
     });
     let table = Arc::new(EchoTable { columns: columns.into(), typed: AtomicUsize::new(0) });
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     mappings
         .add("t", Mapping::of(serde_json::from_value(section.clone()).unwrap(), Arc::clone(&table)).unwrap());
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
@@ -251,8 +257,10 @@ fn a_field_without_a_column_or_in_conflict_with_the_key_is_rejected_in_every_for
 #[test]
 fn no_record_is_lost_where_decoded_text_is_let_go() {
     let schema = json!({"type": "record", "name": "R", "fields": [{"name": "a", "type": "string"}]});
-    let schemas =
-        Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, schema.to_string(), vec![]))]);
+    let schemas = Schemas::fixed([(
+        SchemaId::Number(1),
+        RegisteredSchema::new(Language::Avro, schema.to_string(), vec![]),
+    )]);
     // The table declines typed text, so each value is printed into the arena.
     let records = vec![(None, avro(1, &[&[0x80, 0x80, 0x10][..], &[b'x'; 1 << 17]].concat())); 10];
     assert_eq!(encode(&json!({}), &records, &schemas).0.rows.len(), 10);

@@ -1,21 +1,23 @@
-//! The [`Controls`] of a store whose offsets are in SQL tables.
+//! The [`OperatorControls`] of a store whose offsets are in SQL tables.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncesink_engine::store::controls::{Controls, DEAD_LETTER_RANGE, DeadLetterRanges, Event, EventFilter};
-use oncesink_engine::store::operator_rules::{CommandError, Moved};
-use oncesink_engine::store::pauses::{Pauses, Scope};
+use oncesink_engine::store::controls::{
+    DEAD_LETTER_RANGE, DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
+};
+use oncesink_engine::store::operator_rules::{CommandError, OffsetMove};
+use oncesink_engine::store::pauses::{PauseScope, Pauses};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::{SqlStore, SqlTransaction, operator, pause, recent_events};
 
 /// Implements the pause, resume and event operations for a store with SQL tables.
-pub struct SqlControls<'s, S>(pub &'s S);
+pub struct SqlOperatorControls<'s, S>(pub &'s S);
 
 #[async_trait]
-impl<S: SqlStore> DeadLetterRanges for SqlControls<'_, S> {
+impl<S: SqlStore> DeadLetterRangeSource for SqlOperatorControls<'_, S> {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
         let statement = format!(
             "SELECT topic, partition_id, kind, new_offset
@@ -42,8 +44,8 @@ impl<S: SqlStore> DeadLetterRanges for SqlControls<'_, S> {
 }
 
 #[async_trait]
-impl<S: SqlStore> Controls for SqlControls<'_, S> {
-    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<Event>, Failure> {
+impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
+    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<StoredEvent>, Failure> {
         recent_events(self.0, filter, limit).await
     }
 
@@ -56,14 +58,14 @@ impl<S: SqlStore> Controls for SqlControls<'_, S> {
 
     async fn pause(
         &self,
-        scopes: &[Scope],
+        scopes: &[PauseScope],
         topics: &[Arc<str>],
         reason: &str,
-    ) -> Result<Vec<Moved>, Failure> {
+    ) -> Result<Vec<OffsetMove>, Failure> {
         pause::pause(self.0, scopes, topics, reason).await
     }
 
-    async fn end_pauses(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure> {
+    async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure> {
         pause::end_pauses(self.0, scopes, reason).await
     }
 
@@ -72,7 +74,7 @@ impl<S: SqlStore> Controls for SqlControls<'_, S> {
         place: &TopicPartition,
         until: i64,
         reason: Option<&str>,
-    ) -> Result<Moved, CommandError> {
+    ) -> Result<OffsetMove, CommandError> {
         operator::resume_with(self.0, place, Some(until), reason).await
     }
 }

@@ -4,8 +4,8 @@
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::EventRow;
-use oncesink_engine::store::controls::{ALL_PARTITIONS, Event, EventFilter};
-use oncesink_engine::store::operator_rules::Moved;
+use oncesink_engine::store::controls::{ALL_PARTITIONS, EventFilter, StoredEvent};
+use oncesink_engine::store::operator_rules::OffsetMove;
 
 use super::{CHUNK, QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
@@ -15,7 +15,7 @@ pub(super) async fn recent_events<S: SqlStore>(
     store: &S,
     filter: &EventFilter,
     limit: usize,
-) -> Result<Vec<Event>, Failure> {
+) -> Result<Vec<StoredEvent>, Failure> {
     let mut values = Vec::new();
     let statement = format!(
         "SELECT id, {}, who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason
@@ -53,8 +53,8 @@ fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<QueryParameter<'v>
     if conditions.is_empty() { String::new() } else { format!("WHERE {}", conditions.join(" AND ")) }
 }
 
-fn event(row: &ResultRow) -> Result<Event, Failure> {
-    let mut event = Event::default();
+fn event(row: &ResultRow) -> Result<StoredEvent, Failure> {
+    let mut event = StoredEvent::default();
     (event.id, event.at_ms, event.who, event.group) = (row.int(0)?, row.int(1)?, row.text(2)?, row.text(3)?);
     event.topic = Some(row.text(4)?).filter(|topic| !topic.is_empty());
     event.partition = Some(row.small(5)?).filter(|number| *number != ALL_PARTITIONS && event.topic.is_some());
@@ -69,7 +69,7 @@ pub(super) async fn write_event<S: SqlStore>(
     transaction: &mut S::Transaction,
     event: &EventRow,
 ) -> Result<(), Failure> {
-    let moved = Moved { place: event.place.clone(), old: event.old_offset, new: event.new_offset };
+    let moved = OffsetMove { place: event.place.clone(), old: event.old_offset, new: event.new_offset };
     write_moves(store, transaction, event.kind, &event.reason, &[moved]).await
 }
 
@@ -79,7 +79,7 @@ pub(super) async fn write_moves<S: SqlStore>(
     transaction: &mut S::Transaction,
     kind: &str,
     reason: &str,
-    moves: &[Moved],
+    moves: &[OffsetMove],
 ) -> Result<(), Failure> {
     for moves in moves.chunks(CHUNK) {
         let mut values: Vec<QueryParameter<'_>> =

@@ -5,7 +5,8 @@
 
 use async_trait::async_trait;
 use oncesink_engine::letters::{
-    Content, Count, DISCARDED, History, Letter, Letters, REPLAYED, Replayable, Selection,
+    DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
+    OffsetHistory, REPLAYED, ReplayOperations,
 };
 use oncesink_engine::position::Interval;
 use oncesink_engine::store::halts::HaltKind;
@@ -40,9 +41,9 @@ pub trait SinkTransactionSql: Store + SqlStore {
 }
 
 /// Implements the dead letter operations for a store with SQL tables.
-pub struct SqlLetters<'s, S>(pub &'s S);
+pub struct SqlDeadLetterStore<'s, S>(pub &'s S);
 
-impl<S: SqlStore> SqlLetters<'_, S> {
+impl<S: SqlStore> SqlDeadLetterStore<'_, S> {
     /// Returns the parameters of [`PARTITION`].
     fn partition<'v>(&'v self, place: &'v TopicPartition) -> Vec<QueryParameter<'v>> {
         vec![self.0.group().into(), (&*place.topic).into(), place.partition.into()]
@@ -70,8 +71,8 @@ impl<S: SqlStore> SqlLetters<'_, S> {
 }
 
 #[async_trait]
-impl<S: SqlStore> Letters for SqlLetters<'_, S> {
-    async fn count(&self, selection: &Selection) -> Result<Vec<Count>, Failure> {
+impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
+    async fn count(&self, selection: &DeadLetterFilter) -> Result<Vec<DeadLetterTally>, Failure> {
         let mut values = vec![self.0.group().into()];
         let query = format!(
             "SELECT topic, partition_id, reason, target_column, count(*)
@@ -82,7 +83,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
             conditions(selection, &mut values)
         );
         let count = |row: &ResultRow| {
-            Ok(Count {
+            Ok(DeadLetterTally {
                 place: row.partition(0)?,
                 reason: row.text(2)?,
                 column: row.maybe_text(3)?,
@@ -94,11 +95,11 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
 
     async fn list(
         &self,
-        selection: &Selection,
+        selection: &DeadLetterFilter,
         place: &TopicPartition,
         Interval { from, to }: Interval,
         limit: usize,
-    ) -> Result<Vec<Letter>, Failure> {
+    ) -> Result<Vec<DeadLetterMetadata>, Failure> {
         let mut values = self.partition(place);
         let query = format!(
             "SELECT record_offset, status, reason, sql_state, target_table, target_column, attempts, {},
@@ -111,7 +112,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
             conditions(selection, &mut values)
         );
         let letter = |row: &ResultRow| {
-            Ok(Letter {
+            Ok(DeadLetterMetadata {
                 offset: row.int(0)?,
                 status: row.text(1)?,
                 reason: row.text(2)?,
@@ -126,7 +127,11 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
         self.query(&query, &values).await?.iter().map(letter).collect()
     }
 
-    async fn contents(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Vec<Content>, Failure> {
+    async fn contents(
+        &self,
+        place: &TopicPartition,
+        offsets: &[i64],
+    ) -> Result<Vec<DeadLetterContent>, Failure> {
         let query = format!(
             "SELECT record_offset, {}, record_key, record_value, record_headers
              FROM @dead_letters@
@@ -136,7 +141,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
             list(offsets)
         );
         let content = |row: ResultRow| {
-            Ok(Content {
+            Ok(DeadLetterContent {
                 offset: row.int(0)?,
                 timestamp: row.maybe_int(1)?,
                 key: row.maybe_bytes(2)?,
@@ -147,7 +152,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
         self.query(&query, &self.partition(place)).await?.into_iter().map(content).collect()
     }
 
-    async fn discard(&self, selection: &Selection, why: &str) -> Result<u64, Failure> {
+    async fn discard(&self, selection: &DeadLetterFilter, why: &str) -> Result<u64, Failure> {
         let mut places: Vec<TopicPartition> =
             self.count(selection).await?.into_iter().map(|count| count.place).collect();
         places.dedup();
@@ -170,7 +175,7 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
         Ok(all)
     }
 
-    async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure> {
+    async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         let ([row, events], values) = (Self::history_queries(), self.partition(place));
         // Read the events first. A reset between the two queries then shows up as a change when the history
         // is read again under the lock.
@@ -184,8 +189,8 @@ impl<S: SqlStore> Letters for SqlLetters<'_, S> {
 }
 
 #[async_trait]
-impl<S: SinkTransactionSql> Replayable<S::Tx> for SqlLetters<'_, S> {
-    async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<History>, Failure> {
+impl<S: SinkTransactionSql> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
+    async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         let ([row, events], values) = (Self::history_queries(), self.partition(place));
         let row = S::fetch(tx, &format!("{row} @lock@"), &values).await?;
         history(&row, &S::fetch(tx, &events, &values).await?)
@@ -228,7 +233,7 @@ fn is_paused(row: &[ResultRow]) -> Result<bool, Failure> {
     Ok(HaltKind::of(row.maybe_text(0)?.as_deref(), row.maybe_text(1)?.as_deref()) == Some(HaltKind::Paused))
 }
 
-fn history(row: &[ResultRow], events: &[ResultRow]) -> Result<Option<History>, Failure> {
+fn history(row: &[ResultRow], events: &[ResultRow]) -> Result<Option<OffsetHistory>, Failure> {
     let Some(row) = row.first() else { return Ok(None) };
     let (mut resets, mut replays) = (Vec::new(), 0);
     for event in events {
@@ -239,7 +244,7 @@ fn history(row: &[ResultRow], events: &[ResultRow]) -> Result<Option<History>, F
             resets.push((event.int(1)?, event.maybe_int(2)?.unwrap_or(0)));
         }
     }
-    Ok(Some(History {
+    Ok(Some(OffsetHistory {
         offset: row.int(0)?,
         topic_id: row.maybe_text(1)?,
         sink: row.maybe_text(2)?,
@@ -249,7 +254,7 @@ fn history(row: &[ResultRow], events: &[ResultRow]) -> Result<Option<History>, F
 }
 
 /// Returns the conditions of a selection, each starting with AND, and appends their parameters to `values`.
-fn conditions<'v>(selection: &'v Selection, values: &mut Vec<QueryParameter<'v>>) -> String {
+fn conditions<'v>(selection: &'v DeadLetterFilter, values: &mut Vec<QueryParameter<'v>>) -> String {
     let mut equal = |columns: [(&str, Option<QueryParameter<'v>>); 3]| -> Vec<String> {
         let given = columns.into_iter().filter_map(|(column, value)| {
             values.push(value?);
@@ -258,7 +263,7 @@ fn conditions<'v>(selection: &'v Selection, values: &mut Vec<QueryParameter<'v>>
         given.collect()
     };
     let text = |text: &'v Option<String>| text.as_deref().map(QueryParameter::from);
-    let Selection { places, reason, column, status, .. } = selection;
+    let DeadLetterFilter { places, reason, column, status, .. } = selection;
     let mut all =
         equal([("reason", text(reason)), ("target_column", text(column)), ("status", text(status))]);
     let places = places.iter().map(|(topic, partition, offset)| {

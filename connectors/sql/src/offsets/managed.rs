@@ -6,11 +6,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::store::EventRow;
-use oncesink_engine::tables::{Alteration, FilledTable, Managed, TableOwners, Tables};
+use oncesink_engine::tables::{GroupTargetTable, Managed, TableAlteration, TableOwners, Tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::write_event;
 use super::{SqlStore, SqlTransaction, table_owners};
+
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::SqlManagedTables as SqlTables;
 
 /// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
 /// ALTER TABLE.
@@ -27,7 +31,7 @@ pub trait DdlTransaction: SqlTransaction {
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure>;
 
     /// See [`Tables::forbids`].
-    async fn forbids(&mut self, alteration: &Alteration) -> Result<Option<String>, Failure>;
+    async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure>;
 
     /// Returns an [identity](super::table_id) that survives a rename, or `None` if there is no such table.
     /// The name has the form that messages use.
@@ -48,9 +52,9 @@ pub trait DdlTransaction: SqlTransaction {
 }
 
 /// Implements [`Tables`] for a store with SQL tables.
-pub struct SqlTables<'s, S>(pub &'s S);
+pub struct SqlManagedTables<'s, S>(pub &'s S);
 
-impl<S: SqlStore> SqlTables<'_, S> {
+impl<S: SqlStore> SqlManagedTables<'_, S> {
     async fn used(&self, transaction: &mut S::Transaction) -> Result<Vec<(String, String)>, Failure> {
         let events = format!(
             "SELECT topic, reason, kind FROM @events@ WHERE consumer_group = $1 AND kind IN ('{USED}', '{DROPPED}') ORDER BY id"
@@ -69,8 +73,8 @@ impl<S: SqlStore> SqlTables<'_, S> {
 }
 
 #[async_trait]
-impl<S: SqlStore<Transaction: DdlTransaction>> Tables for SqlTables<'_, S> {
-    async fn alter(&self, alteration: &Alteration) -> Result<(), Failure> {
+impl<S: SqlStore<Transaction: DdlTransaction>> Tables for SqlManagedTables<'_, S> {
+    async fn alter(&self, alteration: &TableAlteration) -> Result<(), Failure> {
         let mut transaction = self.0.begin_with_lock_timeout(LOCK_MAX).await?;
         transaction.lock_name(&alteration.table).await?;
         if alteration.creates
@@ -88,7 +92,7 @@ impl<S: SqlStore<Transaction: DdlTransaction>> Tables for SqlTables<'_, S> {
         Ok(())
     }
 
-    async fn forbids(&self, alteration: &Alteration) -> Result<Option<String>, Failure> {
+    async fn forbids(&self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
         self.0.begin_read().await?.forbids(alteration).await
     }
 
@@ -103,7 +107,7 @@ impl<S: SqlStore<Transaction: DdlTransaction>> Tables for SqlTables<'_, S> {
         table_owners::owners(self.0, configured).await
     }
 
-    async fn record_owners(&self, tables: &[FilledTable]) -> Result<(), Failure> {
+    async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {
         table_owners::record(self.0, tables).await
     }
 

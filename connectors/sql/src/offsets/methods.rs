@@ -55,7 +55,7 @@ macro_rules! operator_methods {
                 expect: i64,
                 reason: &str,
             ) -> Result<
-                oncesink_engine::store::operator_rules::Moved,
+                oncesink_engine::store::operator_rules::OffsetMove,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::skip(self, place, expect, reason).await
@@ -70,7 +70,7 @@ macro_rules! operator_methods {
                 place: &oncesink_engine::TopicPartition,
                 reason: Option<&str>,
             ) -> Result<
-                oncesink_engine::store::operator_rules::Moved,
+                oncesink_engine::store::operator_rules::OffsetMove,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::resume(self, place, reason).await
@@ -83,9 +83,9 @@ macro_rules! operator_methods {
             /// refused if the topic is not recorded, or if the partition is beyond its recorded count.
             pub async fn reset(
                 &self,
-                reset: &oncesink_engine::store::operator_rules::Reset<'_>,
+                reset: &oncesink_engine::store::operator_rules::ResetRequest<'_>,
             ) -> Result<
-                Vec<oncesink_engine::store::operator_rules::Moved>,
+                Vec<oncesink_engine::store::operator_rules::OffsetMove>,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::reset(self, reset).await
@@ -103,7 +103,7 @@ macro_rules! operator_methods {
                 cluster_id: &str,
                 reason: &str,
             ) -> Result<
-                Vec<oncesink_engine::store::operator_rules::Moved>,
+                Vec<oncesink_engine::store::operator_rules::OffsetMove>,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
                 $crate::offsets::take_over(self, topic, cluster_id, reason).await

@@ -38,9 +38,9 @@ use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::StatusRow;
 
 pub use self::completeness::note_complete;
-pub use self::controls::SqlControls;
+pub use self::controls::SqlOperatorControls;
 use self::events::recent_events;
-pub use self::letters::{SinkTransactionSql, SqlLetters};
+pub use self::letters::{SinkTransactionSql, SqlDeadLetterStore};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
 pub use self::partition_state::{forward, let_go, note_epoch, note_state, record};
@@ -51,6 +51,10 @@ pub use self::table_owners::table_id;
 pub(crate) use self::topics::STARTED;
 pub use self::topics::{recorded, register};
 pub(crate) use self::undo::ROWS_DELETED;
+
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::SqlDeadLetterStore as SqlLetters;
 
 /// The maximum number of partitions or topics in one statement.
 const CHUNK: usize = 200;

@@ -15,8 +15,8 @@ use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::controls::DEAD_LETTER_RANGE;
 use oncesink_engine::store::halts::TOO_MANY_BAD_RECORDS;
 use oncesink_engine::store::operator_rules::{
-    CommandError, LockedRow, Moved, Reset, ResetTo, other_log, reset_all, reset_one, resumed, skipped_record,
-    standing, waits_at_record,
+    CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, other_log, reset_all, reset_one, resumed,
+    skipped_record, standing, waits_at_record,
 };
 use oncesink_engine::store::pauses::RESUMED;
 use oncesink_engine::{Failure, TopicPartition};
@@ -47,7 +47,7 @@ pub async fn skip(
     place: &TopicPartition,
     expect: i64,
     reason: &str,
-) -> Result<Moved, CommandError> {
+) -> Result<OffsetMove, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
@@ -71,7 +71,7 @@ pub async fn resume(
     store: &impl SqlStore,
     place: &TopicPartition,
     reason: Option<&str>,
-) -> Result<Moved, CommandError> {
+) -> Result<OffsetMove, CommandError> {
     resume_with(store, place, None, reason).await
 }
 
@@ -81,7 +81,7 @@ pub(super) async fn resume_with(
     place: &TopicPartition,
     dead_letter_until: Option<i64>,
     reason: Option<&str>,
-) -> Result<Moved, CommandError> {
+) -> Result<OffsetMove, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
@@ -89,7 +89,7 @@ pub(super) async fn resume_with(
     let reason = reason.unwrap_or("resumed");
     write_moves(store, &mut transaction, RESUMED, reason, std::slice::from_ref(&moved)).await?;
     if let Some(until) = dead_letter_until {
-        let range = Moved { new: Some(until), ..moved.clone() };
+        let range = OffsetMove { new: Some(until), ..moved.clone() };
         write_moves(store, &mut transaction, DEAD_LETTER_RANGE, reason, &[range]).await?;
     }
     set_waiting(store, &mut transaction, place, row.offset).await?;
@@ -99,7 +99,7 @@ pub(super) async fn resume_with(
 
 /// Sets the stored offsets, and records the current cluster, topic id and target with them. It locks the
 /// topic's row and then the partitions in order, and writes an event for each partition.
-pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+pub async fn reset(store: &impl SqlStore, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
     store.finish(transaction).await?;
@@ -110,17 +110,17 @@ pub async fn reset(store: &impl SqlStore, reset: &Reset<'_>) -> Result<Vec<Moved
 pub(super) async fn reset_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
-    reset: &Reset<'_>,
-) -> Result<Vec<Moved>, CommandError> {
+    reset: &ResetRequest<'_>,
+) -> Result<Vec<OffsetMove>, CommandError> {
     let topic = &*reset.topic.name;
     let moves = match reset.to {
-        ResetTo::One { partition, expect, to } => {
+        ResetTarget::One { partition, expect, to } => {
             let count = update_topic_id(store, transaction, reset.topic).await?;
             let place = TopicPartition::new(reset.topic.name.clone(), partition);
             let row = lock(store, transaction, &place).await?;
             vec![reset_one(store.group(), &place, expect, to, count, row.as_ref())?]
         }
-        ResetTo::All { to, policy } => {
+        ResetTarget::All { to, policy } => {
             let count = i32::try_from(to.len()).unwrap_or(i32::MAX);
             replace_topic(store, transaction, reset.topic, count, &policy.to_string()).await?;
             let rows = lock_topic(store, transaction, topic).await?;
@@ -129,7 +129,8 @@ pub(super) async fn reset_within<S: SqlStore>(
     };
     backdate_dead_letters(store, transaction, topic).await?;
     write_moves(store, transaction, "reset", reset.reason, &moves).await?;
-    let (stay, gone): (Vec<&Moved>, Vec<&Moved>) = moves.iter().partition(|moved| moved.new.is_some());
+    let (stay, gone): (Vec<&OffsetMove>, Vec<&OffsetMove>) =
+        moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
         stay.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))).collect();
     move_rows(store, transaction, reset, &targets).await?;
@@ -152,7 +153,7 @@ pub async fn take_over(
     topic: &TopicIdentity,
     cluster_id: &str,
     reason: &str,
-) -> Result<Vec<Moved>, CommandError> {
+) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let rows = lock_topic(store, &mut transaction, &topic.name).await?;
     if rows.is_empty() {
@@ -163,12 +164,12 @@ pub async fn take_over(
     if update_row_identity(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
         return Err(CommandError::Refused(other_log(&topic.name)));
     }
-    let stays = |(partition, offset)| Moved {
+    let stays = |(partition, offset)| OffsetMove {
         place: TopicPartition::new(topic.name.clone(), partition),
         old: Some(offset),
         new: Some(offset),
     };
-    let moves: Vec<Moved> = rows.into_iter().map(stays).collect();
+    let moves: Vec<OffsetMove> = rows.into_iter().map(stays).collect();
     write_moves(store, &mut transaction, "reset", reason, &moves).await?;
     store.finish(transaction).await?;
     Ok(moves)
@@ -335,7 +336,7 @@ async fn update_row_identity<S: SqlStore>(
 async fn move_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
-    reset: &Reset<'_>,
+    reset: &ResetRequest<'_>,
     targets: &[(i32, i64)],
 ) -> Result<(), Failure> {
     insert_rows(store, transaction, reset.cluster_id, reset.topic, targets).await?;

@@ -10,8 +10,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_engine::store::operator_rules::Moved;
-use oncesink_engine::store::pauses::{PAUSED, Pauses, RESUMED, Scope, stored_reason};
+use oncesink_engine::store::operator_rules::OffsetMove;
+use oncesink_engine::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
@@ -24,13 +24,13 @@ use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 /// partitions.
 const ATTEMPTS: usize = 5;
 
-/// See [`Controls::pause`](oncesink_engine::store::controls::Controls::pause).
+/// See [`OperatorControls::pause`](oncesink_engine::store::controls::OperatorControls::pause).
 pub(super) async fn pause<S: SqlStore>(
     store: &S,
-    scopes: &[Scope],
+    scopes: &[PauseScope],
     topics: &[Arc<str>],
     reason: &str,
-) -> Result<Vec<Moved>, Failure> {
+) -> Result<Vec<OffsetMove>, Failure> {
     let mut attempts = 1;
     loop {
         let attempt = async {
@@ -47,7 +47,11 @@ pub(super) async fn pause<S: SqlStore>(
 }
 
 /// Pauses the scopes, and returns all their partitions that have a row. It is idempotent.
-async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> Result<Vec<Moved>, Failure> {
+async fn pause_once<S: SqlStore>(
+    store: &S,
+    scopes: &[PauseScope],
+    reason: &str,
+) -> Result<Vec<OffsetMove>, Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let state_reason = stored_reason(store.who(), reason);
     let mut values = vec![store.group().into()];
@@ -61,7 +65,7 @@ async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> R
     );
     let (mut all, mut changed) = (Vec::new(), Vec::new());
     for row in transaction.fetch(&statement, &values).await? {
-        let moved = Moved { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
+        let moved = OffsetMove { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
         // A row that was paused with another reason may have been edited by hand, without a new fence.
         if row.maybe_text(3)?.as_deref() != Some(PAUSED) || row.maybe_text(4)?.as_ref() != Some(&state_reason)
         {
@@ -70,8 +74,7 @@ async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> R
         all.push(moved);
     }
     let mut pauses = pauses(store, &mut transaction).await?;
-    let has_row =
-        |scope: &Scope| matches!(scope, Scope::Partition(place) if all.iter().any(|row| row.place == *place));
+    let has_row = |scope: &PauseScope| matches!(scope, PauseScope::Partition(place) if all.iter().any(|row| row.place == *place));
     let mut events =
         changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&state_reason));
     events.extend_from_slice(&changed);
@@ -81,15 +84,15 @@ async fn pause_once<S: SqlStore>(store: &S, scopes: &[Scope], reason: &str) -> R
     Ok(all)
 }
 
-fn condition<'v>(scopes: &'v [Scope], values: &mut Vec<QueryParameter<'v>>) -> String {
+fn condition<'v>(scopes: &'v [PauseScope], values: &mut Vec<QueryParameter<'v>>) -> String {
     let mut topic_is = |topic: &'v str| {
         values.push(topic.into());
         format!("topic = ${}", values.len())
     };
     let conditions = scopes.iter().map(|scope| match scope {
-        Scope::Sink => "1 = 1".to_owned(),
-        Scope::Topic(topic) => topic_is(topic),
-        Scope::Partition(place) => {
+        PauseScope::Sink => "1 = 1".to_owned(),
+        PauseScope::Topic(topic) => topic_is(topic),
+        PauseScope::Partition(place) => {
             format!("{} AND partition_id = {}", topic_is(&place.topic), place.partition)
         }
     });
@@ -99,17 +102,17 @@ fn condition<'v>(scopes: &'v [Scope], values: &mut Vec<QueryParameter<'v>>) -> S
 /// Pauses or resumes the scopes, and returns an event for each that changes something.
 fn changed_scopes<'s>(
     pauses: &mut Pauses,
-    scopes: impl Iterator<Item = &'s Scope>,
+    scopes: impl Iterator<Item = &'s PauseScope>,
     reason: Option<&str>,
-) -> Vec<Moved> {
+) -> Vec<OffsetMove> {
     let changed = scopes.filter(|scope| pauses.set(scope, reason.map(str::to_owned)));
-    changed.map(|scope| Moved { place: scope.stored(), old: None, new: None }).collect()
+    changed.map(|scope| OffsetMove { place: scope.stored(), old: None, new: None }).collect()
 }
 
 async fn pause_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
-    rows: &[Moved],
+    rows: &[OffsetMove],
     state_reason: &str,
 ) -> Result<(), Failure> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
@@ -160,10 +163,10 @@ async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Resul
     Ok(())
 }
 
-/// See [`Controls::end_pauses`](oncesink_engine::store::controls::Controls::end_pauses).
+/// See [`OperatorControls::end_pauses`](oncesink_engine::store::controls::OperatorControls::end_pauses).
 pub(super) async fn end_pauses<S: SqlStore>(
     store: &S,
-    scopes: &[Scope],
+    scopes: &[PauseScope],
     reason: &str,
 ) -> Result<(), Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
@@ -198,7 +201,7 @@ pub(super) async fn pauses_by_group(
     for row in transaction.fetch(&statement, &values).await? {
         let reason = stored_reason(&row.text(3)?, &row.text(4)?);
         let pauses = groups.entry(row.text(5)?).or_default();
-        pauses.set(&Scope::from_stored(row.partition(0)?), (row.text(2)? == PAUSED).then_some(reason));
+        pauses.set(&PauseScope::from_stored(row.partition(0)?), (row.text(2)? == PAUSED).then_some(reason));
     }
     Ok(groups)
 }
@@ -211,7 +214,7 @@ pub(super) fn by_pause<'p>(
 ) -> BTreeMap<Option<&'p str>, Vec<(i32, i64)>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for row in rows {
-        let scope = Scope::Partition(TopicPartition::new(Arc::clone(topic), row.0));
+        let scope = PauseScope::Partition(TopicPartition::new(Arc::clone(topic), row.0));
         groups.entry(pauses.reason(&scope)).or_default().push(*row);
     }
     groups

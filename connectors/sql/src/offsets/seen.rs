@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::inbox::{EventIdEntry, IdPaths, Known, SeenIds};
+use oncesink_engine::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use oncesink_engine::store::EventRow;
 use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
@@ -68,7 +68,7 @@ pub struct SqlInbox<'s, S>(pub &'s S);
 
 impl<S: InboxTable> SqlInbox<'_, S> {
     /// Returns the topic ids that are stored with the offsets of these records, if the brokers reported any.
-    async fn topic_ids(&self, tx: &mut S::Tx, records: &[EventIdEntry]) -> Result<TopicIds, Failure> {
+    async fn topic_ids(&self, tx: &mut S::Tx, records: &[EventIdEntry]) -> Result<EventIdsOfTopic, Failure> {
         let (mut topics, mut partitions) = (BTreeSet::new(), BTreeSet::new());
         for EventIdEntry { place, .. } in records {
             topics.insert(&*place.topic);
@@ -83,7 +83,10 @@ impl<S: InboxTable> SqlInbox<'_, S> {
             list(&Vec::from_iter(partitions))
         );
         let rows = S::fetch(tx, &query, &values).await?;
-        rows.iter().map(|row| Ok((row.partition(0)?, row.text(2)?))).collect::<Result<_, _>>().map(TopicIds)
+        rows.iter()
+            .map(|row| Ok((row.partition(0)?, row.text(2)?)))
+            .collect::<Result<_, _>>()
+            .map(EventIdsOfTopic)
     }
 
     /// Runs a query in which `$1` is the group.
@@ -114,9 +117,9 @@ impl<S: InboxTable> SqlInbox<'_, S> {
     }
 }
 
-struct TopicIds(HashMap<TopicPartition, String>);
+struct EventIdsOfTopic(HashMap<TopicPartition, String>);
 
-impl TopicIds {
+impl EventIdsOfTopic {
     /// Returns the topic id of a partition, or the topic name if the id is unknown.
     fn id_of<'t>(&'t self, place: &'t TopicPartition) -> &'t str {
         self.0.get(place).map_or(&place.topic, String::as_str)
@@ -162,11 +165,11 @@ impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
         }
     }
 
-    async fn look(&self, tx: &mut S::Tx, asked: &[EventIdEntry]) -> Result<Known, Failure> {
+    async fn look(&self, tx: &mut S::Tx, asked: &[EventIdEntry]) -> Result<StoredEventIds, Failure> {
         let topics = self.topic_ids(tx, asked).await?;
         let mut ids: Vec<Uuid> = asked.iter().map(|record| record.id).collect();
         ids.dedup();
-        let mut known = Known::new();
+        let mut known = StoredEventIds::new();
         for ids in ids.chunks(LOOKUP_IDS_MAX) {
             let ids: Vec<String> = ids.iter().map(|id| format!("{}'{}'", S::LITERAL, id.simple())).collect();
             let query = format!(
@@ -199,13 +202,13 @@ impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
         Ok(gone)
     }
 
-    fn paths(&self) -> Option<&dyn IdPaths> {
+    fn paths(&self) -> Option<&dyn EventIdPathStore> {
         Some(self)
     }
 }
 
 #[async_trait]
-impl<S: InboxTable> IdPaths for SqlInbox<'_, S> {
+impl<S: InboxTable> EventIdPathStore for SqlInbox<'_, S> {
     async fn recorded(&self) -> Result<Option<Vec<String>>, Failure> {
         let query = format!(
             "SELECT reason FROM @events@ WHERE consumer_group = $1 AND kind = '{PATHS}' ORDER BY id DESC LIMIT 1"

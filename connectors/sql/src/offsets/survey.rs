@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use oncesink_engine::entries::{EntrySurvey, GroupEntries};
-use oncesink_engine::store::controls::{Event, EventFilter};
+use oncesink_engine::store::controls::{EventFilter, StoredEvent};
 use oncesink_engine::store::operator_rules::StatusRow;
 use oncesink_engine::store::pauses::Pauses;
 use oncesink_engine::{Failure, TopicPartition};
@@ -31,7 +31,7 @@ pub struct OffsetsSnapshot {
     /// The pending dead letters.
     pub dead_letters: Vec<DeadLetterCount>,
     /// The latest events that concern an operator, the newest first.
-    pub events: Vec<Event>,
+    pub events: Vec<StoredEvent>,
     /// The pauses of each consumer group that apply to partitions without a row.
     pub pauses: BTreeMap<String, Pauses>,
     /// For each consumer group, its recorded topics and patterns with their numbers of partitions.

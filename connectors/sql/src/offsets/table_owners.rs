@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink_engine::tables::{FilledTable, TableOwners, target_tables};
+use oncesink_engine::tables::{GroupTargetTable, TableOwners, target_tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::managed::DdlTransaction;
@@ -60,7 +60,9 @@ async fn read(
         ids.extend(transaction.table_id(name).await?.map(|id| (name, id)));
     }
     for (group, topic, table) in &written {
-        owners.current.extend(ids.get(table.as_str()).map(|id| FilledTable::new(group, topic, table, id)));
+        owners
+            .current
+            .extend(ids.get(table.as_str()).map(|id| GroupTargetTable::new(group, topic, table, id)));
     }
 
     let events =
@@ -71,7 +73,7 @@ async fn read(
         let reads = |row: &GroupOffset| row.group == holder && *row.place.topic == topic;
         let parts = reason.strip_suffix(')').and_then(|reason| reason.rsplit_once(ID_PREFIX));
         if let Some((table, id)) = parts.filter(|_| ours.iter().chain(&others).any(reads)) {
-            owners.recorded.push(FilledTable::new(&holder, &topic, table, id));
+            owners.recorded.push(GroupTargetTable::new(&holder, &topic, table, id));
         }
     }
 
@@ -123,7 +125,7 @@ async fn offsets_of_shared_topics(
 }
 
 /// See [`Tables::record_owners`](oncesink_engine::tables::Tables::record_owners).
-pub(super) async fn record<S: SqlStore>(store: &S, tables: &[FilledTable]) -> Result<(), Failure> {
+pub(super) async fn record<S: SqlStore>(store: &S, tables: &[GroupTargetTable]) -> Result<(), Failure> {
     // The event concerns the whole topic, and every topic has partition 0.
     let insert = format!(
         "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, reason)

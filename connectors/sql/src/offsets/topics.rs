@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::position::StartPolicy;
-use oncesink_engine::store::operator_rules::Moved;
+use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::store::{Starts, TopicIdentity};
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -105,12 +105,12 @@ async fn record_start<S: SqlStore>(
     if starts.policy == StartPolicy::Earliest && starts.first.iter().all(|offset| *offset == 0) {
         return Ok(());
     }
-    let started = |(partition, offset): (i32, &i64)| Moved {
+    let started = |(partition, offset): (i32, &i64)| OffsetMove {
         place: TopicPartition::new(starts.topic.name.clone(), partition),
         old: None,
         new: Some(*offset),
     };
-    let moves: Vec<Moved> = (0..).zip(&starts.first).map(started).collect();
+    let moves: Vec<OffsetMove> = (0..).zip(&starts.first).map(started).collect();
     write_moves(store, transaction, STARTED, "the first start of the sink on this topic", &moves).await
 }
 

@@ -3,7 +3,7 @@
 //! The offsets are locked and fenced before anything is deleted. A batch that was being written has therefore
 //! committed and is deleted with the rest, or it can no longer commit.
 
-use oncesink_engine::store::operator_rules::{CommandError, Moved, Reset};
+use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use oncesink_engine::tables::target_tables;
 use oncesink_engine::{Failure, Origin};
 
@@ -19,7 +19,7 @@ pub(crate) const ROWS_DELETED: &str = "rows_deleted";
 /// A table whose rows store the partition and offset of the record that they came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct TracedTable {
+pub struct TableWithSourceOffsets {
     /// The name that messages and stored offsets use.
     pub name: String,
     /// The table and its columns, quoted for SQL.
@@ -27,19 +27,19 @@ pub struct TracedTable {
 }
 
 /// A sink that can find the rows of a range of records.
-pub trait TracesRows {
+pub trait FindRowsByOffset {
     /// Returns all tables of a topic, in the order in which they are written.
     ///
     /// # Errors
     /// Returns the reason if deleting rows would not undo what the topic's records did.
-    fn traced_tables(&self, topic: &str) -> Result<Vec<TracedTable>, String>;
+    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
 }
 
 /// The rows to delete along with a reset.
 #[derive(Clone, Copy, Debug)]
 pub struct RowDeletion<'a> {
     /// The tables of the topic, in the order in which they are written.
-    pub tables: &'a [TracedTable],
+    pub tables: &'a [TableWithSourceOffsets],
     /// Continues even if rows without a stored offset may be written a second time.
     pub write_again: bool,
 }
@@ -53,9 +53,9 @@ pub type RowCounts = Vec<(String, u64)>;
 /// Refuses if the rows cannot be identified. Nothing is changed after any error but a failed commit.
 pub async fn reset_and_delete<S: SqlStore<Transaction: DdlTransaction>>(
     store: &S,
-    reset: &Reset<'_>,
+    reset: &ResetRequest<'_>,
     deletion: RowDeletion<'_>,
-) -> Result<(Vec<Moved>, RowCounts), CommandError> {
+) -> Result<(Vec<OffsetMove>, RowCounts), CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let moves = reset_within(store, &mut transaction, reset).await?;
     let ranges = checked_ranges(&mut transaction, &moves, deletion).await?;
@@ -82,7 +82,7 @@ pub async fn reset_and_delete<S: SqlStore<Transaction: DdlTransaction>>(
 pub async fn count_rows<S: SqlStore<Transaction: DdlTransaction>>(
     store: &S,
     topic: &str,
-    moves: &[Moved],
+    moves: &[OffsetMove],
     deletion: RowDeletion<'_>,
 ) -> Result<RowCounts, CommandError> {
     let mut transaction = store.begin_read().await?;
@@ -102,12 +102,12 @@ pub async fn count_rows<S: SqlStore<Transaction: DdlTransaction>>(
 /// Returns each partition with the first offset to delete, after checking that the deletion is exact.
 async fn checked_ranges(
     transaction: &mut impl DdlTransaction,
-    moves: &[Moved],
+    moves: &[OffsetMove],
     deletion: RowDeletion<'_>,
 ) -> Result<Vec<(i32, i64)>, CommandError> {
     transaction.forbid_hidden_rows().await?;
     let mut ranges = Vec::new();
-    for Moved { place, old, new } in moves {
+    for OffsetMove { place, old, new } in moves {
         match (*old, *new) {
             (Some(old), Some(new)) if new <= old => ranges.push((place.partition, new)),
             (Some(old), _) => {
@@ -131,7 +131,7 @@ async fn checked_ranges(
 async fn refuse_other_topics(
     transaction: &mut impl SqlTransaction,
     topic: &str,
-    tables: &[TracedTable],
+    tables: &[TableWithSourceOffsets],
 ) -> Result<(), CommandError> {
     let query = "SELECT DISTINCT topic, sink FROM @offsets@ WHERE topic <> $1 AND sink IS NOT NULL";
     for row in transaction.fetch(query, &[topic.into()]).await? {
@@ -156,8 +156,8 @@ async fn refuse_other_topics(
 async fn refuse_untraced_rows(
     transaction: &mut impl SqlTransaction,
     topic: &str,
-    table: &TracedTable,
-    moves: &[Moved],
+    table: &TableWithSourceOffsets,
+    moves: &[OffsetMove],
 ) -> Result<(), CommandError> {
     let Origin { table: name, topic: topic_column, partition, offset } = &table.origin;
     let [name, partition, offset] = [name, partition, offset].map(|text| verbatim(text));
@@ -166,7 +166,7 @@ async fn refuse_untraced_rows(
     if !exists(transaction, &name, &untraced, &[]).await? {
         return Ok(());
     }
-    for Moved { place, new, .. } in moves.iter().filter(|moved| moved.new != moved.old) {
+    for OffsetMove { place, new, .. } in moves.iter().filter(|moved| moved.new != moved.old) {
         let (of_topic, values) = topic_condition(table, topic);
         let to = new.unwrap_or(0);
         let earlier = format!("{of_topic}{partition} = {} AND {offset} <= {to}", place.partition);
@@ -194,7 +194,7 @@ async fn exists(
 
 /// Returns the condition that selects the rows of the ranges, and its values.
 fn condition<'v>(
-    table: &TracedTable,
+    table: &TableWithSourceOffsets,
     topic: &'v str,
     ranges: &[(i32, i64)],
 ) -> (String, Vec<QueryParameter<'v>>) {
@@ -210,7 +210,7 @@ fn condition<'v>(
     (format!("{of_topic}{offset} >= {lowest} AND {offset} >= CASE {partition} {cases} END"), values)
 }
 
-fn topic_condition<'v>(table: &TracedTable, topic: &'v str) -> (String, Vec<QueryParameter<'v>>) {
+fn topic_condition<'v>(table: &TableWithSourceOffsets, topic: &'v str) -> (String, Vec<QueryParameter<'v>>) {
     match &table.origin.topic {
         Some(column) => (format!("{} = $1 AND ", verbatim(column)), vec![topic.into()]),
         None => (String::new(), Vec::new()),

@@ -3,12 +3,12 @@
 //! An event leaves `oncesink_dead_events` in the transaction that inserts it into the outbox, so it is never
 //! replayed twice. It keeps its event id and gets a new position, which no ledger record can name yet.
 
-use oncesink_engine::relay::{Event, OutboxKeys};
+use oncesink_engine::relay::{Event, OutboxTableConfig};
 use oncesink_engine::{Class, CommitFailure, Failure, Sink, SinkError, Statements};
 
 use super::published::list;
 use super::tables::RelayTableNames;
-use super::{OutboxStore, Published, dialect};
+use super::{OutboxStore, SqlOutbox, dialect};
 use crate::offsets::ResultRow;
 
 /// The maximum number of events in one statement.
@@ -28,14 +28,17 @@ pub struct DeadEvent {
     pub event: Event,
 }
 
-async fn begin<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<(S::Tx, RelayTableNames), Failure> {
+async fn begin<S: OutboxStore>(
+    store: &S,
+    keys: &OutboxTableConfig,
+) -> Result<(S::Tx, RelayTableNames), Failure> {
     let tx = store.begin(store.connect().await?, Statements::Known).await?;
     let tables = RelayTableNames::new::<S>(&S::names(&tx), keys);
     Ok((tx, tables))
 }
 
 /// Returns all dead events of a relay, in the order in which they were in the outbox.
-pub async fn all<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec<DeadEvent>, Failure> {
+pub async fn all<S: OutboxStore>(store: &S, keys: &OutboxTableConfig) -> Result<Vec<DeadEvent>, Failure> {
     let (mut tx, tables) = begin(store, keys).await?;
     let query = format!(
         "SELECT id, reason, octet_length(payload), position, event_id, aggregate_type, aggregate_id, event_type, headers
@@ -64,7 +67,7 @@ fn dead_event(row: &ResultRow) -> Result<DeadEvent, Failure> {
 /// Returns the payload of one dead event.
 pub async fn payload<S: OutboxStore>(
     store: &S,
-    keys: &OutboxKeys,
+    keys: &OutboxTableConfig,
     row: i64,
 ) -> Result<Option<Vec<u8>>, Failure> {
     let (mut tx, tables) = begin(store, keys).await?;
@@ -76,10 +79,14 @@ pub async fn payload<S: OutboxStore>(
 
 /// Moves these rows, which are in the order of [`all`], into the outbox in one transaction. Returns how many
 /// of them were still there.
-pub async fn replay<S: OutboxStore>(store: &S, keys: &OutboxKeys, rows: &[i64]) -> Result<usize, Failure> {
+pub async fn replay<S: OutboxStore>(
+    store: &S,
+    keys: &OutboxTableConfig,
+    rows: &[i64],
+) -> Result<usize, Failure> {
     let (mut tx, tables) = begin(store, keys).await?;
     let grants = tables.grants(&S::account(&mut tx).await?).join(" ");
-    let outbox = Published::<S>::open(keys.clone(), &[], &mut tx).await.map_err(|error| match error {
+    let outbox = SqlOutbox::<S>::open(keys.clone(), &[], &mut tx).await.map_err(|error| match error {
         SinkError::Failed(failure) => failure,
         other => Failure::fatal(other.to_string()),
     })?;
@@ -103,11 +110,11 @@ pub async fn replay<S: OutboxStore>(store: &S, keys: &OutboxKeys, rows: &[i64]) 
 }
 
 async fn move_back<S: OutboxStore>(
-    outbox: &Published<S>,
+    outbox: &SqlOutbox<S>,
     tx: &mut S::Tx,
     rows: &[i64],
 ) -> Result<usize, Failure> {
-    let Published { relay, tables: RelayTableNames { dead, relays, .. }, table, .. } = outbox;
+    let SqlOutbox { relay, tables: RelayTableNames { dead, relays, .. }, table, .. } = outbox;
     // A second replay waits here, and then finds that the rows are gone.
     let lock = format!("SELECT 1 FROM {relays} WHERE relay = {relay} FOR UPDATE");
     if S::query(tx, &lock).await?.is_empty() {

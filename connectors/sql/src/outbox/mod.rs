@@ -10,13 +10,17 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::relay::{Entry, Page};
+use oncesink_engine::relay::{EventPage, LedgerEntry};
 use oncesink_engine::store::Store;
 
-pub use self::published::Published;
+pub use self::published::SqlOutbox;
 pub use self::tables::{migrate, migration_text};
 pub use self::validation::OutboxTable;
 use crate::offsets::{OwnTableNames, ResultRow, SqlStore};
+
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::SqlOutbox as Published;
 
 /// A column of an outbox table, as read from the catalog.
 #[derive(Clone, Debug)]
@@ -60,7 +64,7 @@ pub struct OutboxDescription {
 
 /// A table that a trigger fills with the events of the application's table. All names are quoted.
 #[derive(Clone, Debug)]
-pub struct TriggerCopy {
+pub struct TriggerFilledOutbox {
     /// The application's table, qualified.
     pub original: String,
     /// The new table, qualified.
@@ -121,15 +125,23 @@ pub trait OutboxStore: Store + SqlStore {
     async fn deleted_rows(tx: &mut Self::Tx, table: &OutboxTable) -> Result<Option<i64>, Failure>;
 
     /// Returns the statements that create the copy and the trigger that fills it.
-    fn copy_statements(copy: &TriggerCopy) -> String;
+    fn copy_statements(copy: &TriggerFilledOutbox) -> String;
 
     /// Fills a page with the result of [`OutboxTable::poll_query`], and stops reading when the page is full.
-    async fn read(tx: &mut Self::Tx, table: &OutboxTable, floor: i64, page: &mut Page)
-    -> Result<(), Failure>;
+    async fn read(
+        tx: &mut Self::Tx,
+        table: &OutboxTable,
+        floor: i64,
+        page: &mut EventPage,
+    ) -> Result<(), Failure>;
 
     /// Deletes the rows that match both the position and the id of an entry, without waiting for locks on
     /// other rows. Returns the number of deleted rows.
-    async fn delete(tx: &mut Self::Tx, table: &OutboxTable, entries: &[Entry<'_>]) -> Result<u64, Failure>;
+    async fn delete(
+        tx: &mut Self::Tx,
+        table: &OutboxTable,
+        entries: &[LedgerEntry<'_>],
+    ) -> Result<u64, Failure>;
 
     /// See [`oncesink_engine::relay::Outbox::writers`].
     async fn writers(tx: &mut Self::Tx, table: &OutboxTable) -> Result<Option<Vec<String>>, Failure>;

@@ -5,7 +5,9 @@ use std::collections::HashSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
-use oncesink_engine::relay::{Backlog, Entry, Ledger, Outbox, OutboxKeys, OwnDeletes, Page};
+use oncesink_engine::relay::{
+    Backlog, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxTableConfig, RelayDeleteCounter,
+};
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
 use uuid::Uuid;
 
@@ -20,14 +22,14 @@ const MARKER_COLUMN_PREFIXES: [&str; 7] =
 const UNPUBLISHED_MARKERS: &str = "'', '0', '00', 'false', 'n', 'no', 'new', 'pending'";
 
 /// An outbox table in the database `S`. As a sink of the relay's ledger, it deletes the published events.
-pub struct Published<S> {
+pub struct SqlOutbox<S> {
     /// The name of the relay, as a SQL literal.
     pub(super) relay: String,
     pub(super) tables: RelayTableNames,
     pub(super) table: OutboxTable,
     /// The definition of the table from which the expressions in `table` were made.
     definition: Vec<Vec<ResultValue>>,
-    own_deletes: OwnDeletes,
+    own_deletes: RelayDeleteCounter,
     /// Rows that other programs deleted before the relay's first start.
     deleted_before: i64,
     source: Option<Uuid>,
@@ -36,12 +38,12 @@ pub struct Published<S> {
 }
 
 #[async_trait]
-impl<S: OutboxStore> Sink<S> for Published<S> {
+impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
     const KIND: &'static str = S::TEMPLATES.kind;
     const STATEMENTS: Statements = Statements::Known;
-    type Config = OutboxKeys;
+    type Config = OutboxTableConfig;
 
-    async fn open(keys: OutboxKeys, _: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
+    async fn open(keys: OutboxTableConfig, _: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
         let tables = RelayTableNames::new::<S>(&S::names(tx), &keys);
         tables.probe::<S>(tx).await?;
         let [schema, name] = &tables.place;
@@ -86,7 +88,7 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
 
     async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
         for record in batch.records() {
-            let applied = self.apply(tx, &Ledger::of(&record, self.source)?.entries).await;
+            let applied = self.apply(tx, &LedgerRecord::of(&record, self.source)?.entries).await;
             // A foreign key or trigger that prevents the delete must not make the ledger record a bad record.
             // Skipping that record would publish its events again.
             applied.map_err(Failure::without_suspicion).map_err(|failure| {
@@ -101,13 +103,13 @@ impl<S: OutboxStore> Sink<S> for Published<S> {
     }
 }
 
-impl<S: OutboxStore> Published<S> {
+impl<S: OutboxStore> SqlOutbox<S> {
     /// Counts the events in an outbox. Unlike opening it, this needs no privilege other than SELECT.
     ///
     /// # Errors
     /// Fails on a database error, or if the table cannot be an outbox.
     #[doc(hidden)]
-    pub async fn count_events(store: &S, keys: &OutboxKeys) -> Result<Backlog, Failure> {
+    pub async fn count_events(store: &S, keys: &OutboxTableConfig) -> Result<Backlog, Failure> {
         let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
         let tables = RelayTableNames::new::<S>(&S::names(&tx), keys);
         let [schema, name] = &tables.place;
@@ -118,7 +120,7 @@ impl<S: OutboxStore> Published<S> {
             table: OutboxTable::validate::<S>(keys, &tables, &found).map_err(setup_failure)?,
             tables,
             definition,
-            own_deletes: OwnDeletes::default(),
+            own_deletes: RelayDeleteCounter::default(),
             deleted_before: 0,
             source: None,
             hidden_writers: None,
@@ -233,7 +235,7 @@ impl<S: OutboxStore> Published<S> {
         Ok(())
     }
 
-    async fn apply(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
+    async fn apply(&self, tx: &mut S::Tx, entries: &[LedgerEntry<'_>]) -> Result<(), Failure> {
         self.own_deletes.add(entries.len());
         self.store_dead_events(tx, entries).await?;
         // It is normal to delete fewer rows if the ledger is read again, or if a failover has lost rows.
@@ -250,7 +252,7 @@ impl<S: OutboxStore> Published<S> {
     }
 
     /// Returns the positions of the entries that are still in the outbox.
-    async fn present(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<Vec<i64>, Failure> {
+    async fn present(&self, tx: &mut S::Tx, entries: &[LedgerEntry<'_>]) -> Result<Vec<i64>, Failure> {
         // The callers conclude from the result that a row is gone, or copy its values.
         self.require_unaltered(tx).await?;
         let OutboxTable { name, position, id, .. } = &self.table;
@@ -268,14 +270,14 @@ impl<S: OutboxStore> Published<S> {
         Ok(present)
     }
 
-    async fn store_dead_events(&self, tx: &mut S::Tx, entries: &[Entry<'_>]) -> Result<(), Failure> {
+    async fn store_dead_events(&self, tx: &mut S::Tx, entries: &[LedgerEntry<'_>]) -> Result<(), Failure> {
         let Self {
             relay,
             tables: RelayTableNames { dead, relays, .. },
             table: OutboxTable { name, position, fields, .. },
             ..
         } = self;
-        let mut entries: Vec<Entry<'_>> =
+        let mut entries: Vec<LedgerEntry<'_>> =
             entries.iter().filter(|entry| entry.dead.is_some()).cloned().collect();
         entries.sort_by_key(|entry| entry.dead);
         for alike in entries.chunk_by(|a, b| a.dead == b.dead) {
@@ -303,7 +305,7 @@ pub(super) fn list(positions: impl IntoIterator<Item = i64>) -> String {
 }
 
 #[async_trait]
-impl<S: OutboxStore> Outbox<S> for Published<S> {
+impl<S: OutboxStore> Outbox<S> for SqlOutbox<S> {
     fn source(&self) -> Option<Uuid> {
         self.source
     }
@@ -353,7 +355,7 @@ impl<S: OutboxStore> Outbox<S> for Published<S> {
         S::query(tx, &query).await?.pop().ok_or_else(gone)?.maybe_int(0)
     }
 
-    async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut Page) -> Result<(), Failure> {
+    async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut EventPage) -> Result<(), Failure> {
         self.require_unaltered(tx).await?;
         S::read(tx, &self.table, floor, page).await.map_err(|failure| failure.context("reading the outbox"))
     }

@@ -1,6 +1,6 @@
 //! The names, creation and required privileges of a relay's tables.
 
-use oncesink_engine::relay::{OUTBOX, OutboxKeys};
+use oncesink_engine::relay::{OUTBOX, OutboxTableConfig};
 use oncesink_engine::{Failure, Statements};
 
 use super::{OutboxStore, dialect, setup_failure};
@@ -23,7 +23,7 @@ pub(super) struct RelayTableNames {
 }
 
 impl RelayTableNames {
-    pub(super) fn new<S: OutboxStore>(names: &OwnTableNames, keys: &OutboxKeys) -> Self {
+    pub(super) fn new<S: OutboxStore>(names: &OwnTableNames, keys: &OutboxTableConfig) -> Self {
         let (schema, table) = keys.table.split_once('.').unwrap_or((&names.schema, &keys.table));
         let [relays, dead] =
             [RELAYS, DEAD_EVENTS].map(|table| dialect::<S>().qualified(&names.schema, table));
@@ -82,14 +82,14 @@ impl RelayTableNames {
 
 /// Returns the tables that `migrate` creates. An outbox with a custom name belongs to the application and is
 /// left out, so that a typo does not create an empty outbox.
-fn optional_tables<S: OutboxStore>(keys: &OutboxKeys) -> Vec<OptionalTable> {
+fn optional_tables<S: OutboxStore>(keys: &OutboxTableConfig) -> Vec<OptionalTable> {
     let all = [RELAYS, DEAD_EVENTS, OUTBOX].into_iter().zip(S::TEMPLATES.templates);
     let ours = all.filter(|(table, _)| *table != OUTBOX || keys.table == OUTBOX);
     ours.map(|(table, template)| OptionalTable { table, template }).collect()
 }
 
 /// Creates the missing tables of a relay, and returns one line for each.
-pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec<String>, Failure> {
+pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxTableConfig) -> Result<Vec<String>, Failure> {
     let mut done = Vec::new();
     for extra in optional_tables::<S>(keys) {
         done.extend(extra.make(store).await?);
@@ -98,7 +98,7 @@ pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<Vec
 }
 
 /// Returns the SQL with which a DBA creates the tables of a relay and grants access to them.
-pub async fn migration_text<S: OutboxStore>(store: &S, keys: &OutboxKeys) -> Result<String, Failure> {
+pub async fn migration_text<S: OutboxStore>(store: &S, keys: &OutboxTableConfig) -> Result<String, Failure> {
     let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
     let (account, names) = (S::account(&mut tx).await?, S::names(&tx));
     let texts = optional_tables::<S>(keys).into_iter().map(|extra| extra.text(&dialect::<S>(), &names));

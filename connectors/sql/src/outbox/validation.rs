@@ -2,10 +2,10 @@
 //!
 //! This module does no I/O. It must never use a column other than the one that the configuration names.
 
-use oncesink_engine::relay::OutboxKeys;
+use oncesink_engine::relay::OutboxTableConfig;
 
 use super::tables::RelayTableNames;
-use super::{OutboxColumn, OutboxDescription, OutboxStore, TriggerCopy, dialect};
+use super::{OutboxColumn, OutboxDescription, OutboxStore, TriggerFilledOutbox, dialect};
 
 /// An outbox table that has passed the checks, with the SQL expressions for reading it.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ impl OutboxTable {
     /// # Errors
     /// Returns a message that lists every problem with the table.
     pub(super) fn validate<S: OutboxStore>(
-        keys: &OutboxKeys,
+        keys: &OutboxTableConfig,
         tables: &RelayTableNames,
         described: &OutboxDescription,
     ) -> Result<Self, String> {
@@ -228,7 +228,7 @@ impl<'c> ColumnResolver<'c> {
         let columns: Vec<String> = used.map(|column| (dialect.quote)(&column.name)).collect();
         let values: Vec<String> = columns.iter().map(|column| format!("NEW.{column}")).collect();
         let (columns, values) = (columns.join(", "), values.join(", "));
-        let statements = S::copy_statements(&TriggerCopy {
+        let statements = S::copy_statements(&TriggerFilledOutbox {
             original: tables.outbox.clone(),
             name: (dialect.quote)(&name),
             position: position.to_owned(),

@@ -58,7 +58,7 @@ pub(crate) struct RowStep<'s, 'b, T> {
 }
 
 /// An action, with the row that it applies to.
-type LocatedAction<'b> = (RowAction, Option<RowLocation<'b>>);
+type ActionWithRow<'b> = (RowAction, Option<RowLocation<'b>>);
 
 impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// Returns the mappings that write this value, each with its index.
@@ -73,7 +73,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (section, mapping) in self.mappings() {
-            let mut step = |(action, location): LocatedAction<'b>, element| {
+            let mut step = |(action, location): ActionWithRow<'b>, element| {
                 take(&RowStep { input: self, section, mapping, action, location, element })
             };
             let reject = |error| Box::new(mapping.reject(self.record, error, None));
@@ -104,7 +104,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         &self,
         mapping: &Mapping<T>,
         event: &Document<'b>,
-    ) -> Result<Option<LocatedAction<'b>>, RecordError> {
+    ) -> Result<Option<ActionWithRow<'b>>, RecordError> {
         let deletes = mapping.tombstones == TombstonePolicy::Delete;
         let is_column = |field: &str| mapping.slot_for(field).is_some();
         Ok(match mapping.section.events.read(event, self.key.as_ref().ok(), &is_column)? {
@@ -150,7 +150,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         &self,
         mapping: &Mapping<T>,
         event: &Document<'b>,
-        action: LocatedAction<'b>,
+        action: ActionWithRow<'b>,
     ) -> Option<JsonNode<'b>> {
         match action {
             (RowAction::Write, Some(RowLocation::Nested(after))) => mapping.row_with_old_key(event, after),
@@ -164,7 +164,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         mapping: &Mapping<T>,
         value: &Document<'b>,
         path: &[String],
-        step: &mut impl FnMut(LocatedAction<'b>, Option<usize>) -> RecordResult,
+        step: &mut impl FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
         let Some(rows) = value.at(path).map_err(reject)? else {

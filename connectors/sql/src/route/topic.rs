@@ -7,7 +7,7 @@ use oncesink_engine::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record, names};
 
 use super::step::{RecordResult, RoutedValue, RowStep};
-use crate::compat::column::{Table, Takes};
+use crate::compat::column::{AcceptedValueKind, Table};
 use crate::config::{FieldPath, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::ChangeEvent;
@@ -172,7 +172,7 @@ fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
     mapping.section.when.reads_value()
         || mapping.has(&ColumnSource::Row)
         || sources.any(|(source, column)| {
-            column.takes != Takes::Bytes
+            column.takes != AcceptedValueKind::Bytes
                 && source
                     .as_ref()
                     .is_some_and(|source| source.each().contains(&ColumnSource::Value(Vec::new())))

@@ -8,7 +8,7 @@ use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use oncesink_engine::Reason;
 
-use super::{Fault, Form, Reading, text};
+use super::{ColumnReadOptions, ConversionError, ValueInterpretation, text};
 
 /// A base64 configuration that accepts input with or without padding.
 const LENIENT: GeneralPurposeConfig =
@@ -20,20 +20,20 @@ const URL: GeneralPurpose = GeneralPurpose::new(&alphabet::URL_SAFE, LENIENT);
 ///
 /// # Errors
 /// Fails if the value is not a string, if it is not valid in the encoding, or if `form` names no encoding.
-pub fn bytes(raw: &str, form: &Form) -> Result<Vec<u8>, Fault> {
+pub fn bytes(raw: &str, form: &ColumnReadOptions) -> Result<Vec<u8>, ConversionError> {
     let text = text(raw)?;
     let read = match form.reading {
-        Some(Reading::Base64) => USUAL.decode(&*text).or_else(|_| URL.decode(&*text)).ok(),
-        Some(Reading::Hex) => hex::decode(text.strip_prefix("\\x").unwrap_or(&text)).ok(),
-        Some(Reading::Utf8) => Some(text.into_owned().into_bytes()),
+        Some(ValueInterpretation::Base64) => USUAL.decode(&*text).or_else(|_| URL.decode(&*text)).ok(),
+        Some(ValueInterpretation::Hex) => hex::decode(text.strip_prefix("\\x").unwrap_or(&text)).ok(),
+        Some(ValueInterpretation::Utf8) => Some(text.into_owned().into_bytes()),
         _ => {
             let what = "a string (set as = \"base64\", \"hex\" or \"utf8\" to decode it)";
-            return Err(Fault::new(Reason::WrongType, what));
+            return Err(ConversionError::new(Reason::WrongType, what));
         }
     };
     read.ok_or_else(|| {
-        let name = form.reading.map_or("", Reading::name);
-        Fault::new(Reason::WrongType, format!("a string that is not valid {name}"))
+        let name = form.reading.map_or("", ValueInterpretation::name);
+        ConversionError::new(Reason::WrongType, format!("a string that is not valid {name}"))
     })
 }
 
@@ -44,20 +44,20 @@ mod tests {
     #[test]
     fn in_the_named_form_only() {
         for (reading, raw, expected) in [
-            (Some(Reading::Base64), r#""AP8=""#, Ok(vec![0, 255])),
-            (Some(Reading::Base64), r#""AP8""#, Ok(vec![0, 255])),
-            (Some(Reading::Base64), r#""_-8""#, Ok(vec![255, 239])),
-            (Some(Reading::Base64), r#""/+8""#, Ok(vec![255, 239])),
-            (Some(Reading::Base64), r#""A""#, Err(Reason::WrongType)),
-            (Some(Reading::Base64), r#""AP9""#, Err(Reason::WrongType)),
-            (Some(Reading::Hex), r#""00fF""#, Ok(vec![0, 255])),
-            (Some(Reading::Hex), r#""\\x00ff""#, Ok(vec![0, 255])),
-            (Some(Reading::Hex), r#""0""#, Err(Reason::WrongType)),
-            (Some(Reading::Utf8), r#""a\u0000é""#, Ok(vec![b'a', 0, 0xc3, 0xa9])),
-            (Some(Reading::Utf8), "1", Err(Reason::WrongType)),
+            (Some(ValueInterpretation::Base64), r#""AP8=""#, Ok(vec![0, 255])),
+            (Some(ValueInterpretation::Base64), r#""AP8""#, Ok(vec![0, 255])),
+            (Some(ValueInterpretation::Base64), r#""_-8""#, Ok(vec![255, 239])),
+            (Some(ValueInterpretation::Base64), r#""/+8""#, Ok(vec![255, 239])),
+            (Some(ValueInterpretation::Base64), r#""A""#, Err(Reason::WrongType)),
+            (Some(ValueInterpretation::Base64), r#""AP9""#, Err(Reason::WrongType)),
+            (Some(ValueInterpretation::Hex), r#""00fF""#, Ok(vec![0, 255])),
+            (Some(ValueInterpretation::Hex), r#""\\x00ff""#, Ok(vec![0, 255])),
+            (Some(ValueInterpretation::Hex), r#""0""#, Err(Reason::WrongType)),
+            (Some(ValueInterpretation::Utf8), r#""a\u0000é""#, Ok(vec![b'a', 0, 0xc3, 0xa9])),
+            (Some(ValueInterpretation::Utf8), "1", Err(Reason::WrongType)),
             (None, r#""AP8=""#, Err(Reason::WrongType)),
         ] {
-            let form = Form { reading, zone: None };
+            let form = ColumnReadOptions { reading, zone: None };
             assert_eq!(bytes(raw, &form).map_err(|fault| fault.reason), expected, "{reading:?} {raw}");
         }
     }

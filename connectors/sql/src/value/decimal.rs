@@ -5,7 +5,7 @@
 
 use oncesink_engine::Reason;
 
-use super::Fault;
+use super::ConversionError;
 
 /// A number in decimal notation. Digits are indexed from the left across the integer part and the fraction.
 /// The leading digit is the first one that is not zero.
@@ -95,15 +95,18 @@ impl<'t> Decimal<'t> {
     ///
     /// # Errors
     /// Fails if the value is out of range or has too many decimal places.
-    pub fn within(&self, integer_max: i64, fraction_max: i64) -> Result<(), Fault> {
+    pub fn within(&self, integer_max: i64, fraction_max: i64) -> Result<(), ConversionError> {
         let (Some(high), Some(low)) = (self.integer_digits(), self.fraction_digits()) else {
             return Ok(());
         };
         if high > integer_max {
-            return Err(Fault::new(Reason::OutOfRange, "a number out of range"));
+            return Err(ConversionError::new(Reason::OutOfRange, "a number out of range"));
         }
         if low > fraction_max {
-            return Err(Fault::new(Reason::Inexact, "a number with more decimal places than the scale"));
+            return Err(ConversionError::new(
+                Reason::Inexact,
+                "a number with more decimal places than the scale",
+            ));
         }
         Ok(())
     }

@@ -5,12 +5,12 @@
 
 use oncesink_engine::Reason;
 
-use super::{Decimal, Fault, decimal, number};
+use super::{ConversionError, Decimal, decimal, number};
 
 /// The unit of a number in a time column. The number counts from 1970-01-01T00:00:00Z, or from midnight for a
 /// time of day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub enum EpochUnit {
     /// Seconds, written as `epoch-s`.
     Seconds,
     /// Milliseconds, written as `epoch-ms`.
@@ -23,7 +23,7 @@ pub enum Unit {
     Days,
 }
 
-impl Unit {
+impl EpochUnit {
     /// Returns the power of ten that converts this unit to microseconds, or `None` for days.
     const fn power(self) -> Option<i64> {
         match self {
@@ -37,14 +37,14 @@ impl Unit {
 }
 
 /// Converts a number in this unit to microseconds.
-pub(crate) fn micros(raw: &str, unit: Unit) -> Result<i64, Fault> {
+pub(crate) fn micros(raw: &str, unit: EpochUnit) -> Result<i64, ConversionError> {
     let text = number(raw)?;
-    let power = unit.power().ok_or(Fault::new(Reason::WrongType, "a number of days"))?;
+    let power = unit.power().ok_or(ConversionError::new(Reason::WrongType, "a number of days"))?;
     floor(&decimal(&text)?, power)
 }
 
 /// Returns the nanoseconds that [`micros`] drops from a number, from 0 to 999.
-pub(crate) fn dropped_nanos(raw: &str, unit: Unit) -> Option<u16> {
+pub(crate) fn dropped_nanos(raw: &str, unit: EpochUnit) -> Option<u16> {
     let (text, power) = (number(raw).ok()?, unit.power()?);
     let value = Decimal::parse(&text)?;
     let size = (1..=3).fold(0, |size, place| size * 10 + u16::from(value.digit(-power - place)));
@@ -52,12 +52,12 @@ pub(crate) fn dropped_nanos(raw: &str, unit: Unit) -> Option<u16> {
 }
 
 /// Reads a whole number of days.
-pub(super) fn days(raw: &str) -> Result<i64, Fault> {
+pub(super) fn days(raw: &str) -> Result<i64, ConversionError> {
     super::integer(&number(raw)?)
 }
 
 /// Returns `value * 10^power`, rounded towards minus infinity.
-fn floor(value: &Decimal<'_>, power: i64) -> Result<i64, Fault> {
+fn floor(value: &Decimal<'_>, power: i64) -> Result<i64, ConversionError> {
     let (Some(high), Some(low)) = (value.integer_digits(), value.fraction_digits()) else {
         return Ok(0);
     };
@@ -76,8 +76,8 @@ fn floor(value: &Decimal<'_>, power: i64) -> Result<i64, Fault> {
     i64::try_from(floored).map_err(|_| out_of_range())
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a number out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a number out of range")
 }
 
 #[cfg(test)]
@@ -87,25 +87,25 @@ mod tests {
     #[test]
     fn exact_and_towards_the_past() {
         for (raw, unit, expected) in [
-            ("0", Unit::Seconds, Ok(0)),
-            ("1700000000.123", Unit::Seconds, Ok(1_700_000_000_123_000)),
-            ("1700000000123", Unit::Milliseconds, Ok(1_700_000_000_123_000)),
-            ("\"1700000000123\"", Unit::Milliseconds, Ok(1_700_000_000_123_000)),
-            ("1.7e12", Unit::Milliseconds, Ok(1_700_000_000_000_000)),
-            ("-1000001", Unit::Microseconds, Ok(-1_000_001)),
-            ("-1", Unit::Nanoseconds, Ok(-1)),
-            ("-1000", Unit::Nanoseconds, Ok(-1)),
-            ("-1001", Unit::Nanoseconds, Ok(-2)),
-            ("1999", Unit::Nanoseconds, Ok(1)),
-            ("999999999", Unit::Nanoseconds, Ok(999_999)),
-            ("9223372036854775807", Unit::Nanoseconds, Ok(9_223_372_036_854_775)),
-            ("-0.0000001", Unit::Seconds, Ok(-1)),
-            ("0.0000001", Unit::Seconds, Ok(0)),
-            ("9223372036855", Unit::Seconds, Err(Reason::OutOfRange)),
-            ("1e30", Unit::Nanoseconds, Err(Reason::OutOfRange)),
-            ("1e-30", Unit::Seconds, Ok(0)),
-            ("\"x\"", Unit::Seconds, Err(Reason::NotANumber)),
-            ("true", Unit::Seconds, Err(Reason::WrongType)),
+            ("0", EpochUnit::Seconds, Ok(0)),
+            ("1700000000.123", EpochUnit::Seconds, Ok(1_700_000_000_123_000)),
+            ("1700000000123", EpochUnit::Milliseconds, Ok(1_700_000_000_123_000)),
+            ("\"1700000000123\"", EpochUnit::Milliseconds, Ok(1_700_000_000_123_000)),
+            ("1.7e12", EpochUnit::Milliseconds, Ok(1_700_000_000_000_000)),
+            ("-1000001", EpochUnit::Microseconds, Ok(-1_000_001)),
+            ("-1", EpochUnit::Nanoseconds, Ok(-1)),
+            ("-1000", EpochUnit::Nanoseconds, Ok(-1)),
+            ("-1001", EpochUnit::Nanoseconds, Ok(-2)),
+            ("1999", EpochUnit::Nanoseconds, Ok(1)),
+            ("999999999", EpochUnit::Nanoseconds, Ok(999_999)),
+            ("9223372036854775807", EpochUnit::Nanoseconds, Ok(9_223_372_036_854_775)),
+            ("-0.0000001", EpochUnit::Seconds, Ok(-1)),
+            ("0.0000001", EpochUnit::Seconds, Ok(0)),
+            ("9223372036855", EpochUnit::Seconds, Err(Reason::OutOfRange)),
+            ("1e30", EpochUnit::Nanoseconds, Err(Reason::OutOfRange)),
+            ("1e-30", EpochUnit::Seconds, Ok(0)),
+            ("\"x\"", EpochUnit::Seconds, Err(Reason::NotANumber)),
+            ("true", EpochUnit::Seconds, Err(Reason::WrongType)),
         ] {
             assert_eq!(micros(raw, unit).map_err(|fault| fault.reason), expected, "{raw} {unit:?}");
         }

@@ -8,13 +8,13 @@ use std::fmt::Write;
 
 use oncesink_engine::Reason;
 
-use super::{Decimal, Fault, decimal};
+use super::{ConversionError, Decimal, decimal};
 
 /// Parses a number as the nearest 64-bit float.
 ///
 /// # Errors
 /// Fails if the text is not a number, or if the number would overflow to infinity or underflow to zero.
-pub fn double(text: &str) -> Result<f64, Fault> {
+pub fn double(text: &str) -> Result<f64, ConversionError> {
     let exact = decimal(text)?;
     let value: f64 = text.parse().map_err(|_| not_a_number())?;
     if value.is_infinite() || (value == 0.0 && !exact.is_zero()) {
@@ -27,7 +27,7 @@ pub fn double(text: &str) -> Result<f64, Fault> {
 ///
 /// # Errors
 /// Fails if the text is not a number, is out of range, or has more digits than a 32-bit float keeps.
-pub fn real(text: &str) -> Result<f32, Fault> {
+pub fn real(text: &str) -> Result<f32, ConversionError> {
     let exact = decimal(text)?;
     let value: f32 = text.parse().map_err(|_| not_a_number())?;
     if value.is_infinite() || (value == 0.0 && !exact.is_zero()) {
@@ -36,7 +36,7 @@ pub fn real(text: &str) -> Result<f32, Fault> {
     if value == 0.0 || postgres_prints_as(value, &exact) {
         return Ok(value);
     }
-    Err(Fault::new(Reason::Inexact, "a number with more digits than a real keeps"))
+    Err(ConversionError::new(Reason::Inexact, "a number with more digits than a real keeps"))
 }
 
 /// Returns whether Postgres prints the float as this number. Postgres prints the shortest number that parses
@@ -80,12 +80,12 @@ fn is_halfway(value: f32, text: &str) -> bool {
     text.parse::<f64>().is_ok_and(|read| read == middle(value.next_up()) || read == middle(value.next_down()))
 }
 
-fn not_a_number() -> Fault {
-    Fault::new(Reason::NotANumber, "a string that is not a number")
+fn not_a_number() -> ConversionError {
+    ConversionError::new(Reason::NotANumber, "a string that is not a number")
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a number out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a number out of range")
 }
 
 /// A small text buffer on the stack, so that formatting a float does not allocate.

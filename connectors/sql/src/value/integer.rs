@@ -4,13 +4,13 @@
 
 use oncesink_engine::Reason;
 
-use super::{Fault, decimal};
+use super::{ConversionError, decimal};
 
 /// Parses the result of [`super::number`] as an integer of type `T`.
 ///
 /// # Errors
 /// Fails if the text is not a number, has a fraction or is out of range.
-pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, Fault> {
+pub fn integer<T: TryFrom<i128>>(text: &str) -> Result<T, ConversionError> {
     let value = match parse_plain(text.as_bytes()) {
         Some(value) => i128::from(value),
         None => parse_general(text)?,
@@ -37,13 +37,13 @@ fn parse_plain(bytes: &[u8]) -> Option<i64> {
     Some(sign * value)
 }
 
-fn parse_general(text: &str) -> Result<i128, Fault> {
+fn parse_general(text: &str) -> Result<i128, ConversionError> {
     let decimal = decimal(text)?;
     let (Some(high), Some(low)) = (decimal.integer_digits(), decimal.fraction_digits()) else {
         return Ok(0);
     };
     if low > 0 {
-        return Err(Fault::new(Reason::Inexact, "a number with a fraction"));
+        return Err(ConversionError::new(Reason::Inexact, "a number with a fraction"));
     }
     // An unsigned 64-bit integer has at most 20 digits.
     if high > 20 {
@@ -53,6 +53,6 @@ fn parse_general(text: &str) -> Result<i128, Fault> {
     Ok(if decimal.negative { -size } else { size })
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a number out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a number out of range")
 }

@@ -1,11 +1,12 @@
 //! One JSON value, read for a column without losing or changing anything: what every table sink shares, whatever its database.
 //!
-//! Invariant: what a column would give back means exactly what the record says; else there is a [`Fault`]. Must not: quote a value in a message.
+//! Invariant: what a column would give back means exactly what the record says; else there is a
+//! [`ConversionError`]. Must not: quote a value in a message.
 
 mod decimal;
 pub use decimal::Decimal;
 mod epoch;
-pub use epoch::Unit;
+pub use epoch::EpochUnit;
 pub(crate) use epoch::{dropped_nanos, micros};
 mod float;
 pub(crate) use float::shortest;
@@ -16,9 +17,9 @@ pub(crate) mod iso;
 mod model;
 pub(crate) use model::{TimeKind, Value};
 mod scaled;
-pub use scaled::Scaled;
+pub use scaled::ScaledDecimal;
 mod string;
-pub use string::{TextRule, characters, null_character, unescape, unescape_into, unicode};
+pub use string::{TextColumnLimits, characters, null_character, unescape, unescape_into, unicode};
 mod time;
 pub use time::{DAY, Zone, cut, date, instant, time_of_day, time_with_offset, wall, written};
 mod bytes;
@@ -33,16 +34,23 @@ use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    ColumnReadOptions as Form, ConversionError as Fault, EpochUnit as Unit, ScaledDecimal as Scaled,
+    TextColumnLimits as TextRule, ValueInterpretation as Reading,
+};
+
 /// Why a value does not fit; the text completes "field x: ... does not fit column y".
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fault {
+pub struct ConversionError {
     /// Stable code.
     pub reason: Reason,
     /// For people, without the value.
     pub what: Cow<'static, str>,
 }
 
-impl Fault {
+impl ConversionError {
     /// A fault with its reason.
     pub fn new(reason: Reason, what: impl Into<Cow<'static, str>>) -> Self {
         Self { reason, what: what.into() }
@@ -51,18 +59,18 @@ impl Fault {
 
 /// How the file says that a column's values are to be read.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Form {
+pub struct ColumnReadOptions {
     /// `as = "..."`.
-    pub reading: Option<Reading>,
+    pub reading: Option<ValueInterpretation>,
     /// `zone = "..."`, of times that carry none.
     pub zone: Option<Zone>,
 }
 
-impl Form {
+impl ColumnReadOptions {
     /// The unit of numbers in a time column.
-    pub fn unit(&self) -> Option<Unit> {
+    pub fn unit(&self) -> Option<EpochUnit> {
         match self.reading {
-            Some(Reading::Epoch(unit)) => Some(unit),
+            Some(ValueInterpretation::Epoch(unit)) => Some(unit),
             _ => None,
         }
     }
@@ -70,9 +78,9 @@ impl Form {
 
 /// `as = "..."`: a reading that is never guessed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reading {
+pub enum ValueInterpretation {
     /// A number counts these units: `epoch-s`, `epoch-ms`, `epoch-us`, `epoch-ns`, `epoch-days`.
-    Epoch(Unit),
+    Epoch(EpochUnit),
     /// `json-text`: any JSON, objects and arrays too, as its text.
     JsonText,
     /// `base64`: the bytes that a string stands for, padded or not, in the usual or the URL alphabet.
@@ -83,14 +91,14 @@ pub enum Reading {
     Utf8,
 }
 
-impl Reading {
+impl ValueInterpretation {
     /// All readings by the name that the file has for them.
     pub const ALL: [(&'static str, Self); 9] = [
-        ("epoch-s", Self::Epoch(Unit::Seconds)),
-        ("epoch-ms", Self::Epoch(Unit::Milliseconds)),
-        ("epoch-us", Self::Epoch(Unit::Microseconds)),
-        ("epoch-ns", Self::Epoch(Unit::Nanoseconds)),
-        ("epoch-days", Self::Epoch(Unit::Days)),
+        ("epoch-s", Self::Epoch(EpochUnit::Seconds)),
+        ("epoch-ms", Self::Epoch(EpochUnit::Milliseconds)),
+        ("epoch-us", Self::Epoch(EpochUnit::Microseconds)),
+        ("epoch-ns", Self::Epoch(EpochUnit::Nanoseconds)),
+        ("epoch-days", Self::Epoch(EpochUnit::Days)),
         ("json-text", Self::JsonText),
         ("base64", Self::Base64),
         ("hex", Self::Hex),
@@ -121,15 +129,15 @@ pub fn shape(raw: &str) -> &'static str {
 }
 
 /// A value of another kind than the column takes.
-pub fn wrong_type(raw: &str) -> Fault {
-    Fault::new(Reason::WrongType, shape(raw))
+pub fn wrong_type(raw: &str) -> ConversionError {
+    ConversionError::new(Reason::WrongType, shape(raw))
 }
 
 /// The text of a number: as JSON writes it, or inside a string.
 ///
 /// # Errors
 /// Any other kind of value. The text of a string is not looked at yet.
-pub fn number(raw: &str) -> Result<Cow<'_, str>, Fault> {
+pub fn number(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     match raw.as_bytes().first() {
         Some(b'"') => string::unescape(raw),
         Some(b'-' | b'0'..=b'9') => Ok(Cow::Borrowed(raw)),
@@ -141,15 +149,15 @@ pub fn number(raw: &str) -> Result<Cow<'_, str>, Fault> {
 ///
 /// # Errors
 /// A text that is no number.
-pub fn decimal(text: &str) -> Result<Decimal<'_>, Fault> {
-    Decimal::parse(text).ok_or(Fault::new(Reason::NotANumber, "a string that is not a number"))
+pub fn decimal(text: &str) -> Result<Decimal<'_>, ConversionError> {
+    Decimal::parse(text).ok_or(ConversionError::new(Reason::NotANumber, "a string that is not a number"))
 }
 
 /// The content of a JSON string.
 ///
 /// # Errors
 /// Any other kind of value.
-pub fn text(raw: &str) -> Result<Cow<'_, str>, Fault> {
+pub fn text(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     if raw.starts_with('"') { string::unescape(raw) } else { Err(wrong_type(raw)) }
 }
 
@@ -157,7 +165,7 @@ pub fn text(raw: &str) -> Result<Cow<'_, str>, Fault> {
 ///
 /// # Errors
 /// Any other value, numbers and strings too.
-pub fn boolean(raw: &str) -> Result<bool, Fault> {
+pub fn boolean(raw: &str) -> Result<bool, ConversionError> {
     match raw {
         "true" => Ok(true),
         "false" => Ok(false),
@@ -169,8 +177,8 @@ pub fn boolean(raw: &str) -> Result<bool, Fault> {
 ///
 /// # Errors
 /// Anything else.
-pub fn uuid(raw: &str) -> Result<[u8; 16], Fault> {
-    uuid_of(&text(raw)?).ok_or(Fault::new(Reason::WrongType, "a string that is not a UUID"))
+pub fn uuid(raw: &str) -> Result<[u8; 16], ConversionError> {
+    uuid_of(&text(raw)?).ok_or(ConversionError::new(Reason::WrongType, "a string that is not a UUID"))
 }
 
 /// The same of a text.

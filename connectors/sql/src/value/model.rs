@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::Serialize;
 
-use super::{Fault, Reading, Unit, unscaled};
+use super::{ConversionError, EpochUnit, ValueInterpretation, unscaled};
 use crate::compat::column::NonFinite;
 
 /// One value of a record. It borrows from the record, or from the arena that lives as long as the record.
@@ -35,7 +35,7 @@ pub(crate) enum Value<'v> {
     /// JSON text that the column must read in this way instead of the configured one.
     Formatted {
         json: &'v str,
-        reading: Option<Reading>,
+        reading: Option<ValueInterpretation>,
         /// Whether the configured time zone applies.
         uses_zone: bool,
     },
@@ -44,7 +44,7 @@ pub(crate) enum Value<'v> {
     NonFinite(NonFinite),
     /// A value that does not fit its column. It is reported when the row is encoded, together with the other
     /// errors of that row.
-    Invalid(&'v Fault),
+    Invalid(&'v ConversionError),
 }
 
 /// What the count of a [`Value::Time`] measures.
@@ -53,11 +53,11 @@ pub(crate) enum TimeKind {
     /// Days since 1970.
     Day,
     /// The time since midnight.
-    TimeOfDay(Unit),
+    TimeOfDay(EpochUnit),
     /// The time since 1970 on a clock without a time zone.
-    LocalTimestamp(Unit),
+    LocalTimestamp(EpochUnit),
     /// The time since 1970 in UTC.
-    Instant(Unit),
+    Instant(EpochUnit),
 }
 
 impl<'v> Value<'v> {

@@ -12,18 +12,18 @@ const POWERS: [u64; 20] = {
 
 /// A decimal number that is stored as a 64-bit integer and a scale of at most 18.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Scaled {
+pub struct ScaledDecimal {
     unscaled: i64,
     scale: u8,
 }
 
-impl From<i64> for Scaled {
+impl From<i64> for ScaledDecimal {
     fn from(unscaled: i64) -> Self {
         Self { unscaled, scale: 0 }
     }
 }
 
-impl Scaled {
+impl ScaledDecimal {
     /// Creates the number `unscaled / 10^scale`. Returns `None` if the scale is not between 0 and 18.
     #[inline]
     pub fn new(unscaled: i64, scale: i32) -> Option<Self> {

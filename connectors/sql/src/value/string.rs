@@ -7,18 +7,18 @@ use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
-use super::{Fault, Reading, wrong_type};
+use super::{ConversionError, ValueInterpretation, wrong_type};
 
 /// The limits of a text column.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TextRule {
+pub struct TextColumnLimits {
     /// The maximum number of characters.
     pub limit: Option<u32>,
     /// Whether U+0000 can be stored.
     pub null_character: bool,
 }
 
-impl TextRule {
+impl TextColumnLimits {
     /// Appends plain text that is not JSON. Returns `None` if the column cannot hold it.
     #[inline(always)]
     pub fn append_text(self, text: &str, out: &mut Vec<u8>) -> Option<()> {
@@ -34,11 +34,16 @@ impl TextRule {
     ///
     /// # Errors
     /// Fails if the value has the wrong type, is too long, or contains a character that cannot be stored.
-    pub fn append(self, raw: &str, reading: Option<Reading>, out: &mut Vec<u8>) -> Result<(), Fault> {
+    pub fn append(
+        self,
+        raw: &str,
+        reading: Option<ValueInterpretation>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         let start = out.len();
         let mut length_max = raw.len();
         match raw.as_bytes().first() {
-            _ if reading == Some(Reading::JsonText) => out.extend_from_slice(raw.as_bytes()),
+            _ if reading == Some(ValueInterpretation::JsonText) => out.extend_from_slice(raw.as_bytes()),
             Some(b'"') => {
                 length_max = length_max.saturating_sub(2);
                 unescape_into(raw, out)?;
@@ -58,7 +63,7 @@ impl TextRule {
                 if length_max > limit as usize
                     && characters(out.get(start..).unwrap_or_default()) > limit as usize =>
             {
-                Err(Fault::new(Reason::TooLong, "a text longer than the column"))
+                Err(ConversionError::new(Reason::TooLong, "a text longer than the column"))
             }
             _ => Ok(()),
         }
@@ -94,7 +99,7 @@ pub fn characters(text: &[u8]) -> usize {
 ///
 /// # Errors
 /// Fails if the string has an unpaired surrogate.
-pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
+pub fn unescape(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     let inner = raw.get(1..raw.len().saturating_sub(1)).unwrap_or_default();
     if !contains_byte(inner.as_bytes(), b'\\') {
         return Ok(Cow::Borrowed(inner));
@@ -103,14 +108,14 @@ pub fn unescape(raw: &str) -> Result<Cow<'_, str>, Fault> {
     unescape_into(raw, &mut out)?;
     String::from_utf8(out)
         .map(Cow::Owned)
-        .map_err(|_| Fault::new(Reason::InvalidUtf8, "a string that is not UTF-8"))
+        .map_err(|_| ConversionError::new(Reason::InvalidUtf8, "a string that is not UTF-8"))
 }
 
 /// Appends the content of a JSON string.
 ///
 /// # Errors
 /// Fails if the string has an unpaired surrogate.
-pub fn unescape_into(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub fn unescape_into(raw: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let mut rest = raw.as_bytes().get(1..raw.len().saturating_sub(1)).unwrap_or_default();
     while let Some(at) = rest.iter().position(|byte| *byte == b'\\') {
         let (plain, escape) = rest.split_at(at);
@@ -143,7 +148,7 @@ pub fn unescape_into(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
 ///
 /// # Errors
 /// Fails if the escape is an unpaired surrogate.
-pub fn unicode(bytes: &[u8]) -> Result<(char, &[u8]), Fault> {
+pub fn unicode(bytes: &[u8]) -> Result<(char, &[u8]), ConversionError> {
     let (first, rest) = hex(bytes)?;
     let code = match first {
         0xd800..0xdc00 => {
@@ -156,7 +161,7 @@ pub fn unicode(bytes: &[u8]) -> Result<(char, &[u8]), Fault> {
     Ok((char::from_u32(code.0).ok_or_else(lone_surrogate)?, code.1))
 }
 
-fn hex(bytes: &[u8]) -> Result<(u32, &[u8]), Fault> {
+fn hex(bytes: &[u8]) -> Result<(u32, &[u8]), ConversionError> {
     let [b'\\', b'u', a, b, c, d, rest @ ..] = bytes else {
         return Err(lone_surrogate());
     };
@@ -168,10 +173,10 @@ fn hex(bytes: &[u8]) -> Result<(u32, &[u8]), Fault> {
 }
 
 /// Returns the error for a text with U+0000, for databases that cannot store that character.
-pub fn null_character() -> Fault {
-    Fault::new(Reason::NullCharacter, "a text with U+0000")
+pub fn null_character() -> ConversionError {
+    ConversionError::new(Reason::NullCharacter, "a text with U+0000")
 }
 
-fn lone_surrogate() -> Fault {
-    Fault::new(Reason::InvalidJson, "a text with an unpaired surrogate")
+fn lone_surrogate() -> ConversionError {
+    ConversionError::new(Reason::InvalidJson, "a text with an unpaired surrogate")
 }

@@ -8,9 +8,9 @@
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use oncesink_engine::Reason;
 
-use super::epoch::{self, Unit};
+use super::epoch::{self, EpochUnit};
 use super::wall_time::{self, ParsedTimestamp};
-use super::{Fault, Form, string, wrong_type};
+use super::{ColumnReadOptions, ConversionError, string, wrong_type};
 
 const MICROS: i64 = 1_000_000;
 /// The number of microseconds in a day.
@@ -51,7 +51,7 @@ impl Zone {
     }
 
     /// Converts a local time in this zone to an instant. Both are in microseconds since 1970-01-01.
-    fn instant(&self, local: i64) -> Result<i64, Fault> {
+    fn instant(&self, local: i64) -> Result<i64, ConversionError> {
         let civil = Offset::UTC.to_datetime(with_same_rules(local)?);
         let offset = match self.0.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => offset,
@@ -62,14 +62,14 @@ impl Zone {
     }
 
     /// Converts an instant to the local time in this zone. Both are in microseconds since 1970-01-01.
-    fn wall(&self, instant: i64) -> Result<i64, Fault> {
+    fn wall(&self, instant: i64) -> Result<i64, ConversionError> {
         shifted(instant, self.0.to_offset(with_same_rules(instant)?).seconds())
     }
 }
 
 /// Returns a time within the range of `jiff`, which ends on 9999-12-30, at which every zone has the same
 /// offset as at `micros`. The calendar, weekdays included, repeats every 400 years.
-fn with_same_rules(micros: i64) -> Result<jiff::Timestamp, Fault> {
+fn with_same_rules(micros: i64) -> Result<jiff::Timestamp, ConversionError> {
     const CYCLE: i64 = 146_097 * 86_400;
     // The year 8370. No zone changes its rules this far from 1970, in either direction.
     const FAR: i64 = 16 * CYCLE;
@@ -78,7 +78,7 @@ fn with_same_rules(micros: i64) -> Result<jiff::Timestamp, Fault> {
     jiff::Timestamp::from_second(second).map_err(|_| out_of_range())
 }
 
-fn shifted(micros: i64, seconds: i32) -> Result<i64, Fault> {
+fn shifted(micros: i64, seconds: i32) -> Result<i64, ConversionError> {
     micros.checked_add(i64::from(seconds) * MICROS).ok_or_else(out_of_range)
 }
 
@@ -87,7 +87,7 @@ fn shifted(micros: i64, seconds: i32) -> Result<i64, Fault> {
 ///
 /// # Errors
 /// Fails if the value is not a valid time, is a time without a zone, or is a number without a unit.
-pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
+pub fn instant(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
     if let Some(unit) = epoch_unit(raw, form)? {
         return Ok(cut(epoch::micros(raw, unit)?, digits));
     }
@@ -97,7 +97,10 @@ pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
         (Some(offset), _) => shifted(local, -offset)?,
         (None, Some(zone)) => zone.instant(local)?,
         (None, None) => {
-            return Err(Fault::new(Reason::NotATime, "a time without a zone (set the option zone)"));
+            return Err(ConversionError::new(
+                Reason::NotATime,
+                "a time without a zone (set the option zone)",
+            ));
         }
     };
     Ok(cut(instant, digits))
@@ -108,7 +111,7 @@ pub fn instant(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
 ///
 /// # Errors
 /// Fails like [`instant`], except that a time without a zone is accepted.
-pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
+pub fn wall(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
     let instant = match epoch_unit(raw, form)? {
         Some(unit) => epoch::micros(raw, unit)?,
         None => {
@@ -132,9 +135,9 @@ pub fn wall(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
 ///
 /// # Errors
 /// Fails if the value is not a date, is a number without a unit, or is a time other than midnight.
-pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
+pub fn date(raw: &str, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
     let reason = match epoch_unit(raw, form)? {
-        Some(Unit::Days) => return epoch::days(raw),
+        Some(EpochUnit::Days) => return epoch::days(raw),
         Some(_) => Reason::Inexact,
         None => {
             let text = text(raw)?;
@@ -142,7 +145,7 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
                 return Ok(wall_time::days_since_epoch(year, month, day));
             }
             if ParsedTimestamp::parse(&text).is_none() {
-                return Err(Fault::new(
+                return Err(ConversionError::new(
                     Reason::NotATime,
                     "a string that is not a date of the form 2026-11-30",
                 ));
@@ -152,7 +155,7 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
     };
     let wall = wall(raw, 6, form)?;
     if wall.rem_euclid(DAY) != 0 {
-        return Err(Fault::new(
+        return Err(ConversionError::new(
             reason,
             "a time other than midnight (set as = \"date\" to keep only its day)",
         ));
@@ -165,18 +168,18 @@ pub fn date(raw: &str, form: &Form) -> Result<i64, Fault> {
 ///
 /// # Errors
 /// Fails if the value is not a time of day, or is a number that has no unit or is out of range.
-pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
+pub fn time_of_day(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
     if let Some(unit) = epoch_unit(raw, form)? {
         let micros = epoch::micros(raw, unit)?;
         if !(0..=DAY).contains(&micros) {
-            return Err(Fault::new(Reason::OutOfRange, "a number that is not a time of day"));
+            return Err(ConversionError::new(Reason::OutOfRange, "a number that is not a time of day"));
         }
         return Ok(cut(micros, digits));
     }
     let text = text(raw)?;
     match wall_time::time_of_day(text.as_bytes()) {
         Some((second, micros, [])) => Ok(cut(i64::from(second) * MICROS + micros, digits)),
-        _ => Err(Fault::new(Reason::NotATime, "a string that is not a time of the form 23:59:59")),
+        _ => Err(ConversionError::new(Reason::NotATime, "a string that is not a time of the form 23:59:59")),
     }
 }
 
@@ -186,17 +189,17 @@ pub fn time_of_day(raw: &str, digits: u8, form: &Form) -> Result<i64, Fault> {
 /// # Errors
 /// Fails if the value is not a time of day, or has an offset of 16 hours or more, which SQL does not allow.
 /// It also fails without an offset, because the offset of a zone depends on the date.
-pub fn time_with_offset(raw: &str, digits: u8) -> Result<(i64, i32), Fault> {
+pub fn time_with_offset(raw: &str, digits: u8) -> Result<(i64, i32), ConversionError> {
     const OFFSET_BEYOND: i32 = 16 * 3600;
     let text = text(raw)?;
     let read = wall_time::time_of_day(text.as_bytes())
         .and_then(|(second, micros, rest)| Some((second, micros, wall_time::offset(rest)??)));
     let Some((second, micros, offset)) = read else {
         let what = "a string that is not a time with an offset of the form 23:59:59+01:00";
-        return Err(Fault::new(Reason::NotATime, what));
+        return Err(ConversionError::new(Reason::NotATime, what));
     };
     if offset.abs() >= OFFSET_BEYOND {
-        return Err(Fault::new(Reason::OutOfRange, "a time with an offset of 16 hours or more"));
+        return Err(ConversionError::new(Reason::OutOfRange, "a time with an offset of 16 hours or more"));
     }
     Ok((cut(i64::from(second) * MICROS + micros, digits), offset))
 }
@@ -223,11 +226,11 @@ pub fn written(micros: i64, digits: u8) -> Option<String> {
 }
 
 /// Returns the configured epoch unit for a value, or `None` for a string if no unit is configured.
-fn epoch_unit(raw: &str, form: &Form) -> Result<Option<Unit>, Fault> {
+fn epoch_unit(raw: &str, form: &ColumnReadOptions) -> Result<Option<EpochUnit>, ConversionError> {
     match (form.unit(), raw.as_bytes().first()) {
         (Some(unit), Some(b'"' | b'-' | b'0'..=b'9')) => Ok(Some(unit)),
         (None, Some(b'"')) => Ok(None),
-        (None, Some(b'-' | b'0'..=b'9')) => Err(Fault::new(
+        (None, Some(b'-' | b'0'..=b'9')) => Err(ConversionError::new(
             Reason::WrongType,
             "a number (set the option as to its unit, such as \"epoch-ms\")",
         )),
@@ -235,12 +238,12 @@ fn epoch_unit(raw: &str, form: &Form) -> Result<Option<Unit>, Fault> {
     }
 }
 
-fn text(raw: &str) -> Result<std::borrow::Cow<'_, str>, Fault> {
+fn text(raw: &str) -> Result<std::borrow::Cow<'_, str>, ConversionError> {
     if raw.starts_with('"') { string::unescape(raw) } else { Err(wrong_type(raw)) }
 }
 
 #[inline(always)]
-fn parse(raw: &str) -> Result<ParsedTimestamp, Fault> {
+fn parse(raw: &str) -> Result<ParsedTimestamp, ConversionError> {
     // A valid timestamp has no backslash, so escapes need to be looked for only after a failure.
     let content = raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"'));
     match content.and_then(ParsedTimestamp::parse) {
@@ -259,16 +262,16 @@ pub fn cut(micros: i64, digits: u8) -> i64 {
     micros.saturating_sub(micros.rem_euclid(unit))
 }
 
-fn not_a_time() -> Fault {
-    Fault::new(Reason::NotATime, "a string that is not a time of the form 2026-11-30T23:59:59Z")
+fn not_a_time() -> ConversionError {
+    ConversionError::new(Reason::NotATime, "a string that is not a time of the form 2026-11-30T23:59:59Z")
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a time out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a time out of range")
 }
 
-fn nonexistent_local_time() -> Fault {
-    Fault::new(Reason::NotATime, "a local time that does not exist in the time zone")
+fn nonexistent_local_time() -> ConversionError {
+    ConversionError::new(Reason::NotATime, "a local time that does not exist in the time zone")
 }
 
 #[cfg(test)]
@@ -294,7 +297,7 @@ mod reports {
 
     #[test]
     fn times_without_seconds_and_short_offsets_are_one_moment() {
-        let form = Form::default();
+        let form = ColumnReadOptions::default();
         for (written, expected) in [
             ("2026-11-30T12:00:07Z", NOON + 7 * MICROS),
             ("2026-11-30T12:00Z", NOON),
@@ -307,7 +310,8 @@ mod reports {
             assert_eq!(instant(&text(written), 6, &form), Ok(expected), "{written}");
             assert_eq!(wall(&text(written), 6, &form), Ok(expected), "{written}");
         }
-        let berlin = Form { zone: Zone::find("Europe/Berlin").ok(), ..Form::default() };
+        let berlin =
+            ColumnReadOptions { zone: Zone::find("Europe/Berlin").ok(), ..ColumnReadOptions::default() };
         assert_eq!(instant(&text("2026-11-30T13:00"), 6, &berlin), Ok(NOON));
         assert_eq!(wall(&text("2026-11-30T12:00"), 6, &form), Ok(NOON));
         assert_eq!(time_of_day(&text("12:00"), 6, &form), Ok(DAY / 2));
@@ -330,13 +334,13 @@ mod reports {
             "2026-11-30T12:60Z",
             "12",
         ] {
-            assert!(instant(&text(written), 6, &Form::default()).is_err(), "{written}");
+            assert!(instant(&text(written), 6, &ColumnReadOptions::default()).is_err(), "{written}");
         }
         assert!(
             ["12", "1200", "24:01", "24:00:00.000001", "12:00Z"].iter().all(|t| time_of_day(
                 &text(t),
                 6,
-                &Form::default()
+                &ColumnReadOptions::default()
             )
             .is_err())
         );
@@ -353,28 +357,32 @@ mod reports {
             ("Europe/Berlin", "+0000-12-31T23:06:32Z", "0001-01-01T00:00:00"),
             ("Europe/Berlin", "-20000-07-01T00:00:00+00:53:28", "-20000-07-01T00:00:00"),
         ] {
-            let (form, plain) = (Form { zone: Zone::find(zone).ok(), ..Form::default() }, Form::default());
+            let (form, plain) = (
+                ColumnReadOptions { zone: Zone::find(zone).ok(), ..ColumnReadOptions::default() },
+                ColumnReadOptions::default(),
+            );
             let (at, shown) = (text(instant_text), text(local));
             assert_eq!(wall(&at, 6, &form).unwrap(), wall(&shown, 6, &plain).unwrap(), "{zone} {at}");
             assert_eq!(instant(&shown, 6, &form).unwrap(), instant(&at, 6, &plain).unwrap(), "{zone} {at}");
         }
-        let overflow = instant(&text("+9999999-01-01T00:00:00Z"), 6, &Form::default());
+        let overflow = instant(&text("+9999999-01-01T00:00:00Z"), 6, &ColumnReadOptions::default());
         assert_eq!(overflow.map_err(|fault| fault.reason), Err(Reason::OutOfRange));
     }
 
     #[test]
     fn a_date_takes_a_time_that_is_midnight_and_no_other() {
-        let berlin = Form { zone: Zone::find("Europe/Berlin").ok(), ..Form::default() };
+        let berlin =
+            ColumnReadOptions { zone: Zone::find("Europe/Berlin").ok(), ..ColumnReadOptions::default() };
         let day = Ok(NOON / DAY);
         for (written, form, expected) in [
-            ("2026-11-30", Form::default(), day),
-            ("2026-11-30T00:00:00Z", Form::default(), day),
-            ("2026-11-30T00:00", Form::default(), day),
+            ("2026-11-30", ColumnReadOptions::default(), day),
+            ("2026-11-30T00:00:00Z", ColumnReadOptions::default(), day),
+            ("2026-11-30T00:00", ColumnReadOptions::default(), day),
             ("2026-11-30T00:00:00+01:00", berlin.clone(), day),
             ("2026-11-29T23:00Z", berlin, day),
-            ("2026-11-30T00:00:00+01:00", Form::default(), Err(Reason::NotATime)),
-            ("2026-11-30T00:00:00.000001Z", Form::default(), Err(Reason::NotATime)),
-            ("2026-11-30T00", Form::default(), Err(Reason::NotATime)),
+            ("2026-11-30T00:00:00+01:00", ColumnReadOptions::default(), Err(Reason::NotATime)),
+            ("2026-11-30T00:00:00.000001Z", ColumnReadOptions::default(), Err(Reason::NotATime)),
+            ("2026-11-30T00", ColumnReadOptions::default(), Err(Reason::NotATime)),
         ] {
             assert_eq!(date(&text(written), &form).map_err(|fault| fault.reason), expected, "{written}");
         }

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use num_bigint::{BigInt, BigUint};
 use oncesink_engine::Reason;
 
-use super::{Fault, Form, Reading, Value, bytes};
+use super::{ColumnReadOptions, ConversionError, Value, ValueInterpretation, bytes};
 
 /// The maximum length of a number in bytes, which gives nearly 20,000 digits. It is limited because the
 /// conversion to digits takes quadratic time.
@@ -13,20 +13,20 @@ pub(crate) const BYTES_MAX: usize = 8192;
 /// A larger scale than this is written as an exponent, so that a short record cannot produce a long text.
 const ZEROS_MAX: usize = 100;
 
-fn base64(raw: &str) -> Result<Vec<u8>, Fault> {
-    match bytes(raw, &Form { reading: Some(Reading::Base64), zone: None })? {
+fn base64(raw: &str) -> Result<Vec<u8>, ConversionError> {
+    match bytes(raw, &ColumnReadOptions { reading: Some(ValueInterpretation::Base64), zone: None })? {
         bytes if bytes.len() > BYTES_MAX => {
-            Err(Fault::new(Reason::OutOfRange, "a number of more than 8192 bytes"))
+            Err(ConversionError::new(Reason::OutOfRange, "a number of more than 8192 bytes"))
         }
         bytes => Ok(bytes),
     }
 }
 
 /// Returns the digits of a decimal whose unscaled value is a big-endian two's complement integer in base64.
-pub(crate) fn decimal(raw: &str, scale: i32) -> Result<String, Fault> {
+pub(crate) fn decimal(raw: &str, scale: i32) -> Result<String, ConversionError> {
     let bytes = base64(raw)?;
     if bytes.is_empty() {
-        return Err(Fault::new(Reason::NotANumber, "a decimal without bytes"));
+        return Err(ConversionError::new(Reason::NotANumber, "a decimal without bytes"));
     }
     Ok(scaled(&BigInt::from_signed_bytes_be(&bytes).to_string(), scale))
 }
@@ -65,14 +65,17 @@ pub(crate) fn scaled(whole: &str, scale: i32) -> String {
 }
 
 /// Decodes a little-endian bit string from base64.
-pub(crate) fn bits(raw: &str) -> Result<BigUint, Fault> {
+pub(crate) fn bits(raw: &str) -> Result<BigUint, ConversionError> {
     Ok(BigUint::from_bytes_le(&base64(raw)?))
 }
 
 /// Returns the digits of a big-endian integer, as Kafka's Java serializers write it.
-pub(crate) fn big_endian(bytes: &[u8]) -> Result<String, Fault> {
+pub(crate) fn big_endian(bytes: &[u8]) -> Result<String, ConversionError> {
     match bytes.len() {
         1 | 2 | 4 | 8 => Ok(BigInt::from_signed_bytes_be(bytes).to_string()),
-        _ => Err(Fault::new(Reason::NotANumber, "a value that is not an integer of 1, 2, 4 or 8 bytes")),
+        _ => Err(ConversionError::new(
+            Reason::NotANumber,
+            "a value that is not an integer of 1, 2, 4 or 8 bytes",
+        )),
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
-use super::doubts::{ExplainableColumns, ExplainableDifferences, ExplainableExtraRows, MismatchDoubt};
+use super::doubts::{ExplainableColumns, ExplainableDifferences, ExplainableExtraRows, UnverifiedReason};
 use super::report::{MismatchCounts, MismatchExample, MismatchKind, VerificationGap};
 use super::sources::SourceTopic;
 
@@ -15,7 +15,7 @@ const SHOWN_MAX: usize = 200;
 
 /// The table that a row comes from.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum RowOrigin {
+pub(super) enum ComparisonSide {
     /// The scratch table.
     Expected = 0,
     /// The scratch table into which the partitions were replayed in reverse order.
@@ -174,9 +174,9 @@ pub(super) struct TableComparison<'c> {
     sources: &'c [SourceTopic],
     /// The topics that write this table.
     topics: &'c BTreeSet<String>,
-    doubts: Vec<MismatchDoubt>,
+    doubts: Vec<UnverifiedReason>,
     /// Present if the partitions were also replayed in reverse order.
-    order_doubt: Option<MismatchDoubt>,
+    order_doubt: Option<UnverifiedReason>,
     examples_max: usize,
     shows_values: bool,
     identity: RowValues,
@@ -190,7 +190,7 @@ impl<'c> TableComparison<'c> {
         layout: &'c ComparisonLayout,
         sources: &'c [SourceTopic],
         topics: &'c BTreeSet<String>,
-        doubts: Vec<MismatchDoubt>,
+        doubts: Vec<UnverifiedReason>,
     ) -> Self {
         Self {
             layout,
@@ -211,12 +211,15 @@ impl<'c> TableComparison<'c> {
         Self { examples_max, shows_values, ..self }
     }
 
-    /// Announces that rows of [`RowOrigin::Reversed`] will be pushed too.
+    /// Announces that rows of [`ComparisonSide::Reversed`] will be pushed too.
     pub(super) fn expect_reversed(&mut self) {
         let message = "records in several partitions write the same rows, and the order in which the sink \
                        wrote them is not recorded";
-        self.order_doubt =
-            Some(MismatchDoubt::possible("partition_order", message.to_owned(), ExplainableDifferences::ALL));
+        self.order_doubt = Some(UnverifiedReason::possible(
+            "partition_order",
+            message.to_owned(),
+            ExplainableDifferences::ALL,
+        ));
     }
 
     /// Takes the next row: its side, the three columns of its record, its values and its labels.
@@ -230,7 +233,7 @@ impl<'c> TableComparison<'c> {
             self.identity = owned(identity);
         }
         let record = || Some((number(row[1])?, number(row[2])?, number(row[3])?));
-        let side = number(row[0]).unwrap_or(RowOrigin::Stored as usize);
+        let side = number(row[0]).unwrap_or(ComparisonSide::Stored as usize);
         let copies = self.group[side].entry(owned(values));
         copies
             .or_insert_with(|| IdenticalRows { count: 0, record: record(), labels: owned(labels) })
@@ -415,7 +418,7 @@ mod tests {
         let column = |index, rule| ComparedColumn { index, name: format!("c{index}"), rule };
         let columns = vec![column(0, ColumnMatchRule::Exact), column(1, rule)];
         let layout = ComparisonLayout { columns, identity: 1, has_key: true, ..ComparisonLayout::default() };
-        let doubts = doubt.map(|covers| MismatchDoubt::possible("test", String::new(), covers));
+        let doubts = doubt.map(|covers| UnverifiedReason::possible("test", String::new(), covers));
         let topics = BTreeSet::new();
         let mut comparison = TableComparison::new(&layout, &[], &topics, Vec::from_iter(doubts));
         if rows.iter().any(|row| row.starts_with('1')) {

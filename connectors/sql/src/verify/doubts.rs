@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::config::{OnBadRecord, SinkSection};
 
-use super::TableFacts;
+use super::RealTableBehaviour;
 use super::report::VerificationGap;
 use super::sources::SourceTopic;
 use crate::inspect::scratch::{ColumnUsage, DestinationTable};
@@ -18,7 +18,7 @@ const LISTED_MAX: usize = 5;
 
 /// A reason to count a row that does not match as unverified.
 #[derive(Debug)]
-pub(super) struct MismatchDoubt {
+pub(super) struct UnverifiedReason {
     pub(super) limit: VerificationGap,
     /// Whether to report the cause even if all rows match, because some records could not be compared.
     pub(super) is_always_reported: bool,
@@ -59,7 +59,7 @@ impl ExplainableDifferences {
         Self { missing: true, extra: ExplainableExtraRows::None, different: ExplainableColumns::All };
 }
 
-impl MismatchDoubt {
+impl UnverifiedReason {
     /// Returns a doubt that is reported only if it accounts for a row.
     pub(super) fn possible(code: &'static str, message: String, covers: ExplainableDifferences) -> Self {
         Self { limit: VerificationGap::new(code, message), is_always_reported: false, covers }
@@ -71,10 +71,10 @@ impl MismatchDoubt {
 }
 
 /// Everything that is known about a table after the replay.
-pub(super) struct TableEvidence<'e, T> {
+pub(super) struct TableReplayFacts<'e, T> {
     pub(super) sink: &'e SinkSection,
     pub(super) destination: &'e DestinationTable<T>,
-    pub(super) facts: &'e TableFacts,
+    pub(super) facts: &'e RealTableBehaviour,
     pub(super) usage: &'e ColumnUsage,
     /// Other sinks, or topics that this sink no longer reads, that have written the table.
     pub(super) other_writers: Vec<String>,
@@ -85,7 +85,7 @@ pub(super) struct TableEvidence<'e, T> {
     pub(super) may_refuse_records: bool,
 }
 
-impl<T: Table> TableEvidence<'_, T> {
+impl<T: Table> TableReplayFacts<'_, T> {
     /// Returns the columns that get a value from the database, or keep one, if a record omits them.
     pub(super) fn filled_columns(&self) -> BTreeSet<usize> {
         let is_filled =
@@ -93,9 +93,10 @@ impl<T: Table> TableEvidence<'_, T> {
         self.usage.written.intersection(&self.usage.omitted).copied().filter(is_filled).collect()
     }
 
-    pub(super) fn doubts(&self, sources: &[SourceTopic]) -> Vec<MismatchDoubt> {
+    pub(super) fn doubts(&self, sources: &[SourceTopic]) -> Vec<UnverifiedReason> {
         let sources = sources.iter().filter(|source| self.destination.topics.contains(&source.name));
-        let mut doubts: Vec<MismatchDoubt> = sources.flat_map(|source| self.topic_doubts(source)).collect();
+        let mut doubts: Vec<UnverifiedReason> =
+            sources.flat_map(|source| self.topic_doubts(source)).collect();
         doubts.extend(self.table_doubts());
         doubts
     }
@@ -132,11 +133,11 @@ impl<T: Table> TableEvidence<'_, T> {
         }
     }
 
-    fn topic_doubts(&self, source: &SourceTopic) -> Vec<MismatchDoubt> {
+    fn topic_doubts(&self, source: &SourceTopic) -> Vec<UnverifiedReason> {
         let (topic, findings, mut doubts) = (&source.name, &source.findings, Vec::new());
         if let Some(mismatch) = &source.mismatch {
             let message = format!("records of {topic} could not be read again, because {mismatch}");
-            doubts.push(MismatchDoubt::certain("other_log", message, self.other_records()));
+            doubts.push(UnverifiedReason::certain("other_log", message, self.other_records()));
         }
         let removed = source.partitions.iter().filter_map(|(number, partition)| {
             let removed = partition.removed?;
@@ -144,7 +145,7 @@ impl<T: Table> TableEvidence<'_, T> {
         });
         if let Some(removed) = list(removed.collect()) {
             let message = format!("retention has removed {removed}, so their rows could not be checked");
-            doubts.push(MismatchDoubt::certain("retention", message, self.earlier_records()));
+            doubts.push(UnverifiedReason::certain("retention", message, self.earlier_records()));
         }
         doubts.extend(self.compaction_doubt(source));
         if findings.rejected > 0 {
@@ -159,14 +160,14 @@ impl<T: Table> TableEvidence<'_, T> {
                 ..ExplainableDifferences::default()
             };
             let covers = if findings.rejected_values { self.other_records() } else { absent_rows };
-            doubts.push(MismatchDoubt::certain("rejected_records", message, covers));
+            doubts.push(UnverifiedReason::certain("rejected_records", message, covers));
         }
         if source.has_unknown_start {
             let message = format!(
                 "the offsets at which the sink started to read {topic} are not recorded, so it may never have \
                  read the oldest records"
             );
-            doubts.push(MismatchDoubt::possible("unknown_start", message, ExplainableDifferences::ALL));
+            doubts.push(UnverifiedReason::possible("unknown_start", message, ExplainableDifferences::ALL));
         }
         // A sink that inserts refuses to start on a table with rows, unless it is configured to.
         let may_have_had_rows = !self.destination.only_inserts
@@ -176,26 +177,26 @@ impl<T: Table> TableEvidence<'_, T> {
         if may_have_had_rows && source.histories().any(|history| history.start() > 0) {
             let message =
                 format!("the sink did not start at offset 0 of {topic}, and the table may have older rows");
-            doubts.push(MismatchDoubt::possible("earlier_rows", message, self.earlier_records()));
+            doubts.push(UnverifiedReason::possible("earlier_rows", message, self.earlier_records()));
         }
         if source.histories().any(|history| history.is_rewound()) {
             let message = format!(
                 "{topic} was reset to an earlier offset, and the table may have rows from beyond the stored \
                  offsets. Verify again when the sink has caught up"
             );
-            doubts.push(MismatchDoubt::possible("reset", message, self.other_records()));
+            doubts.push(UnverifiedReason::possible("reset", message, self.other_records()));
         }
         if findings.unrecorded_duplicates > 0 {
             let message = format!(
                 "{topic} has duplicates whose event IDs are not stored, so it is not known which copies were \
                  written"
             );
-            doubts.push(MismatchDoubt::possible("expired_ids", message, ExplainableDifferences::ALL));
+            doubts.push(UnverifiedReason::possible("expired_ids", message, ExplainableDifferences::ALL));
         }
         doubts
     }
 
-    fn compaction_doubt(&self, source: &SourceTopic) -> Option<MismatchDoubt> {
+    fn compaction_doubt(&self, source: &SourceTopic) -> Option<UnverifiedReason> {
         let (topic, compaction) = (&source.name, source.findings.compaction?);
         let message = if compaction.is_confirmed {
             format!("compaction may have removed records of {topic} that the sink has written")
@@ -211,7 +212,7 @@ impl<T: Table> TableEvidence<'_, T> {
             if !self.destination.only_inserts {
                 covers = ExplainableDifferences::ALL;
             }
-            return Some(MismatchDoubt::certain("compaction", message, covers));
+            return Some(UnverifiedReason::certain("compaction", message, covers));
         }
         // A bad record replaces the earlier records of its key in the log, but not their row.
         let has_bad_records =
@@ -219,10 +220,10 @@ impl<T: Table> TableEvidence<'_, T> {
         if compaction.is_caught_up && self.destination.always_deletes && !has_bad_records {
             covers.extra = ExplainableExtraRows::None;
         }
-        Some(MismatchDoubt::possible("compaction", message, covers))
+        Some(UnverifiedReason::possible("compaction", message, covers))
     }
 
-    fn table_doubts(&self) -> Vec<MismatchDoubt> {
+    fn table_doubts(&self) -> Vec<UnverifiedReason> {
         let (destination, facts, mut doubts) = (self.destination, self.facts, Vec::new());
         let missing_rows = ExplainableDifferences { missing: true, ..ExplainableDifferences::default() };
         if destination.only_updates && !destination.sums.is_empty() {
@@ -231,7 +232,7 @@ impl<T: Table> TableEvidence<'_, T> {
                 self.names(&destination.sums)
             );
             let different = ExplainableColumns::Columns(destination.sums.clone());
-            doubts.push(MismatchDoubt::certain(
+            doubts.push(UnverifiedReason::certain(
                 "update_mode",
                 message,
                 ExplainableDifferences { different, ..ExplainableDifferences::default() },
@@ -240,7 +241,7 @@ impl<T: Table> TableEvidence<'_, T> {
         if destination.only_updates && destination.may_delete {
             let message = "with mode = \"update\", the topic does not show which rows should exist, so \
                            deletes could not be checked";
-            doubts.push(MismatchDoubt::certain("update_mode", message.to_owned(), missing_rows.clone()));
+            doubts.push(UnverifiedReason::certain("update_mode", message.to_owned(), missing_rows.clone()));
         }
         if destination.only_updates && destination.has_version {
             let message = "with mode = \"update\", a row may have been newer than its records from the start";
@@ -248,19 +249,19 @@ impl<T: Table> TableEvidence<'_, T> {
                 different: ExplainableColumns::All,
                 ..ExplainableDifferences::default()
             };
-            doubts.push(MismatchDoubt::possible("update_mode", message.to_owned(), covers));
+            doubts.push(UnverifiedReason::possible("update_mode", message.to_owned(), covers));
         }
         if facts.hides_rows {
             let message = "row-level security may hide rows from this role";
-            doubts.push(MismatchDoubt::certain("row_security", message.to_owned(), missing_rows.clone()));
+            doubts.push(UnverifiedReason::certain("row_security", message.to_owned(), missing_rows.clone()));
         }
         if let Some(writers) = list(self.other_writers.clone()) {
             let message = format!("the table is also written by {writers}");
-            doubts.push(MismatchDoubt::possible("shared_table", message, self.other_records()));
+            doubts.push(UnverifiedReason::possible("shared_table", message, self.other_records()));
         }
         if let Some(parents) = list(self.cascades_from.clone()) {
             let message = format!("deletes from {parents} cascade to this table, which was not replayed");
-            doubts.push(MismatchDoubt::possible("cascade", message, ExplainableDifferences::REFUSED_ROWS));
+            doubts.push(UnverifiedReason::possible("cascade", message, ExplainableDifferences::REFUSED_ROWS));
         }
         let refuses = self.may_refuse_records;
         if self.skips_bad_records() && (refuses || destination.only_updates) {
@@ -271,11 +272,11 @@ impl<T: Table> TableEvidence<'_, T> {
                 (true, false) => ExplainableDifferences::ALL,
                 (true, true) | (false, _) => missing_rows,
             };
-            doubts.push(MismatchDoubt::possible("skipped_records", message.to_owned(), covers));
+            doubts.push(UnverifiedReason::possible("skipped_records", message.to_owned(), covers));
         }
         if destination.uses_other_unique_indexes && facts.has_other_unique_indexes {
             let message = "a unique index that decides which records are ignored could not be replayed";
-            doubts.push(MismatchDoubt::possible(
+            doubts.push(UnverifiedReason::possible(
                 "unique_index",
                 message.to_owned(),
                 ExplainableDifferences::REFUSED_ROWS,
@@ -293,7 +294,7 @@ impl<T: Table> TableEvidence<'_, T> {
                 different: ExplainableColumns::Nulls(ambiguous),
                 ..ExplainableDifferences::default()
             };
-            doubts.push(MismatchDoubt::possible("null_or_default", message, covers));
+            doubts.push(UnverifiedReason::possible("null_or_default", message, covers));
         }
         doubts
     }

@@ -53,7 +53,7 @@ pub type RowVisitor<'v> = dyn FnMut(&[Option<&[u8]>]) + Send + 'v;
 /// # Errors
 /// The methods return the classified database error.
 #[async_trait]
-pub trait Verifiable: Database {
+pub trait VerifiableDatabase: Database {
     /// The offset store for this database.
     type Store: SinkTransactionSql + Store<Tx = Self::Tx>;
 
@@ -69,7 +69,7 @@ pub trait Verifiable: Database {
         tx: &mut Self::Tx,
         table: Self::Table,
         options: &ScratchOptions,
-    ) -> Result<(Self::Table, TableFacts), Failure>;
+    ) -> Result<(Self::Table, RealTableBehaviour), Failure>;
 
     /// Returns the SQL name of a temporary table.
     fn temporary(tx: &Self::Tx, name: &str) -> String;
@@ -128,7 +128,7 @@ impl ScratchOptions {
 /// What a real table does that its scratch table does not.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct TableFacts {
+pub struct RealTableBehaviour {
     /// The columns whose default is not a constant, such as a sequence or the current time.
     pub generated_defaults: Vec<usize>,
     /// Whether the table has a unique index that was not copied.

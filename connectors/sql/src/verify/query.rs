@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::Failure;
 
-use super::compare::{ColumnMatchRule, ComparedColumn, ComparisonLayout, RowOrigin, TableComparison};
-use super::doubts::TableEvidence;
-use super::{RowVisitor, Verifiable};
+use super::compare::{ColumnMatchRule, ComparedColumn, ComparisonLayout, ComparisonSide, TableComparison};
+use super::doubts::TableReplayFacts;
+use super::{RowVisitor, VerifiableDatabase};
 use crate::compat::capability::Class;
 use crate::inspect::scratch::RECORD_COLUMNS;
 use crate::plan::Table;
 
 /// Returns the columns that records have written, with those that identify a row first.
-pub(super) fn layout<T: Table>(evidence: &TableEvidence<'_, T>) -> ComparisonLayout {
-    let TableEvidence { destination, usage, .. } = evidence;
+pub(super) fn layout<T: Table>(evidence: &TableReplayFacts<'_, T>) -> ComparisonLayout {
+    let TableReplayFacts { destination, usage, .. } = evidence;
     let table = &*destination.table;
     let real = table.columns();
     let filled = evidence.filled_columns();
@@ -66,7 +66,7 @@ pub(super) fn unwritten_columns<T: Table>(
 }
 
 /// Returns the number of rows in the real table, and whether its checksum equals that of the scratch table.
-pub(super) async fn checksums<D: Verifiable>(
+pub(super) async fn checksums<D: VerifiableDatabase>(
     tx: &mut D::Tx,
     [real, scratch]: [&D::Table; 2],
     layout: &ComparisonLayout,
@@ -89,17 +89,17 @@ pub(super) async fn checksums<D: Verifiable>(
 }
 
 /// Lets the database sort the rows of the tables by their identity, and passes them to the comparison.
-pub(super) async fn rows<D: Verifiable>(
+pub(super) async fn rows<D: VerifiableDatabase>(
     tx: &mut D::Tx,
-    tables: &[(RowOrigin, &D::Table)],
+    tables: &[(ComparisonSide, &D::Table)],
     comparison: &mut TableComparison<'_>,
 ) -> Result<(), Failure> {
     let layout = comparison.layout;
-    let select = |(side, table): &(RowOrigin, &D::Table)| {
+    let select = |(side, table): &(ComparisonSide, &D::Table)| {
         let first_record_column = table.columns().len().saturating_sub(RECORD_COLUMNS.len());
         let record = (0..RECORD_COLUMNS.len()).map(|nth| match side {
-            RowOrigin::Stored => "''".to_owned(),
-            RowOrigin::Expected | RowOrigin::Reversed => D::text(table, first_record_column + nth),
+            ComparisonSide::Stored => "''".to_owned(),
+            ComparisonSide::Expected | ComparisonSide::Reversed => D::text(table, first_record_column + nth),
         });
         let values = layout.columns.iter().chain(&layout.labels).map(|column| D::text(table, column.index));
         let record = record.enumerate().map(|(nth, text)| format!(", {text} AS r{nth}"));

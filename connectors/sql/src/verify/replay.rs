@@ -6,25 +6,25 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::config::{OnBadRecord, SinkSection};
-use oncesink_engine::inbox::{self, Dedupe, EventIdEntry};
+use oncesink_engine::inbox::{self, DedupeOptions, EventIdEntry};
 use oncesink_engine::verify::event_ids;
 use oncesink_engine::{BadRecord, Batch, Class, Encoded, Failure, Part, Reason, SinkError, SliceBuilder};
 
-use super::Verifiable;
+use super::VerifiableDatabase;
 use super::history::{self, PartitionHistory, ReplayedContent, length};
 use super::report::RecordCounts;
 use super::sources::ReplayFindings;
 use crate::TableSink;
-use crate::plan::Keys;
+use crate::plan::ConfiguredTableMappings;
 
 /// The number of event IDs in one statement. MariaDB handles longer lists much more slowly.
 const IDS_MAX: usize = 999;
 
 /// Replays records into one set of scratch tables.
-pub(super) struct Replayer<'r, D: Verifiable> {
+pub(super) struct Replayer<'r, D: VerifiableDatabase> {
     pub(super) store: &'r D::Store,
     pub(super) section: &'r SinkSection,
-    pub(super) sink: TableSink<D, Keys>,
+    pub(super) sink: TableSink<D, ConfiguredTableMappings>,
     /// A temporary table for the event IDs that have been replayed but are not in `oncesink_seen`.
     pub(super) ids_table: String,
 }
@@ -35,7 +35,7 @@ pub(super) struct ReplayCounters<'t> {
     pub(super) findings: &'t mut ReplayFindings,
 }
 
-impl<D: Verifiable> Replayer<'_, D> {
+impl<D: VerifiableDatabase> Replayer<'_, D> {
     /// Replays the next records of a partition.
     pub(super) async fn replay(
         &self,
@@ -161,7 +161,7 @@ impl<D: Verifiable> Replayer<'_, D> {
         &self,
         tx: &mut D::Tx,
         part: &mut Part,
-        dedupe: &Dedupe,
+        dedupe: &DedupeOptions,
         tally: &mut ReplayCounters<'_>,
     ) -> Result<(), Failure> {
         let ids = loop {

@@ -5,19 +5,19 @@ use std::sync::Arc;
 
 use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::store::Store;
-use oncesink_engine::verify::{Logs, Piece};
+use oncesink_engine::verify::{RangeChunk, TopicRangeReader};
 use oncesink_engine::{Failure, SinkError, SinkSettings, Topics};
 
-use super::compare::{RowOrigin, TableComparison};
-use super::doubts::TableEvidence;
+use super::compare::{ComparisonSide, TableComparison};
+use super::doubts::TableReplayFacts;
 use super::history::{self, length};
 use super::replay::{ReplayCounters, Replayer};
 use super::report::{RecordCounts, SinkReport, TableReport, VerificationGap, VerifyOutcome};
 use super::sources::{ReplayFindings, SourceTopic};
-use super::{ScratchOptions, TableFacts, Verifiable, VerifyRequest, query};
+use super::{RealTableBehaviour, ScratchOptions, VerifiableDatabase, VerifyRequest, query};
 use crate::TableSink;
 use crate::inspect::scratch::DestinationTable;
-use crate::plan::{Keys, Mode, Table};
+use crate::plan::{ConfiguredTableMappings, Mode, Table};
 
 /// Rolling back to this savepoint releases the locks that reading a table has taken.
 const READING: &str = "SAVEPOINT oncesink_reading";
@@ -27,11 +27,11 @@ const END_OF_READING: &str = "ROLLBACK TO SAVEPOINT oncesink_reading; RELEASE SA
 ///
 /// # Errors
 /// Fails if Kafka, the database or the schema registry fails, or if the sink cannot be opened.
-pub async fn verify<D: Verifiable>(
+pub async fn verify<D: VerifiableDatabase>(
     store: &D::Store,
     request: &VerifyRequest<'_>,
 ) -> Result<SinkReport, Failure> {
-    let logs = Logs::new(&SinkSettings::for_store(request.kafka, request.sink))?;
+    let logs = TopicRangeReader::new(&SinkSettings::for_store(request.kafka, request.sink))?;
     let cluster = logs.monitor().cluster_id().await.map_err(|error| logs.failure(&error))?;
     let mut tx = D::snapshot(store).await?;
     let (mut sources, mut other_writers) = read_sources::<D>(&mut tx, request).await?;
@@ -76,7 +76,7 @@ pub async fn verify<D: Verifiable>(
 }
 
 /// Returns the topics of the sink, and the topic and the sink of the group's other stored offsets.
-async fn read_sources<D: Verifiable>(
+async fn read_sources<D: VerifiableDatabase>(
     tx: &mut D::Tx,
     request: &VerifyRequest<'_>,
 ) -> Result<(Vec<SourceTopic>, Vec<(String, String)>), Failure> {
@@ -100,12 +100,15 @@ async fn read_sources<D: Verifiable>(
     Ok((sources.into_values().collect(), others))
 }
 
-async fn open<D: Verifiable>(
+async fn open<D: VerifiableDatabase>(
     tx: &mut D::Tx,
     request: &VerifyRequest<'_>,
     sources: &[SourceTopic],
-) -> Result<TableSink<D, Keys>, Failure> {
-    let keys = request.sink.sink_config::<Keys>().map_err(|error| Failure::fatal(error.to_string()))?;
+) -> Result<TableSink<D, ConfiguredTableMappings>, Failure> {
+    let keys = request
+        .sink
+        .sink_config::<ConfiguredTableMappings>()
+        .map_err(|error| Failure::fatal(error.to_string()))?;
     let topics: Vec<String> = sources.iter().map(|source| source.name.clone()).collect();
     D::execute(tx, READING).await?;
     let sink = TableSink::open(&keys, &topics, tx).await.map_err(|error| match error {
@@ -135,11 +138,11 @@ fn related<T>(destinations: &[DestinationTable<T>]) -> Vec<Vec<&DestinationTable
     groups
 }
 
-struct VerificationRun<'r, D: Verifiable> {
+struct VerificationRun<'r, D: VerifiableDatabase> {
     store: &'r D::Store,
     request: &'r VerifyRequest<'r>,
-    logs: &'r Logs,
-    sink: &'r TableSink<D, Keys>,
+    logs: &'r TopicRangeReader,
+    sink: &'r TableSink<D, ConfiguredTableMappings>,
     destinations: &'r [DestinationTable<D::Table>],
     /// The topic and the sink of the stored offsets that are not verified here.
     other_writers: Vec<(String, String)>,
@@ -152,12 +155,12 @@ struct VerificationRun<'r, D: Verifiable> {
 }
 
 /// One scratch table for each table of a group.
-struct ScratchTables<'r, D: Verifiable> {
+struct ScratchTables<'r, D: VerifiableDatabase> {
     replayer: Replayer<'r, D>,
-    tables: Vec<(Arc<D::Table>, TableFacts)>,
+    tables: Vec<(Arc<D::Table>, RealTableBehaviour)>,
 }
 
-impl<'r, D: Verifiable> VerificationRun<'r, D> {
+impl<'r, D: VerifiableDatabase> VerificationRun<'r, D> {
     async fn group(
         &mut self,
         tx: &mut D::Tx,
@@ -177,7 +180,7 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
         if let Some(statement) = D::READ_ONLY {
             D::execute(tx, statement).await?;
         }
-        self.replay(tx, &forward.replayer, &topics, RowOrigin::Expected).await?;
+        self.replay(tx, &forward.replayer, &topics, ComparisonSide::Expected).await?;
         for topic in &topics {
             self.sources[*topic].check_compaction(self.logs).await?;
         }
@@ -190,7 +193,7 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
                 if !std::mem::replace(&mut is_reversed_filled, true) {
                     self.offsets_total +=
                         topics.iter().map(|topic| offsets_of(&self.sources[*topic])).sum::<u64>();
-                    self.replay(tx, &reversed.replayer, &topics, RowOrigin::Reversed).await?;
+                    self.replay(tx, &reversed.replayer, &topics, ComparisonSide::Reversed).await?;
                 }
                 report = self.compare(tx, group, nth, &forward, Some(&reversed.tables[nth].0)).await?;
             }
@@ -260,7 +263,7 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
         &mut self,
         tx: &mut D::Tx,
         destination: &DestinationTable<D::Table>,
-    ) -> Result<(D::Table, TableFacts), Failure> {
+    ) -> Result<(D::Table, RealTableBehaviour), Failure> {
         // Records that a constraint refused are dead letters. Only if they were skipped must the scratch
         // table refuse them again.
         let refuses = self.request.sink.on_bad_record == OnBadRecord::Skip && !destination.only_updates;
@@ -300,13 +303,13 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
         tx: &mut D::Tx,
         replayer: &Replayer<'_, D>,
         topics: &[usize],
-        side: RowOrigin,
+        side: ComparisonSide,
     ) -> Result<(), Failure> {
         let mut partitions: Vec<(&SourceTopic, i32)> = Vec::new();
         for source in topics.iter().map(|topic| &self.sources[*topic]) {
             partitions.extend(source.partitions.keys().map(|number| (source, *number)));
         }
-        let is_first = matches!(side, RowOrigin::Expected);
+        let is_first = matches!(side, ComparisonSide::Expected);
         if !is_first {
             partitions.reverse();
         }
@@ -323,8 +326,8 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
             (RecordCounts::default(), ReplayFindings::default());
         while let Some(piece) = pieces.next().await? {
             let (place, range) = match &piece {
-                Piece::Records(part) => (part.topic_partition().clone(), part.interval()),
-                Piece::Removed(place, range) => (place.clone(), *range),
+                RangeChunk::Records(part) => (part.topic_partition().clone(), part.interval()),
+                RangeChunk::Removed(place, range) => (place.clone(), *range),
             };
             let source = self.sources.iter_mut().find(|source| *source.name == *place.topic);
             let found = source.and_then(|SourceTopic { partitions, findings, .. }| {
@@ -333,8 +336,8 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
             let (partition, findings) =
                 found.ok_or_else(|| Failure::fatal(format!("{place} was read but not requested")))?;
             match piece {
-                Piece::Removed(..) => partition.note_removed(range),
-                Piece::Records(part) => {
+                RangeChunk::Removed(..) => partition.note_removed(range),
+                RangeChunk::Records(part) => {
                     let mut tally = match is_first {
                         true => ReplayCounters { records: &mut self.records, findings },
                         false => ReplayCounters {
@@ -379,12 +382,12 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
                 .iter()
                 .any(|mapping| mapping.is_statement())
         };
-        let may_refuse = |(other, (_, facts)): (&&DestinationTable<D::Table>, &(_, TableFacts))| {
+        let may_refuse = |(other, (_, facts)): (&&DestinationTable<D::Table>, &(_, RealTableBehaviour))| {
             let needs_rows = other.only_updates && !std::ptr::eq(*other, destination);
             (needs_rows || facts.has_other_constraints || facts.has_other_unique_indexes)
                 && !other.topics.is_disjoint(&destination.topics)
         };
-        let evidence = TableEvidence {
+        let evidence = TableReplayFacts {
             may_refuse_records: destination.topics.iter().any(has_statement)
                 || group.iter().zip(&forward.tables).any(may_refuse),
             sink: self.request.sink,
@@ -398,9 +401,9 @@ impl<'r, D: Verifiable> VerificationRun<'r, D> {
         let mut comparison =
             TableComparison::new(&layout, &self.sources, &destination.topics, evidence.doubts(&self.sources))
                 .with_examples(self.request.examples, self.request.shows_values);
-        let mut tables = vec![(RowOrigin::Expected, &**scratch), (RowOrigin::Stored, real)];
+        let mut tables = vec![(ComparisonSide::Expected, &**scratch), (ComparisonSide::Stored, real)];
         if let Some(reversed) = reversed {
-            tables.push((RowOrigin::Reversed, reversed));
+            tables.push((ComparisonSide::Reversed, reversed));
             comparison.expect_reversed();
         }
         let failed = |failure: Failure| failure.context(&format!("comparing {name}"));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::kafka::TopicState;
 use oncesink_engine::position::{Interval, StartPolicy};
-use oncesink_engine::verify::Logs;
+use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::history::PartitionHistory;
@@ -108,7 +108,12 @@ impl SourceTopic {
     }
 
     /// Finds the ranges to replay. `identity` is the sink and its tables, as the stored offsets name them.
-    pub(super) async fn locate(&mut self, logs: &Logs, cluster: &str, identity: &str) -> Result<(), Failure> {
+    pub(super) async fn locate(
+        &mut self,
+        logs: &TopicRangeReader,
+        cluster: &str,
+        identity: &str,
+    ) -> Result<(), Failure> {
         if !self.was_read() {
             return Ok(());
         }
@@ -166,7 +171,7 @@ impl SourceTopic {
     }
 
     /// Finds out whether offsets without records can be due to compaction, and not only to transactions.
-    pub(super) async fn check_compaction(&mut self, logs: &Logs) -> Result<(), Failure> {
+    pub(super) async fn check_compaction(&mut self, logs: &TopicRangeReader) -> Result<(), Failure> {
         if self.findings.gaps_until.is_empty() {
             return Ok(());
         }

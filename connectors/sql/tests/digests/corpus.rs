@@ -2,8 +2,8 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use oncesink_engine::schemas::{Id, Language, Registered, Schemas};
-use oncesink_sql::plan::Section;
+use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
+use oncesink_sql::plan::TableMappingSection;
 
 use crate::transcript::{TestRecord, replay};
 use crate::{Transcripts, digest, repository};
@@ -23,7 +23,7 @@ fn inputs(target: &str) -> Vec<(String, Vec<u8>)> {
     named.chain(packed).map(|(name, input)| (format!("{target}-{name}"), input)).collect()
 }
 
-fn encode(section: &Section, schemas: &Schemas, records: &[TestRecord], out: &mut String) {
+fn encode(section: &TableMappingSection, schemas: &Schemas, records: &[TestRecord], out: &mut String) {
     macro_rules! encode_with {
         ($($connector:ident),*) => {$(
             if let Ok(sink) = $connector::of_every_type(section.clone(), TOPIC) {
@@ -59,7 +59,8 @@ pub(crate) fn transcripts() -> Transcripts {
             let (Ok(schema), Some(value)) = (str::from_utf8(lines.next().unwrap()), lines.next()) else {
                 continue;
             };
-            let schemas = Schemas::fixed([(Id::Number(1), Registered::new(language, schema, Vec::new()))]);
+            let schemas =
+                Schemas::fixed([(SchemaId::Number(1), RegisteredSchema::new(language, schema, Vec::new()))]);
             let records = [TestRecord::with_value([&[0, 0, 0, 0, 1], value].concat())];
             encode(&section, &schemas, &records, transcripts.entry(name).or_default());
         }

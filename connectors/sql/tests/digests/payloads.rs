@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_engine::schemas::{Id, Language, Registered, Schemas};
+use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ struct PayloadBytes {
 impl PayloadCase {
     /// Numbers the schemas from 1, in their order.
     fn registry(&self) -> Schemas {
-        let mut registered: Vec<Arc<Registered>> = Vec::new();
+        let mut registered: Vec<Arc<RegisteredSchema>> = Vec::new();
         for schema in &self.schemas {
             let (language, text) = match (schema["type"].as_str().unwrap(), &schema["schema"]) {
                 ("PROTOBUF", Value::Array(lines)) => {
@@ -57,12 +57,12 @@ impl PayloadCase {
                 let nth = self.schemas.iter().position(|other| other["subject"] == reference["subject"]);
                 (reference["name"].as_str().unwrap().to_owned(), Arc::clone(&registered[nth.unwrap()]))
             });
-            registered.push(Arc::new(Registered::new(language, text, references.collect())));
+            registered.push(Arc::new(RegisteredSchema::new(language, text, references.collect())));
         }
         if registered.is_empty() {
             Schemas::default()
         } else {
-            Schemas::fixed((1..).map(Id::Number).zip(registered))
+            Schemas::fixed((1..).map(SchemaId::Number).zip(registered))
         }
     }
 

@@ -7,8 +7,10 @@ use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{self, DeclaredTable, OfflineConnector, TableFactory};
-use oncesink_sql::plan::{Cell, Column, EncodedBatch, Keys, SelectedRows, Table, Takes};
-use oncesink_sql::value::{Fault, Form};
+use oncesink_sql::plan::{
+    AcceptedValueKind, Cell, Column, ConfiguredTableMappings, EncodedBatch, SelectedRows, Table,
+};
+use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 /// Each connector with the name of the SQL dialect in which its tables are declared.
 pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [
@@ -39,7 +41,7 @@ impl TestRecord {
 pub(crate) struct TestSink<'t> {
     connector: &'t dyn OfflineConnector,
     /// This is `None` if the options are invalid, as random ones can be.
-    keys: Option<Keys>,
+    keys: Option<ConfiguredTableMappings>,
     tables: Vec<DeclaredTable>,
     topic: &'t str,
     schemas: &'t Schemas,
@@ -157,8 +159,8 @@ fn write_rows(action: &str, rows: SelectedRows<'_>, out: &mut String) {
     }
 }
 
-/// A third party's table. It has only the required methods, and encodes the `Cell` and `Form` that it
-/// receives.
+/// A third party's table. It has only the required methods, and encodes the `Cell` and `ColumnReadOptions`
+/// that it receives.
 #[derive(Debug)]
 struct EchoTable {
     name: String,
@@ -169,11 +171,11 @@ struct EchoTable {
 impl EchoTable {
     fn new(declared: &DeclaredTable) -> Self {
         let takes = |name: &str| match name {
-            "bytea" => Takes::Bytes,
-            "json" | "jsonb" => Takes::Json,
-            "text" | "varchar" => Takes::Text,
-            _ if name == "date" || name.starts_with("time") => Takes::Time,
-            _ => Takes::Plain,
+            "bytea" => AcceptedValueKind::Bytes,
+            "json" | "jsonb" => AcceptedValueKind::Json,
+            "text" | "varchar" => AcceptedValueKind::Text,
+            _ if name == "date" || name.starts_with("time") => AcceptedValueKind::Time,
+            _ => AcceptedValueKind::Plain,
         };
         let columns = declared.columns.iter().map(|column| declared.column(column, takes(&column.of.name)));
         Self {
@@ -198,9 +200,15 @@ impl Table for EchoTable {
         &self.columns
     }
 
-    fn encode(&self, _: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        _: usize,
+        cell: Cell<'_>,
+        form: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         let text = match cell {
-            Cell::Json("13") => return Err(Fault::new(Reason::OutOfRange, "a number")),
+            Cell::Json("13") => return Err(ConversionError::new(Reason::OutOfRange, "a number")),
             Cell::Json(json) => json.to_owned(),
             Cell::Bytes(bytes) => format!("bytes {}", hex::encode(bytes)),
         };

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use oncesink_engine::schemas::{Id, Language, Registered, Schemas};
+use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use serde_json::{Value, json};
 
 use crate::mutate::Random;
@@ -183,8 +183,10 @@ pub(crate) fn avro() -> Transcripts {
     let mut transcripts = Transcripts::new();
     for (name, field, values) in avro_types() {
         let schema = json!({"type": "record", "name": "R", "fields": [{"name": "v", "type": field}]});
-        let schemas =
-            Schemas::fixed([(Id::Number(1), Registered::new(Language::Avro, schema.to_string(), vec![]))]);
+        let schemas = Schemas::fixed([(
+            SchemaId::Number(1),
+            RegisteredSchema::new(Language::Avro, schema.to_string(), vec![]),
+        )]);
         let records =
             values.iter().map(|value| TestRecord::with_value([&[0, 0, 0, 0, 1], &value[..]].concat()));
         let (records, mut random, mut out) =

@@ -1,6 +1,6 @@
 //! Builds the description of a table from its declaration, without opening a database.
 
-use oncesink_sql::plan::Takes;
+use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{DeclaredTable, OfflineConnector, TableFactory};
 
@@ -33,7 +33,8 @@ fn table(declared: &DeclaredTable) -> Table {
     for column in &declared.columns {
         let kind = ColumnType::from_declared(&format!("{}{}", column.of.name, column.of.list()), true);
         let is_rowid = column.of.name == "integer" && declared.primary == [column.name.as_str()];
-        let mut planned = declared.column(column, kind.map_or(Takes::Unsupported, ColumnType::takes));
+        let mut planned =
+            declared.column(column, kind.map_or(AcceptedValueKind::Unsupported, ColumnType::takes));
         planned.required &= !is_rowid;
         table.columns.push(planned);
         table.kinds.push(kind);

@@ -5,7 +5,7 @@
 //! unchanged. For example, `STRING` has numeric affinity and would turn '007' into 7. So does `ANY` outside a
 //! STRICT table.
 
-use oncesink_sql::plan::Takes;
+use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::plan::capability::Class;
 
 /// The type of a SQLite column, as derived from its declaration.
@@ -132,17 +132,19 @@ impl ColumnType {
     }
 
     const fn is_time(self) -> bool {
-        matches!(self.takes(), Takes::Time)
+        matches!(self.takes(), AcceptedValueKind::Time)
     }
 
     /// Returns the category of values that the column accepts, which decides the options that apply to it.
-    pub(crate) const fn takes(self) -> Takes {
+    pub(crate) const fn takes(self) -> AcceptedValueKind {
         match self {
-            Self::Date | Self::Time(_) | Self::Timestamp(_) | Self::TimestampTz(_) => Takes::Time,
-            Self::Text(_) | Self::Any => Takes::Text,
-            Self::Blob(_) => Takes::Bytes,
-            Self::Json => Takes::Json,
-            Self::Integer(_) | Self::Real | Self::Numeric(_) | Self::Boolean | Self::Uuid => Takes::Plain,
+            Self::Date | Self::Time(_) | Self::Timestamp(_) | Self::TimestampTz(_) => AcceptedValueKind::Time,
+            Self::Text(_) | Self::Any => AcceptedValueKind::Text,
+            Self::Blob(_) => AcceptedValueKind::Bytes,
+            Self::Json => AcceptedValueKind::Json,
+            Self::Integer(_) | Self::Real | Self::Numeric(_) | Self::Boolean | Self::Uuid => {
+                AcceptedValueKind::Plain
+            }
         }
     }
 
@@ -182,7 +184,7 @@ fn parts(declared: &str) -> Option<(String, Vec<u32>)> {
 #[cfg(test)]
 mod tests {
     use oncesink_sql::plan::capability::{self, Target};
-    use oncesink_sql::value::Reading;
+    use oncesink_sql::value::ValueInterpretation;
 
     use super::*;
 
@@ -273,13 +275,19 @@ mod tests {
     }
 
     /// Returns the values of the option `as` that a column allows.
-    fn readings(takes: Takes) -> Vec<&'static str> {
+    fn readings(takes: AcceptedValueKind) -> Vec<&'static str> {
         let allowed = |reading| match reading {
-            Reading::Epoch(_) => takes == Takes::Time,
-            Reading::JsonText => takes == Takes::Text,
-            Reading::Base64 | Reading::Hex | Reading::Utf8 => takes == Takes::Bytes,
+            ValueInterpretation::Epoch(_) => takes == AcceptedValueKind::Time,
+            ValueInterpretation::JsonText => takes == AcceptedValueKind::Text,
+            ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8 => {
+                takes == AcceptedValueKind::Bytes
+            }
         };
-        Reading::ALL.iter().filter(|(_, reading)| allowed(*reading)).map(|(name, _)| *name).collect()
+        ValueInterpretation::ALL
+            .iter()
+            .filter(|(_, reading)| allowed(*reading))
+            .map(|(name, _)| *name)
+            .collect()
     }
 
     #[test]

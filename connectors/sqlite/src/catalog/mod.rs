@@ -11,9 +11,9 @@ mod read;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
-use oncesink_sql::plan::{self, Cell, Detail, Typed, quote};
+use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, TypedValue, quote};
 use oncesink_sql::statement::Statement;
-use oncesink_sql::value::{Fault, Form};
+use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 #[cfg(feature = "testing")]
 pub(crate) use kind::NAMES;
@@ -101,19 +101,25 @@ impl plan::Table for Table {
         self.kind(column).map(ColumnType::class)
     }
 
-    fn encode(&self, column: usize, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        column: usize,
+        cell: Cell<'_>,
+        form: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         match self.kind(column) {
             Some(kind) => value::encode(kind, cell, form, out),
-            None => Err(Fault::new(Reason::WrongType, "a value")),
+            None => Err(ConversionError::new(Reason::WrongType, "a value")),
         }
     }
 
-    fn encode_typed(&self, column: usize, value: Typed<'_>, out: &mut Vec<u8>) -> bool {
+    fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         self.kind(column).and_then(|kind| value::typed::encode(kind, value, out)).is_some()
     }
 
-    fn detail(&self, column: usize) -> Detail {
-        let mut detail = Detail::default();
+    fn detail(&self, column: usize) -> ColumnTypeDetail {
+        let mut detail = ColumnTypeDetail::default();
         if let Some(
             ColumnType::Time(digits) | ColumnType::Timestamp(digits) | ColumnType::TimestampTz(digits),
         ) = self.kind(column)

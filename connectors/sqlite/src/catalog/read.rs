@@ -2,8 +2,8 @@
 //! the fix.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::plan::capability::{self, Choice, Target};
-use oncesink_sql::plan::{Column, TableName, Takes};
+use oncesink_sql::plan::capability::{self, OptionalFeature, Target};
+use oncesink_sql::plan::{AcceptedValueKind, Column, TableName};
 use sqlx::Row;
 use sqlx::sqlite::SqliteRow;
 
@@ -108,7 +108,8 @@ pub(crate) async fn fingerprint(tx: &mut Tx, table: &str) -> Result<String, sqlx
 
 fn elsewhere(schema: &str, name: &TableName, section: &str) -> Failure {
     let table = &name.table;
-    let refusal = capability::option(Choice::Schema).on(Target::Sqlite).refusal().unwrap_or_default();
+    let refusal =
+        capability::option(OptionalFeature::Schema).on(Target::Sqlite).refusal().unwrap_or_default();
     let why =
         if schema == "temp" { "a temporary table is dropped when its connection closes" } else { refusal };
     Failure::fatal(format!(
@@ -205,9 +206,9 @@ fn add_column(
     let kind = ColumnType::from_declared(&declared, strict);
     let generated = GENERATED.contains(&hidden);
     let takes = match kind {
-        _ if generated => Takes::Generated,
+        _ if generated => AcceptedValueKind::Generated,
         Some(kind) => kind.takes(),
-        None => Takes::Unsupported,
+        None => AcceptedValueKind::Unsupported,
     };
     let in_key = row.try_get::<i64, _>("pk")? > 0;
     // Treat the rowid as NOT NULL, because SQLite would replace a NULL with a generated number.

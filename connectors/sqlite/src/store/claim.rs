@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 
-use oncesink_engine::store::claim_rules::{self, Locked};
+use oncesink_engine::store::claim_rules::{self, RowLockedForClaim};
 use oncesink_engine::store::{Claim, Fence, Identity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use serde_json::json;
@@ -94,7 +94,7 @@ async fn locked(
     control: &mut ControlTransaction,
     identity: &Identity,
     wanted: &[Wanted],
-) -> Result<HashMap<TopicPartition, Locked>, Failure> {
+) -> Result<HashMap<TopicPartition, RowLockedForClaim>, Failure> {
     let statement = format!(
         "SELECT o.topic, o.partition_id, o.last_offset, o.owner_epoch, o.owner_token, o.cluster_id, o.topic_id, o.sink, o.leader_epoch, o.owner, o.state
          FROM {PLACES}
@@ -108,7 +108,7 @@ async fn locked(
         .fetch_all(control.sql())
         .await?;
     by_partition(&rows, |row| {
-        Ok(Locked {
+        Ok(RowLockedForClaim {
             offset: row.try_get(2)?,
             fence: Fence { epoch: row.try_get(3)?, token: token(row, 4)? },
             cluster_id: row.try_get(5)?,

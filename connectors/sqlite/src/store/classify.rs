@@ -4,7 +4,7 @@
 //! A trigger or a function can put anything into a message, so we replace those with our own text.
 
 use libsqlite3_sys as native;
-use oncesink_engine::{Class, DataError, Failure, Reason, Suspicion};
+use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
 use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
@@ -41,7 +41,7 @@ fn classify_error(code: i32, text: &str) -> Failure {
         failure.data = Some(Box::new(DataError { reason: reason(code), table, column }));
     }
     if is_unexplained(code, text) {
-        return failure.suspecting(Suspicion::Unexplained, &name(code), None);
+        return failure.suspecting(SuspectedCause::Unexplained, &name(code), None);
     }
     failure
 }

@@ -14,7 +14,7 @@ use sqlx::{Database, SqliteConnection, TransactionManager};
 use super::session::Session;
 use super::write_queue::{self, WritePermit};
 
-type Manager = <sqlx::Sqlite as Database>::TransactionManager;
+type SqlxTransactionManager = <sqlx::Sqlite as Database>::TransactionManager;
 
 /// An open transaction on oncesink's own tables, which writes no rows of a sink.
 pub struct ControlTransaction {
@@ -58,7 +58,7 @@ impl ControlTransaction {
     /// Commits. These transactions are idempotent, so the caller may start again after any failure.
     pub(super) async fn commit(mut self) -> Result<Session, Failure> {
         self.session.gate().open();
-        let done = Manager::commit(&mut self.session.connection).await;
+        let done = SqlxTransactionManager::commit(&mut self.session.connection).await;
         self.session.gate().shut();
         drop(self.turn);
         done?;
@@ -67,7 +67,7 @@ impl ControlTransaction {
 
     /// Rolls back and returns the session.
     pub(super) async fn rollback(mut self) -> Result<Session, Failure> {
-        Manager::rollback(&mut self.session.connection).await?;
+        SqlxTransactionManager::rollback(&mut self.session.connection).await?;
         Ok(self.session)
     }
 }

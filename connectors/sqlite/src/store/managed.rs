@@ -3,7 +3,7 @@
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::tables::Alteration;
+use oncesink_engine::tables::TableAlteration;
 use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::table_id;
 
@@ -15,7 +15,7 @@ impl DdlTransaction for ControlTransaction {
         Ok(())
     }
 
-    async fn forbids(&mut self, _: &Alteration) -> Result<Option<String>, Failure> {
+    async fn forbids(&mut self, _: &TableAlteration) -> Result<Option<String>, Failure> {
         Ok(None)
     }
 

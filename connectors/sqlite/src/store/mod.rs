@@ -319,7 +319,7 @@ impl Store for Sqlite {
     }
 
     fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
-        Some(Box::new(offsets::managed::SqlTables(self)))
+        Some(Box::new(offsets::managed::SqlManagedTables(self)))
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {

@@ -35,7 +35,7 @@ const MODE_PAUSE: Duration = Duration::from_millis(10);
 /// The flags by which SQLite's callbacks decide whether a session may commit and whether its statement may
 /// continue.
 #[derive(Debug, Default)]
-pub(super) struct SessionGate {
+pub(super) struct SessionCallbackFlags {
     /// Whether COMMIT is allowed. It is false for a connector's own COMMIT, and for an autocommit after
     /// SQLite has rolled the transaction back.
     open: AtomicBool,
@@ -43,7 +43,7 @@ pub(super) struct SessionGate {
     abandoned: AtomicBool,
 }
 
-impl SessionGate {
+impl SessionCallbackFlags {
     pub(super) fn open(&self) {
         self.open.store(true, Ordering::SeqCst);
     }
@@ -54,7 +54,7 @@ impl SessionGate {
 }
 
 /// Interrupts a session's running statement when the session is dropped.
-struct InterruptOnDrop(Arc<SessionGate>);
+struct InterruptOnDrop(Arc<SessionCallbackFlags>);
 
 impl Drop for InterruptOnDrop {
     fn drop(&mut self) {
@@ -66,7 +66,7 @@ impl Drop for InterruptOnDrop {
 #[derive(Clone)]
 pub struct SessionId {
     number: u64,
-    gate: Weak<SessionGate>,
+    gate: Weak<SessionCallbackFlags>,
 }
 
 impl SessionId {
@@ -127,7 +127,7 @@ impl Session {
         SessionId { number: self.number, gate: Arc::downgrade(&self.ending.0) }
     }
 
-    pub(super) fn gate(&self) -> &SessionGate {
+    pub(super) fn gate(&self) -> &SessionCallbackFlags {
         &self.ending.0
     }
 
@@ -213,7 +213,7 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
             Err(failure) => return Err(open_failure(failure, path)),
         }
     };
-    let gate = Arc::new(SessionGate::default());
+    let gate = Arc::new(SessionCallbackFlags::default());
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
     let file = found.or_else(|| FileId::at(path));
     let mut session = Session {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::store::operator_rules::{Preflight, StatusRow, StoreCheckWithCause};
+use oncesink_engine::store::operator_rules::{StatusRow, StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, Migrations};
 use oncesink_sql::offsets::{
     self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
@@ -62,7 +62,7 @@ impl Sqlite {
     /// # Errors
     /// Fails if opening the file or a query fails. Problems that an operator must fix are listed in the
     /// result instead.
-    pub async fn preflight(&self) -> Result<Preflight, Failure> {
+    pub async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         Ok(self.preflight_with_cause().await?.0)
     }
 
@@ -90,7 +90,7 @@ impl Sqlite {
         }
         self.finish(control).await?;
         let server_version = format!("SQLite {version}");
-        let found = Preflight { server_version, offsets, role: None, encryption: None, problems };
+        let found = StoreCheckReport { server_version, offsets, role: None, encryption: None, problems };
         Ok((found, existing.absence(&applied)))
     }
 }

@@ -21,7 +21,7 @@ use super::session::{Session, SessionId};
 use super::write_queue::{self, WritePermit};
 use super::{NOW, is_busy};
 
-type Manager = <sqlx::Sqlite as Database>::TransactionManager;
+type SqlxTransactionManager = <sqlx::Sqlite as Database>::TransactionManager;
 
 /// An open SQLite transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, which rolls it back.
@@ -57,7 +57,7 @@ impl Tx {
     /// which rolls back a dropped transaction asynchronously.
     async fn is_outermost(&mut self) -> bool {
         let connection = &mut self.session.connection;
-        connection.ping().await.is_ok() && Manager::get_transaction_depth(connection) == 1
+        connection.ping().await.is_ok() && SqlxTransactionManager::get_transaction_depth(connection) == 1
     }
 }
 
@@ -168,7 +168,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
         return Err(CommitFailure::InDoubt(left_open()));
     }
     tx.session.gate().open();
-    let answer = Manager::commit(tx.sql()).await;
+    let answer = SqlxTransactionManager::commit(tx.sql()).await;
     tx.session.gate().shut();
     match answer {
         Ok(()) => Ok(tx.session),
@@ -190,7 +190,7 @@ async fn roll_back_if_open(tx: &mut Tx) -> bool {
         Ok(mut locked) => locked.in_transaction(),
         Err(_) => return false,
     };
-    open && Manager::rollback(tx.sql()).await.is_ok()
+    open && SqlxTransactionManager::rollback(tx.sql()).await.is_ok()
 }
 
 /// Rolls back. The session is returned only if the transaction was still the one that we opened.
@@ -198,7 +198,7 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     if !tx.is_outermost().await || !LockedConnection::lock(tx.sql()).await.ok()?.in_transaction() {
         return None;
     }
-    Manager::rollback(tx.sql()).await.ok()?;
+    SqlxTransactionManager::rollback(tx.sql()).await.ok()?;
     Some(tx.session)
 }
 

@@ -16,7 +16,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::is_busy;
 
-type Manager = <sqlx::Sqlite as Database>::TransactionManager;
+type SqlxTransactionManager = <sqlx::Sqlite as Database>::TransactionManager;
 
 /// SQLite's busy timeout for one attempt, during which it polls after 1, 3 and 5 ms.
 pub(super) const ATTEMPT: Duration = Duration::from_millis(5);
@@ -71,7 +71,7 @@ pub(super) async fn begin(
 ) -> Result<(), Failure> {
     let began = Instant::now();
     loop {
-        let answer = Manager::begin(connection, Some(begin.to_owned().into())).await;
+        let answer = SqlxTransactionManager::begin(connection, Some(begin.to_owned().into())).await;
         let Err(error) = answer else { return Ok(()) };
         let failure = Failure::from(error).context("begin");
         if !is_busy(&failure) || began.elapsed() >= timeout {

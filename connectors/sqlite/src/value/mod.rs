@@ -12,7 +12,7 @@ use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::Cell;
-use oncesink_sql::value::{self, Fault, Form, Reading, TextRule};
+use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits, ValueInterpretation};
 use sqlx::encode::IsNull;
 use sqlx::error::BoxDynError;
 use sqlx::sqlite::{SqliteArgumentValue, SqliteTypeInfo};
@@ -28,11 +28,16 @@ const TEXT: u8 = b't';
 const BLOB: u8 = b'b';
 
 /// Appends an encoded value. After an error, the caller must remove any partial output.
-pub(crate) fn encode(kind: ColumnType, cell: Cell<'_>, form: &Form, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(crate) fn encode(
+    kind: ColumnType,
+    cell: Cell<'_>,
+    form: &ColumnReadOptions,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     let raw = match (kind, cell) {
         (_, Cell::Json(raw)) => raw,
         (ColumnType::Blob(limit), Cell::Bytes(bytes)) => return blob(bytes, limit, out),
-        _ => return Err(Fault::new(Reason::WrongType, "a value that is not JSON")),
+        _ => return Err(ConversionError::new(Reason::WrongType, "a value that is not JSON")),
     };
     match kind {
         ColumnType::Integer(bits) => integer(number::within(raw, bits)?, out),
@@ -64,14 +69,19 @@ fn real(value: f64, out: &mut Vec<u8>) {
     out.extend_from_slice(&(value + 0.0).to_be_bytes());
 }
 
-fn text(raw: &str, limit: Option<u32>, reading: Option<Reading>, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn text(
+    raw: &str,
+    limit: Option<u32>,
+    reading: Option<ValueInterpretation>,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     out.push(TEXT);
-    TextRule { limit, null_character: true }.append(raw, reading, out)
+    TextColumnLimits { limit, null_character: true }.append(raw, reading, out)
 }
 
-fn blob(bytes: &[u8], limit: Option<u32>, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn blob(bytes: &[u8], limit: Option<u32>, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     if limit.is_some_and(|limit| bytes.len() > limit as usize) {
-        return Err(Fault::new(Reason::TooLong, "a value longer than the column"));
+        return Err(ConversionError::new(Reason::TooLong, "a value longer than the column"));
     }
     out.push(BLOB);
     out.extend_from_slice(bytes);
@@ -86,7 +96,7 @@ fn uuid(bytes: [u8; 16], out: &mut Vec<u8>) {
 
 /// Appends a JSON document unchanged. A bare number is bound as a number, because the column's affinity would
 /// convert it anyway.
-fn json(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn json(raw: &str, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     characters(raw)?;
     if matches!(raw.as_bytes().first(), Some(b'-' | b'0'..=b'9')) {
         return number::exact(raw, None, out);
@@ -98,7 +108,7 @@ fn json(raw: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
 
 /// Rejects unpaired surrogates. SQLite would store them, and produce invalid text whenever somebody extracts
 /// that field.
-fn characters(raw: &str) -> Result<(), Fault> {
+fn characters(raw: &str) -> Result<(), ConversionError> {
     let mut bytes = raw.as_bytes();
     // JSON has no backslashes outside strings.
     while let Some(at) = bytes.iter().position(|byte| *byte == b'\\') {
@@ -111,7 +121,7 @@ fn characters(raw: &str) -> Result<(), Fault> {
     Ok(())
 }
 
-fn any(raw: &str, reading: Option<Reading>, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn any(raw: &str, reading: Option<ValueInterpretation>, out: &mut Vec<u8>) -> Result<(), ConversionError> {
     match raw.as_bytes().first() {
         _ if reading.is_some() => text(raw, None, reading, out),
         Some(b't' | b'f') => {

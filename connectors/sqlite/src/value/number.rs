@@ -4,7 +4,7 @@
 //! "Floating point numbers" in the SQLite documentation.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Decimal, Fault};
+use oncesink_sql::value::{self, ConversionError, Decimal};
 
 use crate::catalog::DecimalBounds;
 
@@ -12,7 +12,7 @@ use crate::catalog::DecimalBounds;
 const REAL_DIGITS: i64 = 15;
 
 /// Parses a signed integer that must fit into `bits` bits.
-pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
+pub(super) fn within(raw: &str, bits: u8) -> Result<i64, ConversionError> {
     let number = value::integer::<i64>(&value::number(raw)?)?;
     let beyond = i64::BITS - u32::from(bits).min(i64::BITS);
     // A number fits if truncating and sign-extending it leaves it unchanged.
@@ -20,7 +20,11 @@ pub(super) fn within(raw: &str, bits: u8) -> Result<i64, Fault> {
 }
 
 /// Appends a number as an integer or a real, provided that it reads back as the same number.
-pub(super) fn exact(raw: &str, bounds: Option<DecimalBounds>, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn exact(
+    raw: &str,
+    bounds: Option<DecimalBounds>,
+    out: &mut Vec<u8>,
+) -> Result<(), ConversionError> {
     let text = value::number(raw)?;
     let decimal = value::decimal(&text)?;
     if let Some(DecimalBounds { precision, scale }) = bounds {
@@ -31,7 +35,7 @@ pub(super) fn exact(raw: &str, bounds: Option<DecimalBounds>, out: &mut Vec<u8>)
         return Ok(());
     };
     if high.saturating_add(low) > REAL_DIGITS {
-        return Err(Fault::new(Reason::Inexact, "a number with more digits than a real keeps"));
+        return Err(ConversionError::new(Reason::Inexact, "a number with more digits than a real keeps"));
     }
     let real = value::double(&text)?;
     if !real.is_normal() {
@@ -47,6 +51,6 @@ fn fraction(decimal: &Decimal<'_>) -> Option<(i64, i64)> {
     (low > 0).then_some((high, low))
 }
 
-fn out_of_range() -> Fault {
-    Fault::new(Reason::OutOfRange, "a number out of range")
+fn out_of_range() -> ConversionError {
+    ConversionError::new(Reason::OutOfRange, "a number out of range")
 }

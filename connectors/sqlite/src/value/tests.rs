@@ -4,7 +4,7 @@ use super::*;
 use crate::catalog::DecimalBounds;
 
 /// Returns the bound value as a SQL literal, or the reason code of its error.
-fn bound(kind: ColumnType, raw: &str, form: &Form) -> String {
+fn bound(kind: ColumnType, raw: &str, form: &ColumnReadOptions) -> String {
     let mut out = Vec::new();
     match encode(kind, Cell::Json(raw), form, &mut out) {
         Ok(()) => written(&out),
@@ -24,7 +24,7 @@ fn written(cell: &[u8]) -> String {
 
 fn check(kind: ColumnType, cases: &[(&str, &str)]) {
     for (raw, expected) in cases {
-        assert_eq!(bound(kind, raw, &Form::default()), *expected, "{kind:?} {raw}");
+        assert_eq!(bound(kind, raw, &ColumnReadOptions::default()), *expected, "{kind:?} {raw}");
     }
 }
 
@@ -114,7 +114,7 @@ fn text_is_kept_to_the_last_character() {
             ("[1]", "wrong_type"),
         ],
     );
-    let form = Form { reading: Some(Reading::JsonText), zone: None };
+    let form = ColumnReadOptions { reading: Some(ValueInterpretation::JsonText), zone: None };
     assert_eq!(bound(ColumnType::Text(None), "{\"a\": 1}", &form), "'{\"a\": 1}'");
     assert_eq!(bound(ColumnType::Any, "12", &form), "'12'");
 }
@@ -150,7 +150,8 @@ fn times_have_one_form() {
             ("\"0001-01-01T00:00:00+01:00\"", "out_of_range"),
         ],
     );
-    let days = Form { reading: Some(Reading::Epoch(value::Unit::Days)), zone: None };
+    let days =
+        ColumnReadOptions { reading: Some(ValueInterpretation::Epoch(value::EpochUnit::Days)), zone: None };
     assert_eq!(bound(ColumnType::Date, "-1", &days), "'1969-12-31'");
     assert_eq!(bound(ColumnType::Date, "99999999999999", &days), "out_of_range");
 }
@@ -191,7 +192,7 @@ fn the_rest() {
             ("{}", "wrong_type"),
         ],
     );
-    let hex = Form { reading: Some(Reading::Hex), zone: None };
+    let hex = ColumnReadOptions { reading: Some(ValueInterpretation::Hex), zone: None };
     assert_eq!(bound(ColumnType::Blob(Some(2)), "\"00ff\"", &hex), "x'[00, ff]'");
     assert_eq!(bound(ColumnType::Blob(Some(1)), "\"00ff\"", &hex), "too_long");
 }

@@ -1,8 +1,8 @@
 //! Fast path that encodes a typed value for a column of the matching type. It produces the same bytes as the
 //! JSON path, which handles all other cases and reports errors.
 
-use oncesink_sql::plan::Typed;
-use oncesink_sql::value::{self, Scaled, TextRule};
+use oncesink_sql::plan::TypedValue;
+use oncesink_sql::value::{self, ScaledDecimal, TextColumnLimits};
 
 use super::{TEXT, blob, integer, real, time, uuid};
 use crate::catalog::{ColumnType, DecimalBounds};
@@ -10,25 +10,25 @@ use crate::catalog::{ColumnType, DecimalBounds};
 /// The smallest number with more digits than a real preserves.
 const REAL_BEYOND: u64 = 10_u64.pow(15);
 
-pub(crate) fn encode(kind: ColumnType, value: Typed<'_>, out: &mut Vec<u8>) -> Option<()> {
+pub(crate) fn encode(kind: ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>) -> Option<()> {
     match (value, kind) {
-        (Typed::Text(text), ColumnType::Text(limit)) => {
+        (TypedValue::Text(text), ColumnType::Text(limit)) => {
             out.push(TEXT);
-            TextRule { limit, null_character: true }.append_text(text, out)?;
+            TextColumnLimits { limit, null_character: true }.append_text(text, out)?;
         }
-        (Typed::Text(text), ColumnType::Uuid) => uuid(value::uuid_of(text)?, out),
-        (Typed::Int(whole), ColumnType::Integer(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
+        (TypedValue::Text(text), ColumnType::Uuid) => uuid(value::uuid_of(text)?, out),
+        (TypedValue::Int(whole), ColumnType::Integer(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {
             integer(whole, out)
         }
-        (Typed::Int(whole), ColumnType::Numeric(bounds)) => exact(whole.into(), bounds, out)?,
-        (Typed::Decimal(number), ColumnType::Numeric(bounds)) => exact(number.trimmed(), bounds, out)?,
-        (Typed::Double(number), ColumnType::Real) => real(number, out),
-        (Typed::Bool(truth), ColumnType::Boolean) => integer(truth.into(), out),
-        (Typed::Bytes(bytes), ColumnType::Blob(limit)) => blob(bytes, limit, out).ok()?,
-        (Typed::Day(days), ColumnType::Date) => time::date(days, out).ok()?,
-        (Typed::TimeOfDay(micros), ColumnType::Time(digits)) => time::time_of_day(micros, digits, out),
-        (Typed::Wall(micros), ColumnType::Timestamp(digits)) => time::wall(micros, digits, out).ok()?,
-        (Typed::Instant(micros), ColumnType::TimestampTz(digits)) => {
+        (TypedValue::Int(whole), ColumnType::Numeric(bounds)) => exact(whole.into(), bounds, out)?,
+        (TypedValue::Decimal(number), ColumnType::Numeric(bounds)) => exact(number.trimmed(), bounds, out)?,
+        (TypedValue::Double(number), ColumnType::Real) => real(number, out),
+        (TypedValue::Bool(truth), ColumnType::Boolean) => integer(truth.into(), out),
+        (TypedValue::Bytes(bytes), ColumnType::Blob(limit)) => blob(bytes, limit, out).ok()?,
+        (TypedValue::Day(days), ColumnType::Date) => time::date(days, out).ok()?,
+        (TypedValue::TimeOfDay(micros), ColumnType::Time(digits)) => time::time_of_day(micros, digits, out),
+        (TypedValue::Wall(micros), ColumnType::Timestamp(digits)) => time::wall(micros, digits, out).ok()?,
+        (TypedValue::Instant(micros), ColumnType::TimestampTz(digits)) => {
             time::instant(micros, digits, out).ok()?
         }
         _ => return None,
@@ -36,7 +36,7 @@ pub(crate) fn encode(kind: ColumnType, value: Typed<'_>, out: &mut Vec<u8>) -> O
     Some(())
 }
 
-fn exact(number: Scaled, bounds: Option<DecimalBounds>, out: &mut Vec<u8>) -> Option<()> {
+fn exact(number: ScaledDecimal, bounds: Option<DecimalBounds>, out: &mut Vec<u8>) -> Option<()> {
     match number.unscaled() {
         _ if bounds.is_some_and(|bounds| !number.fits(bounds.precision.into(), bounds.scale.into())) => {
             return None;

@@ -1,6 +1,6 @@
 //! The bundled sink in the kit that third parties run.
 
-use oncesink::testing::{Kit, Message};
+use oncesink::testing::{Kit, TestRecord};
 use oncesink_sqlite::Tables;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -23,7 +23,7 @@ async fn the_kit_passes_inserts_on_sqlite() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_kit_passes_upserts_on_sqlite() {
-    let keyed = |n: u64, name: &str| Message::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
+    let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::sqlite()
         .schema("CREATE TABLE orders (id BIGINT PRIMARY KEY, name VARCHAR(40))")
         .config("[table]\ntable = \"orders\"\nmode = \"upsert\"\nkey = [\"id\"]\ndelete = \"tombstone\"\n")

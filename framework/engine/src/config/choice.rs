@@ -5,7 +5,7 @@ pub const ONE_WRITER: &str = "only one connection can write at a time; remove th
 
 /// An optional feature, other than the write mode, that a configuration can ask of a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Choice {
+pub enum OptionalFeature {
     /// `delete = "tombstone"`.
     Tombstone,
     /// `accept_unique_indexes`.
@@ -38,7 +38,7 @@ pub enum Choice {
     OwnStatements,
 }
 
-impl Choice {
+impl OptionalFeature {
     /// All features, in the order of the manual.
     pub const ALL: &'static [Self] = &[
         Self::Tombstone,

@@ -11,12 +11,12 @@ use super::error::{Location, hint};
 use super::section::SectionReader;
 use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::kafka::GroupProtocol;
-use crate::clients::kafka::login::{self, Login};
+use crate::clients::kafka::login::{self, TokenLogin};
 use crate::util::secret::Secret;
 
 /// Validates librdkafka properties. It is a trait so that a configuration can be parsed without a Kafka
 /// client.
-pub trait KafkaProperties: Sync {
+pub trait KafkaPropertyValidator: Sync {
     /// Returns the property names that librdkafka knows, possibly without aliases. They are used to suggest a
     /// similar name.
     fn known(&self) -> Vec<String>;
@@ -140,7 +140,10 @@ const FORCED: [(&str, &str); 15] = [
     ("queued.max.messages.kbytes", "the sink's option memory limits how much is prefetched"),
 ];
 
-pub(crate) fn read(mut section: SectionReader<'_>, known: &dyn KafkaProperties) -> Option<KafkaSection> {
+pub(crate) fn read(
+    mut section: SectionReader<'_>,
+    known: &dyn KafkaPropertyValidator,
+) -> Option<KafkaSection> {
     let mut given: BTreeMap<String, (String, ConfigNode)> = BTreeMap::new();
     flatten(section.rest(), "", &mut |written, node| {
         let name = if ALIASES.contains(&written.as_str()) { BROKERS.to_owned() } else { written.clone() };
@@ -180,7 +183,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, known: &dyn KafkaProperties) 
     }
     // Skip this check if a property was rejected, because it would be reported again as missing.
     if properties.len() == count
-        && let Err(mistake) = Login::read(&|key| properties.get(key).map(Secret::expose))
+        && let Err(mistake) = TokenLogin::read(&|key| properties.get(key).map(Secret::expose))
     {
         section.problems.add(places.get(mistake.key).unwrap_or(&section.at), format!("kafka: {mistake}"));
     }
@@ -242,7 +245,7 @@ fn property(
     written: &str,
     node: &ConfigNode,
     names: &[&str],
-    known: &dyn KafkaProperties,
+    known: &dyn KafkaPropertyValidator,
 ) -> Result<Secret, String> {
     if let Some((_, reason)) = FORCED.iter().find(|(forced, _)| *forced == name) {
         return Err(format!("kafka: {written:?} cannot be set: {reason}"));

@@ -1,13 +1,13 @@
 //! Validates Kafka properties by asking librdkafka.
 
-use super::kafka::{KafkaProperties, RefusedProperty};
+use super::kafka::{KafkaPropertyValidator, RefusedProperty};
 use crate::clients::kafka::{PropertyError, check_property, known_properties};
 
 /// The librdkafka that this program is linked with.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Librdkafka;
+pub struct LibrdkafkaValidator;
 
-impl KafkaProperties for Librdkafka {
+impl KafkaPropertyValidator for LibrdkafkaValidator {
     fn known(&self) -> Vec<String> {
         known_properties()
     }

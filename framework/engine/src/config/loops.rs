@@ -26,7 +26,7 @@ struct KafkaSinkRoute<'s> {
 }
 
 /// A sink, and the topic to which it writes a record.
-type Hop<'s> = (&'s SinkSection, String);
+type SinkAndOutputTopic<'s> = (&'s SinkSection, String);
 
 impl<'s> KafkaSinkRoute<'s> {
     fn new(sink: &'s SinkSection) -> Option<Self> {
@@ -40,7 +40,7 @@ impl<'s> KafkaSinkRoute<'s> {
 
     /// Returns where a record of this topic goes. A sink that reads its own output is left to the Kafka
     /// store, which rejects that for custom connectors too.
-    fn hops(&self, topic: &str) -> Vec<Hop<'s>> {
+    fn hops(&self, topic: &str) -> Vec<SinkAndOutputTopic<'s>> {
         if !self.inputs.select(topic) {
             return Vec::new();
         }
@@ -70,8 +70,8 @@ pub(super) fn check(sinks: &[SinkSection], problems: &mut ConfigProblems) {
 }
 
 /// Returns the shortest sequence of hops that brings a record back to the topic where it started.
-fn find_cycle<'s>(routes: &[KafkaSinkRoute<'s>], start: &str) -> Option<Vec<Hop<'s>>> {
-    let (mut ways, mut seen) = (VecDeque::from([Vec::<Hop<'s>>::new()]), HashSet::new());
+fn find_cycle<'s>(routes: &[KafkaSinkRoute<'s>], start: &str) -> Option<Vec<SinkAndOutputTopic<'s>>> {
+    let (mut ways, mut seen) = (VecDeque::from([Vec::<SinkAndOutputTopic<'s>>::new()]), HashSet::new());
     while let Some(way) = ways.pop_front().filter(|_| seen.len() < TOPICS_MAX) {
         let topic = way.last().map_or(start, |(_, topic)| topic.as_str());
         for hop in routes.iter().flat_map(|route| route.hops(topic)) {

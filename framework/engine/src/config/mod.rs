@@ -39,25 +39,25 @@ mod with_topics;
 
 use std::path::Path;
 
-pub use choice::{Choice, ONE_WRITER};
+pub use choice::{ONE_WRITER, OptionalFeature};
 pub use error::ConfigError;
 pub(crate) use handover::handover_conflict;
 pub use http::HttpSection;
-pub use kafka::{KafkaProperties, KafkaSection, RefusedProperty};
-pub use librdkafka::Librdkafka;
+pub use kafka::{KafkaPropertyValidator, KafkaSection, RefusedProperty};
+pub use librdkafka::LibrdkafkaValidator;
 pub use located::Located;
 #[doc(hidden)]
 pub use relay::RELAY_REFERENCE;
 pub use relay::RelaySection;
 #[doc(hidden)]
-pub use resolved::{Resolved, ResolvedKey};
+pub use resolved::{ResolvedConfig, ResolvedOption};
 pub(crate) use settings::SinkConfig;
 #[doc(hidden)]
 pub use sink::parse_policy;
 pub use sink::{BatchSection, SinkSection};
-pub use target::{Durability, Kind, TargetSection};
+pub use target::{Durability, SinkKind, TargetSection};
 #[doc(hidden)]
-pub use with_topics::WithTopics;
+pub use with_topics::ConfigWithTopics;
 
 pub use crate::model::settings::{BadRecordsMax, GroupProtocol, OnBadRecord, OnExpired};
 pub use crate::util::environment::Environment;
@@ -70,16 +70,24 @@ use layers::ConfigLayers;
 use section::SectionReader;
 use tree::{ConfigNode, ConfigTable, Value};
 
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    KafkaPropertyValidator as KafkaProperties, LibrdkafkaValidator as Librdkafka, OptionalFeature as Choice,
+    ResolvedConfig as Resolved, ResolvedOption as ResolvedKey, SinkKind as Kind,
+    SupportedKindsAndProperties as Known,
+};
+
 /// A commented TOML file that lists every option with its default and its meaning.
 pub const REFERENCE: &str = include_str!("reference.toml");
 
 /// The Kafka properties and sink kinds that a program supports, which the configuration is checked against.
 #[derive(Clone, Copy)]
-pub struct Known<'a> {
+pub struct SupportedKindsAndProperties<'a> {
     /// The validator for librdkafka's properties.
-    pub kafka: &'a dyn KafkaProperties,
+    pub kafka: &'a dyn KafkaPropertyValidator,
     /// The kinds of sinks.
-    pub kinds: &'a [Kind],
+    pub kinds: &'a [SinkKind],
 }
 
 /// The configuration of a process.
@@ -99,7 +107,11 @@ impl Config {
     ///
     /// # Errors
     /// Returns all errors that can be found in one pass, one per line.
-    pub fn load(path: &Path, environment: &Environment, known: &Known<'_>) -> Result<Self, ConfigError> {
+    pub fn load(
+        path: &Path,
+        environment: &Environment,
+        known: &SupportedKindsAndProperties<'_>,
+    ) -> Result<Self, ConfigError> {
         let name = path.display().to_string();
         Self::parse(&Self::text(path)?, &name, environment, known)
     }
@@ -127,7 +139,7 @@ impl Config {
         text: &str,
         name: &str,
         environment: &Environment,
-        known: &Known<'_>,
+        known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
         let mut problems = ConfigProblems::default();
         let layers = ConfigLayers::read(text, name, environment, &mut problems)?;

@@ -2,7 +2,7 @@
 //! their passwords, and options whose name suggests a secret are hidden.
 
 use super::address;
-use super::target::Kind;
+use super::target::SinkKind;
 use crate::util::secret::Secret;
 
 /// The text that replaces a secret.
@@ -23,7 +23,7 @@ const SECRET_WORDS: [&str; 9] = [
 
 /// Returns the value of the option `key` in a form that is safe to display. `kinds` supplies the known URL
 /// schemes.
-pub(crate) fn redacted(key: &str, text: &Secret, kinds: &[Kind]) -> String {
+pub(crate) fn redacted(key: &str, text: &Secret, kinds: &[SinkKind]) -> String {
     let written = text.template();
     let key = key.to_ascii_lowercase();
     let whole = is_reference(written);
@@ -43,7 +43,7 @@ fn is_reference(text: &str) -> bool {
 }
 
 /// Hides the passwords in a URL's user information and parameters. Any other text is returned unchanged.
-fn shown(key: &str, text: &str, kinds: &[Kind]) -> String {
+fn shown(key: &str, text: &str, kinds: &[SinkKind]) -> String {
     if let Some((scheme, place)) =
         address::without_user(text, |scheme| kinds.iter().any(|kind| kind.schemes.contains(&scheme)))
     {
@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn a_url_of_a_store_that_did_not_say_what_it_holds_may_hold_a_secret() {
         let refuses = |_| Some("its store was written without");
-        let bucket = Kind {
+        let bucket = SinkKind {
             name: "bucket",
             schemes: &["bucket"],
             example: "bucket:shop",

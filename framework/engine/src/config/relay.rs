@@ -9,9 +9,11 @@ use super::Secret;
 use super::error::{ConfigProblems, hint};
 use super::section::{self, SectionReader};
 use super::sink::{self, BatchSection, SinkSection};
-use super::target::{self, Kind};
+use super::target::{self, SinkKind};
 use super::tree::{ConfigNode, ConfigTable, Value};
-use crate::model::outbox::{Columns, LEDGER_PREFIX, OUTBOX, OutboxKeys, OwnDeletes, TopicRule};
+use crate::model::outbox::{
+    Columns, LEDGER_PREFIX, OUTBOX, OutboxTableConfig, RelayDeleteCounter, TopicTemplate,
+};
 use crate::model::settings::OnBadRecord;
 
 /// A commented TOML file that lists every option of a relay with its default.
@@ -26,9 +28,9 @@ const LINGER: Duration = Duration::from_millis(50);
 #[non_exhaustive]
 pub struct RelaySection {
     /// The quoted name of the table.
-    pub outbox: OutboxKeys,
+    pub outbox: OutboxTableConfig,
     /// The rule that chooses the topic of an event.
-    pub topic: TopicRule,
+    pub topic: TopicTemplate,
     /// The limits of one Kafka transaction.
     pub batch: BatchSection,
     /// What to do with a bad event. It is never [`OnBadRecord::Skip`], because the row is the only copy of
@@ -39,7 +41,7 @@ pub struct RelaySection {
 pub(super) fn read(
     name: &str,
     node: ConfigNode,
-    kinds: &[Kind],
+    kinds: &[SinkKind],
     problems: &mut ConfigProblems,
 ) -> Option<SinkSection> {
     let mut section = SectionReader::new(node, problems);
@@ -49,7 +51,7 @@ pub(super) fn read(
     let columns = section.take("columns").unwrap_or_else(|| node(Value::Table(ConfigTable::new())));
     let columns = read_columns(SectionReader::new(columns, section.problems));
     let topic = section.required("topic", "\"${aggregate_type}.events\"", |node| {
-        TopicRule::parse(section::non_empty(node)?, &columns)
+        TopicTemplate::parse(section::non_empty(node)?, &columns)
     });
     let on_bad_event =
         match section.optional("on_bad_event", |node| section::word(node, &["stop", "dead-letter"])) {
@@ -88,7 +90,12 @@ pub(super) fn read(
             .add(&node.at, format!("unknown option {key:?} in [{path}.source]{}", hint(key, &target::KEYS)));
     }
     let table = table.unwrap_or_else(|| OUTBOX.to_owned());
-    let outbox = OutboxKeys { relay: name.to_owned(), table, columns, own_deletes: OwnDeletes::default() };
+    let outbox = OutboxTableConfig {
+        relay: name.to_owned(),
+        table,
+        columns,
+        own_deletes: RelayDeleteCounter::default(),
+    };
     sink.relay = Some(Box::new(RelaySection { outbox, topic: topic?, batch, on_bad_event }));
     // Lingering would not help, because the publisher waits for each ledger record before it writes the next.
     sink.batch.linger = Duration::ZERO;

@@ -13,14 +13,17 @@ use super::error::{ConfigError, ConfigProblems, Location};
 use super::layers::{self, ConfigLayers, DEFAULT};
 use super::redact::redacted;
 use super::tree::{ConfigNode, ConfigTable, Value};
-use super::{Config, Environment, Kind, Known, REFERENCE, RELAY_REFERENCE, SinkSection, kafka, section};
+use super::{
+    Config, Environment, REFERENCE, RELAY_REFERENCE, SinkKind, SinkSection, SupportedKindsAndProperties,
+    kafka, section,
+};
 use crate::util::secret::Secret;
 use crate::util::units::{show_bytes, show_duration};
 
 /// One option of the effective configuration.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
-pub struct ResolvedKey {
+pub struct ResolvedOption {
     /// The option's sections and name, such as `["sinks", "orders", "batch", "rows"]`.
     pub path: Vec<String>,
     /// The value, with secrets redacted.
@@ -35,16 +38,20 @@ pub struct ResolvedKey {
 /// The effective configuration.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
-pub struct Resolved {
-    keys: Vec<ResolvedKey>,
+pub struct ResolvedConfig {
+    keys: Vec<ResolvedOption>,
 }
 
-impl Resolved {
+impl ResolvedConfig {
     /// Reads a configuration file and applies the environment variables, as [`Config::load`] does.
     ///
     /// # Errors
     /// Fails like [`Config::load`], so only a valid configuration is shown.
-    pub fn load(path: &Path, environment: &Environment, known: &Known<'_>) -> Result<Self, ConfigError> {
+    pub fn load(
+        path: &Path,
+        environment: &Environment,
+        known: &SupportedKindsAndProperties<'_>,
+    ) -> Result<Self, ConfigError> {
         let name = path.display().to_string();
         Self::parse(&Config::text(path)?, &name, environment, known)
     }
@@ -57,7 +64,7 @@ impl Resolved {
         text: &str,
         name: &str,
         environment: &Environment,
-        known: &Known<'_>,
+        known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
         let config = Config::parse(text, name, environment, known)?;
         let (nobody, mut problems) = (Environment::default(), ConfigProblems::default());
@@ -81,7 +88,7 @@ impl Resolved {
     }
 
     /// Returns all options, in the order of their sections.
-    pub fn keys(&self) -> &[ResolvedKey] {
+    pub fn keys(&self) -> &[ResolvedOption] {
         &self.keys
     }
 
@@ -177,8 +184,8 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
 
 struct ResolvedPrinter<'r> {
     reference: &'r ConfigTable,
-    kinds: &'r [Kind],
-    keys: &'r mut Vec<ResolvedKey>,
+    kinds: &'r [SinkKind],
+    keys: &'r mut Vec<ResolvedOption>,
 }
 
 impl ResolvedPrinter<'_> {
@@ -237,7 +244,7 @@ impl ResolvedPrinter<'_> {
         };
         // Any header may carry a credential, whatever its name is.
         let shown_as = if path == ["schema_registry", "headers"] { "secret" } else { key };
-        self.keys.push(ResolvedKey {
+        self.keys.push(ResolvedOption {
             path: path.iter().copied().chain([key]).map(str::to_owned).collect(),
             value: json(shown_as, &value, self.kinds),
             from,
@@ -296,7 +303,7 @@ fn integer(text: &str) -> Option<Value> {
     text.replace('_', "").parse().ok().map(Value::Integer)
 }
 
-fn json(key: &str, value: &Value, kinds: &[Kind]) -> serde_json::Value {
+fn json(key: &str, value: &Value, kinds: &[SinkKind]) -> serde_json::Value {
     match value {
         Value::Text(text) => redacted(key, text, kinds).into(),
         Value::Integer(number) => (*number).into(),
@@ -311,7 +318,7 @@ fn json(key: &str, value: &Value, kinds: &[Kind]) -> serde_json::Value {
     }
 }
 
-fn toml_value(key: &str, value: &Value, kinds: &[Kind]) -> String {
+fn toml_value(key: &str, value: &Value, kinds: &[SinkKind]) -> String {
     match value {
         Value::Text(text) => toml_text(&redacted(key, text, kinds)),
         Value::Integer(number) => number.to_string(),

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::error::ConfigProblems;
 use super::section::{self, SectionReader};
 use super::tree::{ConfigNode, ConfigTable, Value};
-use crate::model::inbox::Dedupe;
-use crate::model::schemas::{Registered, SchemaFile, SchemaFiles};
+use crate::model::inbox::DedupeOptions;
+use crate::model::schemas::{RegisteredSchema, SchemaFile, SchemaFiles};
 
 /// The two options as they are written.
 pub(super) struct SchemaFileOptions {
@@ -26,7 +26,7 @@ impl SchemaFileOptions {
         self,
         directory: &Path,
         only_copies: bool,
-        dedupe: Option<&Dedupe>,
+        dedupe: Option<&DedupeOptions>,
         problems: &mut ConfigProblems,
     ) -> Option<SchemaFiles> {
         let [key, value] = [("key.", self.key), ("value.", self.value)].map(|(prefix, node)| {
@@ -47,7 +47,7 @@ impl SchemaFileOptions {
 }
 
 /// Reads one option, which is either a path or a table that has the path in `file`.
-fn read(node: ConfigNode, directory: &Path, problems: &mut ConfigProblems) -> Option<Registered> {
+fn read(node: ConfigNode, directory: &Path, problems: &mut ConfigProblems) -> Option<RegisteredSchema> {
     let (at, name) = (node.at.clone(), node.path.clone());
     let node = match node.value {
         Value::Table(_) => node,

@@ -8,9 +8,9 @@ use std::time::Duration;
 use super::{KafkaSection, SinkSection};
 use crate::clients::kafka;
 use crate::clients::schemas::Schemas;
-use crate::model::inbox::Dedupe;
+use crate::model::inbox::DedupeOptions;
 use crate::model::settings::{BadRecordsMax, BatchLimits, SinkSettings, defaults, owner};
-use crate::model::store::controls::DeadLetterRanges;
+use crate::model::store::controls::DeadLetterRangeSource;
 
 /// The minimum number of partitions that each writer is sized for if the sink has patterns. Topics can appear
 /// while it runs, but the client's limits are set only once.
@@ -23,11 +23,11 @@ pub(crate) struct SinkConfig {
     /// The options of the public struct. They can be read as if they were fields of this one.
     pub(crate) base: SinkSettings,
     pub(crate) bad_records_max: Option<BadRecordsMax>,
-    pub(crate) dedupe: Option<Dedupe>,
+    pub(crate) dedupe: Option<DedupeOptions>,
     pub(crate) start_group: Option<String>,
     pub(crate) mirror_offsets: bool,
     pub(crate) schemas: Schemas,
-    pub(crate) dead_letter_ranges: Option<Arc<dyn DeadLetterRanges>>,
+    pub(crate) dead_letter_ranges: Option<Arc<dyn DeadLetterRangeSource>>,
 }
 
 impl SinkConfig {

@@ -11,10 +11,10 @@ use super::handover::handover_conflict;
 use super::relay::RelaySection;
 use super::schema_files::SchemaFileOptions;
 use super::section::{self, SectionReader};
-use super::target::{self, Kind, TargetSection};
+use super::target::{self, SinkKind, TargetSection};
 use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::schemas::Schemas;
-use crate::model::inbox::Dedupe;
+use crate::model::inbox::DedupeOptions;
 use crate::model::position::StartPolicy;
 use crate::model::settings::defaults::{
     BAD_RECORDS_MAX, BATCH_BYTES, BATCH_LINGER, BATCH_ROWS, DRAIN, FOREIGN_KEY_WAIT, MEMORY, TIMEOUT, WRITERS,
@@ -71,7 +71,7 @@ pub struct SinkSection {
     /// rows.
     pub into_rows: bool,
     /// The options `dedupe` and `dedupe_for`.
-    pub dedupe: Option<Dedupe>,
+    pub dedupe: Option<DedupeOptions>,
     /// The `[sinks.<name>.target]` section.
     pub target: TargetSection,
     /// The sections `table` and `tables`, for the sinks that accept them.
@@ -142,7 +142,7 @@ impl SinkSection {
 pub(crate) fn read(
     name: &str,
     node: ConfigNode,
-    kinds: &[Kind],
+    kinds: &[SinkKind],
     directory: &std::path::Path,
     problems: &mut ConfigProblems,
 ) -> Option<SinkSection> {
@@ -210,7 +210,7 @@ pub(crate) fn read(
     };
     let limit = payload_limit(memory, writers);
     let bytes_at = batch_node.as_ref().and_then(bytes_place);
-    let to_kafka = kind.is_some_and(Kind::writes_to_kafka);
+    let to_kafka = kind.is_some_and(SinkKind::writes_to_kafka);
     let linger = if to_kafka { KAFKA_LINGER } else { BATCH_LINGER };
     let batch = read_batch(batch_node, limit, linger, &path, &sink_at, problems);
     if to_kafka && start != StartPolicy::Earliest {
@@ -324,14 +324,14 @@ fn check_tables(tables: &ConfigTable, topics: &Topics, path: &str, problems: &mu
     }
 }
 
-fn dedupe(section: &mut SectionReader<'_>) -> Option<Dedupe> {
+fn dedupe(section: &mut SectionReader<'_>) -> Option<DedupeOptions> {
     let mut is_given = false;
     let dedupe = section.optional("dedupe", |node| {
         is_given = true;
         match &node.value {
-            Value::Text(text) if !node.at.is_variable() => Dedupe::by(text.expose()),
+            Value::Text(text) if !node.at.is_variable() => DedupeOptions::by(text.expose()),
             Value::Text(_) | Value::List(_) => {
-                Dedupe::by_all(section::strings(node)?.iter().map(|(_, path)| path))
+                DedupeOptions::by_all(section::strings(node)?.iter().map(|(_, path)| path))
             }
             other => Err(format!("expected a string or a list of strings, found {}", other.kind())),
         }

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::choice::Choice;
+use super::choice::OptionalFeature;
 use super::error::Location;
 use super::kafka::KafkaSection;
 use super::section::{self, SectionReader};
@@ -34,7 +34,7 @@ impl Durability {
 
 /// A kind of sink that a program supports.
 #[derive(Clone, Copy, Debug)]
-pub struct Kind {
+pub struct SinkKind {
     /// The `kind` in `[sinks.<name>.target]`.
     pub name: &'static str,
     /// The schemes of the connection URL, starting with the usual one. An empty list means that the sink has
@@ -48,10 +48,10 @@ pub struct Kind {
     /// is rejected.
     pub one_writer: bool,
     /// Returns why the store does not support a feature, or `None` if it does.
-    pub refuses: fn(Choice) -> Option<&'static str>,
+    pub refuses: fn(OptionalFeature) -> Option<&'static str>,
 }
 
-impl Kind {
+impl SinkKind {
     pub(crate) fn writes_to_kafka(&self) -> bool {
         self.schemes.is_empty()
     }
@@ -59,8 +59,8 @@ impl Kind {
     /// Returns whether URLs with this scheme name a file, and so contain no secret. This is false for a store
     /// that refuses every feature, because nothing is known about its URLs.
     pub(crate) fn is_file(&self, scheme: &str) -> bool {
-        let has_no_password =
-            (self.refuses)(Choice::Password).is_some() && (self.refuses)(Choice::DeadLetters).is_none();
+        let has_no_password = (self.refuses)(OptionalFeature::Password).is_some()
+            && (self.refuses)(OptionalFeature::DeadLetters).is_none();
         has_no_password && self.schemes.contains(&scheme) && !self.example.contains("://")
     }
 }
@@ -81,7 +81,7 @@ pub struct TargetSection {
     /// Whether the connection goes through a transaction pooler.
     pub pooler: bool,
     /// The definition of the sink's kind.
-    known: Option<Kind>,
+    known: Option<SinkKind>,
     cluster: Option<KafkaSection>,
     pub(crate) own: ConfigTable,
     pub(crate) at: Location,
@@ -144,7 +144,7 @@ impl fmt::Debug for TargetSection {
     }
 }
 
-pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[Kind]) -> Option<TargetSection> {
+pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option<TargetSection> {
     let names: Vec<&str> = kinds.iter().map(|kind| kind.name).collect();
     let (example, url_example) = kinds.first().map_or(("", ""), |kind| (kind.name, kind.example));
     let kind = section
@@ -170,12 +170,12 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[Kind]) -> Option<Tar
     let offsets = section.optional("offsets", |node| table_name(section::non_empty(node)?));
     let durability = section.optional("durability", |node| match section::word(node, &Durability::WORDS)? {
         "asynchronous" => {
-            require_support(known, Choice::AsynchronousCommit).map(|()| Durability::Asynchronous)
+            require_support(known, OptionalFeature::AsynchronousCommit).map(|()| Durability::Asynchronous)
         }
         _ => Ok(Durability::Synchronous),
     });
     let pooler = section.optional("pooler", |node| match section::boolean(node)? {
-        true => require_support(known, Choice::Pooler).map(|()| true),
+        true => require_support(known, OptionalFeature::Pooler).map(|()| true),
         false => Ok(false),
     });
     let mut own = ConfigTable::new();
@@ -200,7 +200,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[Kind]) -> Option<Tar
     })
 }
 
-fn to_kafka(mut section: SectionReader<'_>, kind: &Kind) -> TargetSection {
+fn to_kafka(mut section: SectionReader<'_>, kind: &SinkKind) -> TargetSection {
     let one_cluster = "the target is always the cluster configured in [kafka], because a transaction cannot span two \
          clusters";
     let of_databases = "this option applies only to databases, and the target is a Kafka cluster";
@@ -228,14 +228,14 @@ fn to_kafka(mut section: SectionReader<'_>, kind: &Kind) -> TargetSection {
 }
 
 /// Returns an error if the store of this kind does not support a feature.
-fn require_support(kind: Option<&Kind>, choice: Choice) -> Result<(), String> {
+fn require_support(kind: Option<&SinkKind>, choice: OptionalFeature) -> Result<(), String> {
     match kind.and_then(|kind| Some((kind.name, (kind.refuses)(choice)?))) {
         Some((kind, why)) => Err(format!("this is not supported for kind = {kind:?}: {why}")),
         None => Ok(()),
     }
 }
 
-fn check_url(url: &str, kind: &Kind, kinds: &[Kind]) -> Result<(), String> {
+fn check_url(url: &str, kind: &SinkKind, kinds: &[SinkKind]) -> Result<(), String> {
     let example = kind.example;
     match url.split_once(':') {
         Some((scheme, _)) if kind.schemes.contains(&scheme) => (kind.check_url)(url),

@@ -15,44 +15,45 @@ const NAME: &str = "oncesink::WithTopics";
 /// A sink's whole configuration, and the topics that the sink reads.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct WithTopics<T> {
+pub struct ConfigWithTopics<T> {
     /// The configuration.
     pub value: T,
     /// The sink's topics. The list is empty if the configuration does not come from a file.
     pub topics: Topics,
 }
 
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithTopics<T> {
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for ConfigWithTopics<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_newtype_struct(NAME, WithTopicsVisitor(PhantomData))
+        deserializer.deserialize_newtype_struct(NAME, ConfigWithTopicsVisitor(PhantomData))
     }
 }
 
 /// Takes the topics and the value from [`SinkConfigDeserializer`], and only the value from any other
 /// deserializer.
-struct WithTopicsVisitor<T>(PhantomData<T>);
+struct ConfigWithTopicsVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for WithTopicsVisitor<T> {
-    type Value = WithTopics<T>;
+impl<'de, T: Deserialize<'de>> Visitor<'de> for ConfigWithTopicsVisitor<T> {
+    type Value = ConfigWithTopics<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("the options of a sink")
     }
 
     fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
-        Ok(WithTopics { value: T::deserialize(deserializer)?, topics: Topics::default() })
+        Ok(ConfigWithTopics { value: T::deserialize(deserializer)?, topics: Topics::default() })
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut both: A) -> Result<Self::Value, A::Error> {
         let listed: Vec<String> = both.next_element()?.unwrap_or_default();
-        Ok(WithTopics {
+        Ok(ConfigWithTopics {
             topics: Topics::parse(listed).map_err(A::Error::custom)?,
             value: both.next_element()?.ok_or_else(|| A::Error::invalid_length(1, &self))?,
         })
     }
 }
 
-/// The deserializer for a sink's configuration. It behaves like its node, and also supplies [`WithTopics`].
+/// The deserializer for a sink's configuration. It behaves like its node, and also supplies
+/// [`ConfigWithTopics`].
 pub(super) struct SinkConfigDeserializer<'t> {
     pub(super) node: ConfigNode,
     pub(super) topics: &'t [String],

@@ -5,7 +5,7 @@
 //! covers. A *batch* consists of the parts of one transaction, at most one per partition.
 
 mod part;
-pub use part::{Part, Records};
+pub use part::{Part, RecordIter};
 
 use std::any::Any;
 use std::collections::BTreeMap;

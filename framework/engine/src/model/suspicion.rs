@@ -14,7 +14,7 @@ use crate::model::error::Failure;
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
-pub enum Suspicion {
+pub enum SuspectedCause {
     /// The error is not known to be about locks, privileges, missing objects, storage or the connection.
     Unexplained,
     /// The row needs an object that does not exist, such as a partition of its table. The record is never
@@ -22,8 +22,8 @@ pub enum Suspicion {
     MissingObject,
 }
 
-struct SuspicionMark {
-    suspicion: Suspicion,
+struct SuspectedCauseMarker {
+    suspicion: SuspectedCause,
     /// The error code, which distinguishes one error from another.
     code: String,
     /// The part of the message that may quote a value, and the text that replaces it.
@@ -32,42 +32,48 @@ struct SuspicionMark {
     is_active: bool,
 }
 
-impl fmt::Debug for SuspicionMark {
+impl fmt::Debug for SuspectedCauseMarker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}({})", self.suspicion, self.code)
     }
 }
 
-impl fmt::Display for SuspicionMark {
+impl fmt::Display for SuspectedCauseMarker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "database error {}", self.code)
     }
 }
 
-impl Error for SuspicionMark {}
+impl Error for SuspectedCauseMarker {}
 
 impl Failure {
     /// Marks a database error that a record may have caused. `code` tells one error from another. If the
     /// message may quote a value, `redacted` replaces it when the error comes from writing records.
     #[doc(hidden)]
     #[must_use]
-    pub fn suspecting(self, suspicion: Suspicion, code: &str, redacted: Option<String>) -> Self {
+    pub fn suspecting(self, suspicion: SuspectedCause, code: &str, redacted: Option<String>) -> Self {
         let redaction = redacted.map(|redacted| (self.message.clone(), redacted));
-        self.with_source(SuspicionMark { suspicion, code: code.to_owned(), redaction, is_active: false })
+        self.with_source(SuspectedCauseMarker {
+            suspicion,
+            code: code.to_owned(),
+            redaction,
+            is_active: false,
+        })
     }
 
     /// Removes the mark, for a statement whose failure must never be blamed on a record.
     #[doc(hidden)]
     #[must_use]
     pub fn without_suspicion(mut self) -> Self {
-        self.source.take_if(|source| source.is::<SuspicionMark>());
+        self.source.take_if(|source| source.is::<SuspectedCauseMarker>());
         self
     }
 
     /// Declares that the failure came from writing records. This activates the mark and takes the server's
     /// text out of the message.
     pub(crate) fn caused_by_writing(mut self) -> Self {
-        let Some(mark) = self.source.as_mut().and_then(|source| source.downcast_mut::<SuspicionMark>())
+        let Some(mark) =
+            self.source.as_mut().and_then(|source| source.downcast_mut::<SuspectedCauseMarker>())
         else {
             return self;
         };
@@ -83,8 +89,8 @@ impl Failure {
     }
 
     /// Returns the suspicion and the error's code if a record may have caused this failure.
-    pub(crate) fn suspicion(&self) -> Option<(Suspicion, &str)> {
-        let mark = self.source.as_ref()?.downcast_ref::<SuspicionMark>()?;
+    pub(crate) fn suspicion(&self) -> Option<(SuspectedCause, &str)> {
+        let mark = self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?;
         mark.is_active.then_some((mark.suspicion, mark.code.as_str()))
     }
 }
@@ -96,14 +102,16 @@ mod tests {
 
     fn marked() -> Failure {
         let failure = Failure::new(Class::Transient, "cannot parse secret");
-        failure.suspecting(Suspicion::Unexplained, "XX000", Some("an internal error".into())).context("COPY")
+        failure
+            .suspecting(SuspectedCause::Unexplained, "XX000", Some("an internal error".into()))
+            .context("COPY")
     }
 
     #[test]
     fn the_mark_takes_effect_only_for_a_failure_from_writing_records() {
         assert_eq!((marked().suspicion(), &*marked().message), (None, "COPY: cannot parse secret"));
         let failure = marked().caused_by_writing();
-        assert_eq!(failure.suspicion(), Some((Suspicion::Unexplained, "XX000")));
+        assert_eq!(failure.suspicion(), Some((SuspectedCause::Unexplained, "XX000")));
         assert_eq!(failure.message, "COPY: an internal error");
         assert!(!format!("{failure:?}").contains("secret"));
         assert_eq!(marked().without_suspicion().caused_by_writing().suspicion(), None);

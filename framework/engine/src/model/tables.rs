@@ -14,6 +14,10 @@ use async_trait::async_trait;
 use crate::model::store::Store;
 use crate::{Class, Failure, command_hints};
 
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::TableAlteration as Alteration;
+
 /// A table that a sink may create or add columns to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Managed {
@@ -29,7 +33,7 @@ pub struct Managed {
 
 /// The DDL that creates a table or adds columns to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Alteration {
+pub struct TableAlteration {
     /// The table's name for use in messages.
     pub table: String,
     /// The table's quoted name for use in statements.
@@ -44,7 +48,7 @@ pub struct Alteration {
 #[derive(Debug)]
 pub struct Foreseen<K> {
     /// The changes in the order in which they must run. There is at least one.
-    pub alterations: Vec<Alteration>,
+    pub alterations: Vec<TableAlteration>,
     /// The sink as it would be after the changes. Use it for previews, and never for writing.
     pub sink: K,
 }
@@ -57,11 +61,11 @@ pub struct Foreseen<K> {
 pub trait Tables: Send + Sync {
     /// Runs the statements while no other oncesink process alters the same table. It does not create a table
     /// that is [in use](Tables::in_use).
-    async fn alter(&self, alteration: &Alteration) -> Result<(), Failure>;
+    async fn alter(&self, alteration: &TableAlteration) -> Result<(), Failure>;
 
     /// Returns the privilege that the statements lack, as far as the database can tell in advance. It changes
     /// nothing.
-    async fn forbids(&self, alteration: &Alteration) -> Result<Option<String>, Failure>;
+    async fn forbids(&self, alteration: &TableAlteration) -> Result<Option<String>, Failure>;
 
     /// Returns the topics of this consumer group, each paired with a table that may hold its rows.
     async fn in_use(&self) -> Result<Vec<(String, String)>, Failure>;
@@ -79,7 +83,7 @@ pub trait Tables: Send + Sync {
 
     /// Records that these groups fill these tables.
     #[doc(hidden)]
-    async fn record_owners(&self, tables: &[FilledTable]) -> Result<(), Failure> {
+    async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {
         let _ = tables;
         Ok(())
     }
@@ -89,7 +93,7 @@ pub trait Tables: Send + Sync {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct FilledTable {
+pub struct GroupTargetTable {
     pub group: String,
     pub topic: String,
     pub table: String,
@@ -97,7 +101,7 @@ pub struct FilledTable {
     pub table_id: String,
 }
 
-impl FilledTable {
+impl GroupTargetTable {
     pub fn new(group: &str, topic: &str, table: &str, table_id: &str) -> Self {
         let [group, topic, table, table_id] = [group, topic, table, table_id].map(str::to_owned);
         Self { group, topic, table, table_id }
@@ -114,9 +118,9 @@ impl FilledTable {
 #[non_exhaustive]
 pub struct TableOwners {
     /// The recorded tables, oldest first.
-    pub recorded: Vec<FilledTable>,
+    pub recorded: Vec<GroupTargetTable>,
     /// The tables that the groups would write now.
-    pub current: Vec<FilledTable>,
+    pub current: Vec<GroupTargetTable>,
     /// Each other group, with a topic in which it has a higher offset than this group.
     pub ahead: BTreeSet<(String, String)>,
 }
@@ -145,7 +149,7 @@ pub fn of<S: Store>(store: &S) -> Result<Box<dyn Tables + '_>, Failure> {
     })
 }
 
-impl Alteration {
+impl TableAlteration {
     /// Returns the statements on one line, for use in a message.
     pub fn line(&self) -> String {
         self.sql
@@ -193,7 +197,7 @@ pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<
 #[derive(Default)]
 pub(crate) struct TablePreparation {
     /// The last DDL that was run, and its result.
-    tried: Option<(Alteration, Result<(), Failure>)>,
+    tried: Option<(TableAlteration, Result<(), Failure>)>,
     /// The tables in use, as read before the sink was opened. A table that another process has created since
     /// then is therefore not mistaken for a dropped one.
     in_use: Vec<(String, String)>,
@@ -206,7 +210,7 @@ impl TablePreparation {
         &mut self,
         tables: &dyn Tables,
         managed: &[Managed],
-        needed: Vec<Alteration>,
+        needed: Vec<TableAlteration>,
     ) -> Result<bool, Failure> {
         if managed.iter().any(|table| table.creates)
             && !self.note_use(tables, managed).await.map_err(waited_for)?

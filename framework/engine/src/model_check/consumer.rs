@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use super::owner::{ModelProcess, ProcessOutput, at};
 use super::{LoopBugs, PerPartition, place};
-use crate::clients::kafka::{ClaimNumber, Tenure};
+use crate::clients::kafka::{AssignmentEpoch, ClaimNumber};
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::state as partitions;
 use crate::runtime::writer::state as writing;
@@ -13,7 +13,7 @@ use crate::runtime::writer::state as writing;
 /// The state of the modelled consumer thread.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct ModelConsumer {
-    pub(super) given: PerPartition<Option<Tenure>>,
+    pub(super) given: PerPartition<Option<AssignmentEpoch>>,
     pub(super) tenures: u64,
     /// The next offset to deliver for each assigned partition.
     pub(super) fetching: PerPartition<Option<i64>>,
@@ -26,7 +26,7 @@ pub(super) struct ModelConsumer {
 /// A command to the modelled consumer thread.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum ConsumerCommand {
-    Assign { place: TopicPartition, tenure: Tenure, claim: ClaimNumber, offset: i64 },
+    Assign { place: TopicPartition, tenure: AssignmentEpoch, claim: ClaimNumber, offset: i64 },
     Unassign(Vec<TopicPartition>),
     AnswerRevoke(Vec<TopicPartition>),
 }
@@ -69,7 +69,7 @@ impl ModelProcess {
     /// Handles the group's assignment of a partition.
     pub(super) fn give(&mut self, partition: usize, loop_bugs: LoopBugs) -> Vec<ProcessOutput> {
         self.consumer.tenures += 1;
-        let tenure = Tenure(self.consumer.tenures);
+        let tenure = AssignmentEpoch(self.consumer.tenures);
         self.consumer.given[partition] = Some(tenure);
         let places = vec![place(partition)];
         self.channels.from_consumer.push_back(partitions::PartitionEvent::Assigned { places, tenure });

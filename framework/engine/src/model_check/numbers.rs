@@ -14,7 +14,7 @@ use super::world::ModelWorld;
 use super::{OWNERS, PARTITIONS, place};
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
-use crate::runtime::growing_numbers::GrowingNumber;
+use crate::runtime::growing_numbers::CounterOrFenceRef;
 use crate::runtime::supervisor::state as partitions;
 use crate::runtime::writer::state as writing;
 
@@ -48,15 +48,15 @@ impl ModelWorld {
     }
 
     /// Visits every counter and fence, in a fixed order.
-    fn numbers(&mut self, show: &mut dyn FnMut(usize, GrowingNumber<'_>)) {
+    fn numbers(&mut self, show: &mut dyn FnMut(usize, CounterOrFenceRef<'_>)) {
         let places = [0, 1].map(place);
         for rows in std::iter::once(&mut self.stored).chain(&mut self.past) {
             for (partition, fence) in rows.twin.fences() {
-                show(0, GrowingNumber::Fence(&places[partition], fence));
+                show(0, CounterOrFenceRef::Fence(&places[partition], fence));
             }
         }
         for step in self.open.iter_mut().flat_map(|open| &mut open.steps) {
-            show(0, GrowingNumber::Fence(&step.place, &mut step.fence));
+            show(0, CounterOrFenceRef::Fence(&step.place, &mut step.fence));
         }
         for (number, owner) in self.owners.iter_mut().enumerate() {
             owner.numbers(&mut |found| show(number, found));
@@ -65,61 +65,61 @@ impl ModelWorld {
 }
 
 impl ModelProcess {
-    fn numbers(&mut self, show: &mut dyn FnMut(GrowingNumber<'_>)) {
+    fn numbers(&mut self, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
         self.machine.numbers(show);
         self.writer.numbers(show);
         let flight = self.flight.iter_mut().flat_map(|flight| &mut flight.steps);
         for step in flight.chain(self.settle.iter_mut().flatten()).chain(&mut self.doubted) {
-            show(GrowingNumber::Fence(&step.place, &mut step.fence));
+            show(CounterOrFenceRef::Fence(&step.place, &mut step.fence));
         }
         if let Some(token) = &mut self.token {
             let mut fence = Fence { epoch: 0, token: *token };
             // This token belongs to no partition, so its epoch is ignored.
-            show(GrowingNumber::Fence(&TopicPartition { partition: -1, ..place(0) }, &mut fence));
+            show(CounterOrFenceRef::Fence(&TopicPartition { partition: -1, ..place(0) }, &mut fence));
             *token = fence.token;
         }
-        self.claims.iter_mut().flatten().for_each(|claim| show(GrowingNumber::Claim(claim)));
+        self.claims.iter_mut().flatten().for_each(|claim| show(CounterOrFenceRef::Claim(claim)));
         for late in &mut self.late {
-            show(GrowingNumber::Claim(&mut late.claim));
-            show(GrowingNumber::Fence(&place(late.partition), &mut late.fence));
+            show(CounterOrFenceRef::Claim(&mut late.claim));
+            show(CounterOrFenceRef::Fence(&place(late.partition), &mut late.fence));
         }
         for order in self.consumer.held.iter_mut().chain(&mut self.channels.to_consumer) {
             if let ConsumerCommand::Assign { tenure, claim, .. } = order {
-                show(GrowingNumber::Claim(claim));
-                show(GrowingNumber::Tenure(tenure));
+                show(CounterOrFenceRef::Claim(claim));
+                show(CounterOrFenceRef::Tenure(tenure));
             }
         }
         self.channels.to_writer.iter_mut().for_each(|event| in_instruction(event, show));
         let reports = self.channels.from_writer.iter_mut().chain(&mut self.channels.from_consumer);
         reports.for_each(|event| in_report(event, show));
-        self.consumer.given.iter_mut().flatten().for_each(|tenure| show(GrowingNumber::Tenure(tenure)));
-        show(GrowingNumber::LastTenure(&mut self.consumer.tenures));
+        self.consumer.given.iter_mut().flatten().for_each(|tenure| show(CounterOrFenceRef::Tenure(tenure)));
+        show(CounterOrFenceRef::LastTenure(&mut self.consumer.tenures));
     }
 }
 
-fn in_instruction(event: &mut writing::WriterEvent, show: &mut dyn FnMut(GrowingNumber<'_>)) {
+fn in_instruction(event: &mut writing::WriterEvent, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
     match event {
         writing::WriterEvent::HandedOver { place, claim, fence, .. } => {
-            show(GrowingNumber::Claim(claim));
-            show(GrowingNumber::Fence(place, fence));
+            show(CounterOrFenceRef::Claim(claim));
+            show(CounterOrFenceRef::Fence(place, fence));
         }
-        writing::WriterEvent::Released { claim, .. } => show(GrowingNumber::Claim(claim)),
+        writing::WriterEvent::Released { claim, .. } => show(CounterOrFenceRef::Claim(claim)),
         other => panic!("no instruction: {other:?}"),
     }
 }
 
-fn in_report(event: &mut partitions::PartitionEvent, show: &mut dyn FnMut(GrowingNumber<'_>)) {
+fn in_report(event: &mut partitions::PartitionEvent, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
     use partitions::PartitionEvent::*;
     match event {
-        Assigned { tenure, .. } => show(GrowingNumber::Tenure(tenure)),
+        Assigned { tenure, .. } => show(CounterOrFenceRef::Tenure(tenure)),
         HandedOver { claim, .. }
         | Released { claim, .. }
         | Positioned { claim, .. }
         | NotPositioned { claim, .. }
-        | Gone { claim, .. } => show(GrowingNumber::Claim(claim)),
+        | Gone { claim, .. } => show(CounterOrFenceRef::Claim(claim)),
         Stored { place, claim, fence, .. } | Refenced { place, claim, fence } => {
-            show(GrowingNumber::Claim(claim));
-            show(GrowingNumber::Fence(place, fence));
+            show(CounterOrFenceRef::Claim(claim));
+            show(CounterOrFenceRef::Fence(place, fence));
         }
         Revoked(_) | Lost(_) | Unassigned(_) | Halt { .. } => {}
         other => panic!("no report: {other:?}"),
@@ -127,12 +127,12 @@ fn in_report(event: &mut partitions::PartitionEvent, show: &mut dyn FnMut(Growin
 }
 
 impl NumberRenaming {
-    fn see(&mut self, owner: usize, number: GrowingNumber<'_>) {
+    fn see(&mut self, owner: usize, number: CounterOrFenceRef<'_>) {
         match number {
-            GrowingNumber::Claim(claim) => self.claims[owner].push(claim.0),
-            GrowingNumber::LastClaim(_) | GrowingNumber::LastTenure(_) => {}
-            GrowingNumber::Tenure(tenure) => self.tenures[owner].push(tenure.0),
-            GrowingNumber::Fence(place, fence) => {
+            CounterOrFenceRef::Claim(claim) => self.claims[owner].push(claim.0),
+            CounterOrFenceRef::LastClaim(_) | CounterOrFenceRef::LastTenure(_) => {}
+            CounterOrFenceRef::Tenure(tenure) => self.tenures[owner].push(tenure.0),
+            CounterOrFenceRef::Fence(place, fence) => {
                 if place.partition >= 0 {
                     self.epochs[at(place)].push(fence.epoch);
                 } else {
@@ -145,15 +145,15 @@ impl NumberRenaming {
         }
     }
 
-    fn replace(&self, owner: usize, number: GrowingNumber<'_>) {
+    fn replace(&self, owner: usize, number: CounterOrFenceRef<'_>) {
         let rank =
             |list: &[u64], number: u64| list.iter().take_while(|other| **other < number).count() as u64 + 1;
         match number {
-            GrowingNumber::Claim(claim) => claim.0 = rank(&self.claims[owner], claim.0),
-            GrowingNumber::LastClaim(last) => *last = self.claims[owner].len() as u64,
-            GrowingNumber::Tenure(tenure) => tenure.0 = rank(&self.tenures[owner], tenure.0),
-            GrowingNumber::LastTenure(last) => *last = self.tenures[owner].len() as u64,
-            GrowingNumber::Fence(place, fence) => {
+            CounterOrFenceRef::Claim(claim) => claim.0 = rank(&self.claims[owner], claim.0),
+            CounterOrFenceRef::LastClaim(last) => *last = self.claims[owner].len() as u64,
+            CounterOrFenceRef::Tenure(tenure) => tenure.0 = rank(&self.tenures[owner], tenure.0),
+            CounterOrFenceRef::LastTenure(last) => *last = self.tenures[owner].len() as u64,
+            CounterOrFenceRef::Fence(place, fence) => {
                 if place.partition >= 0 {
                     fence.epoch = if self.epochs_matter {
                         self.small_epoch(at(place), fence.epoch)

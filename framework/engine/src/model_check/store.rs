@@ -8,8 +8,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use oncesink_engine::store::claim_rules::{self, Locked};
-use oncesink_engine::store::operator_rules::{self, CommandError, LockedRow, Moved};
+use oncesink_engine::store::claim_rules::{self, RowLockedForClaim};
+use oncesink_engine::store::operator_rules::{self, CommandError, LockedRow, OffsetMove};
 use oncesink_engine::store::{Claim, Fence, Identity, Row, Settled, Step, TopicIdentity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
@@ -285,7 +285,7 @@ impl ModelStore {
     }
 
     /// Models `oncesink skip`.
-    pub(super) fn skip(&mut self, place: &TopicPartition, expect: i64) -> Result<Moved, CommandError> {
+    pub(super) fn skip(&mut self, place: &TopicPartition, expect: i64) -> Result<OffsetMove, CommandError> {
         let row = operator_rules::standing(self.standing(place), "g", place)?;
         let moved = operator_rules::skipped(place, expect, &row)?;
         self.move_to(place, moved.new.unwrap_or(row.offset), self.leader_epoch(place));
@@ -294,7 +294,7 @@ impl ModelStore {
 
     /// Models `oncesink resume`.
     #[allow(dead_code, reason = "asked by the comparison with Postgres alone")]
-    pub(super) fn resume(&mut self, place: &TopicPartition) -> Result<Moved, CommandError> {
+    pub(super) fn resume(&mut self, place: &TopicPartition) -> Result<OffsetMove, CommandError> {
         let row = operator_rules::standing(self.standing(place), "g", place)?;
         let moved = operator_rules::resumed(place, &row)?;
         self.move_to(place, row.offset, self.leader_epoch(place));
@@ -311,7 +311,7 @@ impl ModelStore {
         expect: Option<i64>,
         to: i64,
         topic_id: &str,
-    ) -> Result<Moved, CommandError> {
+    ) -> Result<OffsetMove, CommandError> {
         let row = self.standing(place);
         let count = i32::try_from(self.rows.len()).unwrap();
         let moved = operator_rules::reset_one("g", place, expect, to, Some(count), row.as_ref())?;
@@ -351,9 +351,9 @@ impl ModelStore {
 }
 
 impl ModelOffsetRow {
-    fn locked(&self) -> Locked {
+    fn locked(&self) -> RowLockedForClaim {
         let owned = |text: &Option<Arc<str>>| text.as_deref().map(str::to_owned);
-        Locked {
+        RowLockedForClaim {
             offset: self.offset,
             fence: self.fence,
             cluster_id: owned(&self.row_identity.cluster_id),

@@ -2,13 +2,13 @@
 
 use crate::clients::kafka::Monitor;
 use crate::model::error::{Class, Failure};
-use crate::model::inbox::{self, Dedupe};
+use crate::model::inbox::{self, DedupeOptions};
 use crate::model::store::Store;
 use crate::model::store::operator_rules::CommandError;
 
 /// What happens to the stored ids when `dedupe` changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StoredIds {
+pub enum StoredIdsAction {
     /// The new paths hold the same ids.
     Keep,
     /// The new paths hold other ids.
@@ -25,8 +25,8 @@ pub async fn change_paths<S: Store>(
     store: &S,
     monitor: &Monitor,
     group: &str,
-    dedupe: &Dedupe,
-    stored: StoredIds,
+    dedupe: &DedupeOptions,
+    stored: StoredIdsAction,
     reason: &str,
 ) -> Result<u64, CommandError> {
     let (ids, new) = (inbox::of(store)?, dedupe.paths());
@@ -44,17 +44,17 @@ pub async fn change_paths<S: Store>(
     }
     let old = paths.recorded().await?;
     let deleted = match (stored, old) {
-        (StoredIds::Forget, _) => paths.delete_ids().await?,
-        (StoredIds::Keep, Some(old)) if old.len() != new.len() => {
+        (StoredIdsAction::Forget, _) => paths.delete_ids().await?,
+        (StoredIdsAction::Keep, Some(old)) if old.len() != new.len() => {
             return Err(CommandError::Refused(format!(
                 "the stored ids of {} can never match those of {}; nothing was changed. Use forget-ids",
                 old.join(" + "),
                 new.join(" + ")
             )));
         }
-        (StoredIds::Keep, _) => 0,
+        (StoredIdsAction::Keep, _) => 0,
     };
-    let action = if stored == StoredIds::Keep { "keep-ids" } else { "forget-ids" };
+    let action = if stored == StoredIdsAction::Keep { "keep-ids" } else { "forget-ids" };
     paths.record(&new, Some(&format!("{action}: {reason}"))).await?;
     Ok(deleted)
 }

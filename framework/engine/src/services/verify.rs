@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc;
 
-use crate::clients::kafka::{Ends, LogReader, Monitor, MonitorError};
+use crate::clients::kafka::{LogReader, Monitor, MonitorError, PartitionBounds};
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Failure};
-use crate::model::inbox::{BatchIds, Dedupe, EventIdEntry};
+use crate::model::inbox::{BatchEventIds, DedupeOptions, EventIdEntry};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
@@ -19,14 +19,14 @@ use crate::model::settings::SinkSettings;
 const READ_AHEAD: usize = 2;
 
 /// The topics of a sink.
-pub struct Logs {
+pub struct TopicRangeReader {
     monitor: Monitor,
     group: Arc<str>,
     brokers: String,
 }
 
 /// A part of a requested range.
-pub enum Piece {
+pub enum RangeChunk {
     /// The committed records of some offsets.
     Records(Part),
     /// Offsets that retention removed before they could be read.
@@ -34,9 +34,9 @@ pub enum Piece {
 }
 
 /// Delivers ranges in order. Dropping it stops the reading.
-pub struct Pieces(mpsc::Receiver<Result<Option<Piece>, Failure>>);
+pub struct RangeChunkReceiver(mpsc::Receiver<Result<Option<RangeChunk>, Failure>>);
 
-impl Logs {
+impl TopicRangeReader {
     /// Creates a client without contacting the brokers.
     ///
     /// # Errors
@@ -62,7 +62,7 @@ impl Logs {
     ///
     /// # Errors
     /// Fails if the Kafka properties are invalid.
-    pub fn read(&self, ranges: Vec<(TopicPartition, Interval)>) -> Result<Pieces, Failure> {
+    pub fn read(&self, ranges: Vec<(TopicPartition, Interval)>) -> Result<RangeChunkReceiver, Failure> {
         let (sender, receiver) = mpsc::channel(READ_AHEAD);
         let reader = ranges.first().map(|(place, _)| self.monitor.bulk_log_reader(&self.group, place));
         let reader = reader.transpose().map_err(|error| Failure::fatal(error.to_string()))?;
@@ -80,7 +80,7 @@ impl Logs {
             // The receiver may be gone, and then nobody needs the result.
             let _ = sender.send(end).await;
         });
-        Ok(Pieces(receiver))
+        Ok(RangeChunkReceiver(receiver))
     }
 }
 
@@ -89,36 +89,37 @@ async fn read_range(
     reader: &mut LogReader,
     place: &TopicPartition,
     mut left: Interval,
-    sender: &mpsc::Sender<Result<Option<Piece>, Failure>>,
+    sender: &mpsc::Sender<Result<Option<RangeChunk>, Failure>>,
 ) -> Result<(), String> {
     reader.switch_to(place);
     reader.begin(left.from)?;
     loop {
         let piece = match reader.next(&mut left).await {
-            Ok(Some(part)) => Piece::Records(part),
+            Ok(Some(part)) => RangeChunk::Records(part),
             Ok(None) => return Ok(()),
             Err(error) => {
                 let ends = monitor.ends(std::slice::from_ref(place)).await.ok();
                 let ends = ends.and_then(|mut ends| ends.pop()?.ok());
-                let Some(Ends { log_start, .. }) = ends.filter(|ends| ends.log_start > left.from) else {
+                let Some(PartitionBounds { log_start, .. }) = ends.filter(|ends| ends.log_start > left.from)
+                else {
                     return Err(error);
                 };
                 let removed = Interval { from: left.from, to: log_start.min(left.to) };
                 left.from = removed.to;
                 reader.begin(left.from)?;
-                Piece::Removed(place.clone(), removed)
+                RangeChunk::Removed(place.clone(), removed)
             }
         };
         sender.send(Ok(Some(piece))).await.map_err(|error| error.to_string())?;
     }
 }
 
-impl Pieces {
+impl RangeChunkReceiver {
     /// Returns the next piece, or `None` once every range has been delivered.
     ///
     /// # Errors
     /// Fails if a range could not be read to its end.
-    pub async fn next(&mut self) -> Result<Option<Piece>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<RangeChunk>, Failure> {
         self.0.recv().await.unwrap_or_else(|| Err(Failure::fatal("the Kafka reader ended unexpectedly")))
     }
 }
@@ -127,6 +128,10 @@ impl Pieces {
 ///
 /// # Errors
 /// Returns the records that have no event ID.
-pub fn event_ids(part: &Part, dedupe: &Dedupe, group: &str) -> Result<Vec<EventIdEntry>, Vec<BadRecord>> {
-    BatchIds::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
+pub fn event_ids(
+    part: &Part,
+    dedupe: &DedupeOptions,
+    group: &str,
+) -> Result<Vec<EventIdEntry>, Vec<BadRecord>> {
+    BatchEventIds::of(&Batch::new(vec![part.clone()]), dedupe, group).map(|ids| ids.0)
 }

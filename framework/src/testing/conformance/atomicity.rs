@@ -5,9 +5,9 @@ use oncesink_engine::store::Store;
 use oncesink_engine::{Failure, Sink};
 
 use super::super::owner::describe_outcome;
-use super::super::report::{Finding, ensure};
-use super::super::scripted::{BREAKPOINTS, CallSide, ProtocolCall, describe_breakpoint};
-use super::super::subject::{Subject, same_rows};
+use super::super::report::{ScenarioFailure, ensure};
+use super::super::scripted::{BREAKPOINTS, BeforeOrAfterCall, ProtocolCall, describe_breakpoint};
+use super::super::subject::{ConnectorUnderTest, same_rows};
 use super::super::target::Target;
 
 /// Runs [`Scenario::RowsAndOffsetsTogether`](crate::testing::Scenario::RowsAndOffsetsTogether). Other
@@ -15,10 +15,10 @@ use super::super::target::Target;
 /// as written must change the stored data.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     subject.fresh(2).await?;
     let log = subject.log(2, 8);
     let mut owner = subject.claimed("a", &[0, 1]).await?;
@@ -26,7 +26,9 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
     ensure(before.is_empty(), "a new target to have no rows", || format!("{} rows", before.len()))?;
 
     owner.script.stop_at(
-        BREAKPOINTS.into_iter().filter(|breakpoint| *breakpoint != (CallSide::After, ProtocolCall::Commit)),
+        BREAKPOINTS
+            .into_iter()
+            .filter(|breakpoint| *breakpoint != (BeforeOrAfterCall::After, ProtocolCall::Commit)),
     );
     let script = std::sync::Arc::clone(&owner.script);
     let mut running = owner.build_attempt(vec![subject.part(&log, 0, 0, 3), subject.part(&log, 1, 0, 2)]);
@@ -97,10 +99,10 @@ pub async fn rows_and_offsets_together<T: Target, K: Sink<T::Store>>(
 /// dropped or rolled back before COMMIT must leave no changes.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 6);
     let oracle = subject.oracle(&log, 6).await?;
     subject.fresh(1).await?;
@@ -108,15 +110,17 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
     owner.write(vec![subject.part(&log, 0, 0, 2)]).await?;
     let before = subject.rows().await?;
     let before_commit = |(_, point): &_| *point < ProtocolCall::Commit && *point != ProtocolCall::DeadLetters;
-    for breakpoint in
-        BREAKPOINTS.into_iter().filter(before_commit).chain([(CallSide::Before, ProtocolCall::Commit)])
+    for breakpoint in BREAKPOINTS
+        .into_iter()
+        .filter(before_commit)
+        .chain([(BeforeOrAfterCall::Before, ProtocolCall::Commit)])
     {
         let when = format!("dropped {}", describe_breakpoint(breakpoint));
         let part = subject.part(&log, 0, 2, 6);
         match owner.run_until(vec![part], breakpoint).await {
             Ok(running) => drop(running),
             Err(outcome) => {
-                return Err(Finding::new(
+                return Err(ScenarioFailure::new(
                     format!("the transaction to reach the point {}", describe_breakpoint(breakpoint)),
                     describe_outcome(&outcome),
                 ));
@@ -136,7 +140,10 @@ pub async fn dropped_transaction<T: Target, K: Sink<T::Store>>(
     ensure(matched == [true], "advance to match the stored offset", || format!("{matched:?}"))?;
     let session = owner.store.rollback(tx).await;
     let session = session.ok_or_else(|| {
-        Finding::new("a session that can be used again after a rollback", "rollback returned no session")
+        ScenarioFailure::new(
+            "a session that can be used again after a rollback",
+            "rollback returned no session",
+        )
     })?;
     let tx = owner
         .store

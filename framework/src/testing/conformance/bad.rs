@@ -5,11 +5,11 @@ use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Sink};
 
-use super::super::message::Message;
+use super::super::message::TestRecord;
 use super::super::owner::describe_outcome;
-use super::super::report::{Finding, ensure};
-use super::super::scripted::{CallSide, ProtocolCall, ScriptedStore};
-use super::super::subject::{GROUP, Subject, same_rows};
+use super::super::report::{ScenarioFailure, ensure};
+use super::super::scripted::{BeforeOrAfterCall, ProtocolCall, ScriptedStore};
+use super::super::subject::{ConnectorUnderTest, GROUP, same_rows};
 use super::super::target::Target;
 
 /// The default value of a bad record, which is neither JSON nor UTF-8.
@@ -19,10 +19,10 @@ const GARBAGE: &[u8] = b"\xff\xfe no record \x00";
 const BAD_RECORD_COMMITTED: &str = "committed: the record was counted as written. Use .bad(make) to provide a record that the connector \
      rejects. If it accepts every record, declare that with .differs(..)";
 
-fn bad_message<T: Target, K: Sink<T::Store>>(subject: &Subject<T, K>, n: u64) -> Message {
+fn bad_message<T: Target, K: Sink<T::Store>>(subject: &ConnectorUnderTest<T, K>, n: u64) -> TestRecord {
     match &subject.inputs.bad {
         Some(make) => make(n),
-        None => Message { value: Some(GARBAGE.to_vec()), ..subject.message(n) },
+        None => TestRecord { value: Some(GARBAGE.to_vec()), ..subject.message(n) },
     }
 }
 
@@ -31,10 +31,10 @@ fn bad_message<T: Target, K: Sink<T::Store>>(subject: &Subject<T, K>, n: u64) ->
 /// must be written. Under the `stop` policy, no offset may advance.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     const RECORDS: i64 = 12;
     for at in [0, 5, RECORDS - 1] {
         let mut log = subject.log(2, RECORDS);
@@ -83,8 +83,10 @@ pub async fn one_bad_record<T: Target, K: Sink<T::Store>>(
 /// by another session and an unknown topic must each be reported as such, and must leave no data.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn error_classes<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 8);
     let oracle = subject.oracle(&log, 8).await?;
     subject.fresh(1).await?;
@@ -114,12 +116,12 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
 
     // While another transaction locks the offset row, no record may be blamed and no owner fenced.
     let holds = match owner
-        .run_until(vec![subject.part(&log, 0, 2, 4)], (CallSide::After, ProtocolCall::Write))
+        .run_until(vec![subject.part(&log, 0, 2, 4)], (BeforeOrAfterCall::After, ProtocolCall::Write))
         .await
     {
         Ok(running) => running,
         Err(outcome) => {
-            return Err(Finding::new(
+            return Err(ScenarioFailure::new(
                 "the transaction to reach the point after write",
                 describe_outcome(&outcome),
             ));
@@ -179,7 +181,9 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T
 
 /// Checks that a connector fails to open when its tables are missing. An operator must fix this, so the
 /// failure must not be transient or blame a record.
-async fn missing_tables<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+async fn missing_tables<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     if !subject.target.without_tables().await? {
         return Ok(());
     }
@@ -188,7 +192,10 @@ async fn missing_tables<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     let topics = [subject.inputs.topic.to_string()].into();
     let opened = open_on::<T::Store, K>(&store, session, subject.config()?, &topics).await;
     match opened {
-        Ok(_) => Err(Finding::new("open to fail when the connector's tables are missing", "open succeeded")),
+        Ok(_) => Err(ScenarioFailure::new(
+            "open to fail when the connector's tables are missing",
+            "open succeeded",
+        )),
         Err(failure) => ensure(
             matches!(failure.class, Class::Fatal | Class::StaleCatalog | Class::SickObject),
             "a missing table to be a fatal failure of open",

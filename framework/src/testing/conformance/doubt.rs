@@ -6,17 +6,19 @@ use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
 use super::super::owner::describe_outcome;
-use super::super::report::{Finding, ensure};
+use super::super::report::{ScenarioFailure, ensure};
 use super::super::scripted::CommitFault;
-use super::super::subject::Subject;
+use super::super::subject::ConnectorUnderTest;
 use super::super::target::Target;
 
 /// Runs [`Scenario::InDoubt`](crate::testing::Scenario::InDoubt). `Store::settle` must report whether the
 /// transaction committed, must raise the fence, and must be safe to repeat.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn in_doubt<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn in_doubt<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(2, 6);
     let oracle = subject.oracle(&log, 1).await?;
     subject.fresh(2).await?;

@@ -6,18 +6,18 @@ use oncesink_engine::store::{Claim, Settled, Store};
 use uuid::Uuid;
 
 use super::super::owner::{SimulatedOwner, describe_outcome};
-use super::super::report::{Finding, ensure};
-use super::super::scripted::{CallSide, ProtocolCall};
-use super::super::subject::{GROUP, Subject, TestTopic};
+use super::super::report::{ScenarioFailure, ensure};
+use super::super::scripted::{BeforeOrAfterCall, ProtocolCall};
+use super::super::subject::{ConnectorUnderTest, GROUP, TestTopic};
 use super::super::target::Target;
 
 /// Runs a transaction over these offsets, and checks that `Store::advance` rejects it.
 async fn refused<T: Target, K: Sink<T::Store>>(
-    subject: &Subject<T, K>,
+    subject: &ConnectorUnderTest<T, K>,
     owner: &mut SimulatedOwner<T::Store, K>,
     (log, from, to): (&TestTopic, i64, i64),
     why: &str,
-) -> Result<(), Finding> {
+) -> Result<(), ScenarioFailure> {
     let stood = subject.offset(0).await?;
     let outcome = owner.run_attempt(vec![subject.part(log, 0, from, to)]).await;
     ensure(
@@ -33,10 +33,10 @@ async fn refused<T: Target, K: Sink<T::Store>>(
 /// the stored offset must be rejected, whether it overlaps or leaves a gap.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn same_step_twice<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 9);
     let oracle = subject.oracle(&log, 1).await?;
     subject.fresh(1).await?;
@@ -62,8 +62,10 @@ pub async fn same_step_twice<T: Target, K: Sink<T::Store>>(
 /// either wait for an open transaction or fence it. If two owners write at once, only one may commit.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn two_owners<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 16);
     let oracle = subject.oracle(&log, 1).await?;
     subject.fresh(1).await?;
@@ -94,12 +96,12 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
     // Claim the partition while the previous owner has an open transaction.
     old.claim(0).await?;
     let within = match old
-        .run_until(vec![subject.part(&log, 0, 6, 8)], (CallSide::Before, ProtocolCall::Commit))
+        .run_until(vec![subject.part(&log, 0, 6, 8)], (BeforeOrAfterCall::Before, ProtocolCall::Commit))
         .await
     {
         Ok(running) => running,
         Err(outcome) => {
-            return Err(Finding::new(
+            return Err(ScenarioFailure::new(
                 "the transaction to reach the point before commit",
                 describe_outcome(&outcome),
             ));
@@ -130,7 +132,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
             })?;
         }
         Ok(other) => {
-            return Err(Finding::new(
+            return Err(ScenarioFailure::new(
                 "a claim to wait for an open transaction, or to return the offset from before it",
                 format!("{other:?}"),
             ));
@@ -157,7 +159,7 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
         )?;
         if !matches!(other, TransactionOutcome::Committed(_)) {
             new.write(part()).await.map_err(|finding| {
-                Finding::new(
+                ScenarioFailure::new(
                     finding.expected,
                     format!("{}; before that: {}", finding.seen, describe_outcome(&other)),
                 )
@@ -172,18 +174,22 @@ pub async fn two_owners<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K
 /// it wakes up.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 8);
     let oracle = subject.oracle(&log, 1).await?;
-    for breakpoint in [(CallSide::After, ProtocolCall::Write), (CallSide::Before, ProtocolCall::Commit)] {
+    for breakpoint in
+        [(BeforeOrAfterCall::After, ProtocolCall::Write), (BeforeOrAfterCall::Before, ProtocolCall::Commit)]
+    {
         subject.fresh(1).await?;
         let mut old = subject.claimed("a", &[0]).await?;
         old.write(vec![subject.part(&log, 0, 0, 2)]).await?;
         let frozen = match old.run_until(vec![subject.part(&log, 0, 2, 6)], breakpoint).await {
             Ok(running) => running,
             Err(outcome) => {
-                return Err(Finding::new(
+                return Err(ScenarioFailure::new(
                     "the transaction to reach the point at which it is frozen",
                     describe_outcome(&outcome),
                 ));
@@ -191,7 +197,7 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T,
         };
         let mut new = subject.owner("b").await?;
         let offset = new.claim_within(0, subject.inputs.takeover_timeout).await.map_err(|finding| {
-            Finding::new("the partition of a frozen owner to be taken over", finding.seen)
+            ScenarioFailure::new("the partition of a frozen owner to be taken over", finding.seen)
         })?;
         ensure(offset == 2, "the new owner's claim to return offset 2", || offset.to_string())?;
         new.write(vec![subject.part(&log, 0, 2, 5)]).await?;
@@ -218,10 +224,10 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T,
 /// the new state.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn offset_goes_back<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let log = subject.log(1, 10);
     subject.fresh(1).await?;
     let mut owner = subject.claimed("a", &[0]).await?;

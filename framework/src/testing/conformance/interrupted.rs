@@ -8,9 +8,9 @@ use oncesink_engine::attempt::TransactionOutcome;
 use oncesink_engine::store::Settled;
 
 use super::super::owner::describe_outcome;
-use super::super::report::{Finding, ensure};
+use super::super::report::{ScenarioFailure, ensure};
 use super::super::scripted::{BREAKPOINTS, describe_breakpoint};
-use super::super::subject::{Subject, TestTopic, same_rows};
+use super::super::subject::{ConnectorUnderTest, TestTopic, same_rows};
 use super::super::target::Target;
 
 /// The number of polls within which a transaction must complete.
@@ -23,8 +23,10 @@ const RECORDS_PER_PARTITION: i64 = 2;
 /// was stored, and records that were not stored are written again.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn cancelled<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     subject.fresh(2).await?;
     let mut owner = subject.claimed("a", &[0, 1]).await?;
     let (mut from, mut log) = (0, TestTopic::default());
@@ -113,8 +115,10 @@ pub async fn cancelled<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>
 /// with the rows of an uninterrupted run.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn killed<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn killed<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let mut log = subject.log(3, 6);
     log.aside.insert((1, 3));
     let oracle = subject.oracle(&log, 1).await?;
@@ -128,7 +132,7 @@ pub async fn killed<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -
         match owner.run_until(parts(2, 4), breakpoint).await {
             Ok(running) => drop(running),
             Err(outcome) => {
-                return Err(Finding::new(
+                return Err(ScenarioFailure::new(
                     format!("the transaction to reach the point {}", describe_breakpoint(breakpoint)),
                     describe_outcome(&outcome),
                 ));

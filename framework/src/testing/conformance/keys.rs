@@ -3,17 +3,17 @@
 
 use oncesink_engine::Sink;
 
-use super::super::message::Message;
-use super::super::report::{Finding, ensure};
-use super::super::subject::{GROUP, Subject, TestTopic, same_rows};
+use super::super::message::TestRecord;
+use super::super::report::{ScenarioFailure, ensure};
+use super::super::subject::{ConnectorUnderTest, GROUP, TestTopic, same_rows};
 use super::super::target::Target;
 
 /// Writes the records in batches of `each`. Returns the resulting rows and the offsets of the dead letters.
 async fn write_in_batches<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-    messages: &[Message],
+    subject: &mut ConnectorUnderTest<T, K>,
+    messages: &[TestRecord],
     each: i64,
-) -> Result<(Vec<String>, Vec<i64>), Finding> {
+) -> Result<(Vec<String>, Vec<i64>), ScenarioFailure> {
     let log = TestTopic { messages: [(0, messages.to_vec())].into(), ..TestTopic::default() };
     let rows = subject.oracle(&log, each).await?;
     let offset = subject.offset(0).await?;
@@ -29,10 +29,10 @@ async fn write_in_batches<T: Target, K: Sink<T::Store>>(
 /// Checks that writing the records in one batch, or in batches of two or three, gives the same result as
 /// writing them one at a time.
 async fn compare_batch_sizes<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-    messages: &[Message],
+    subject: &mut ConnectorUnderTest<T, K>,
+    messages: &[TestRecord],
     what: &str,
-) -> Result<(Vec<String>, Vec<i64>), Finding> {
+) -> Result<(Vec<String>, Vec<i64>), ScenarioFailure> {
     let one_by_one = write_in_batches(subject, messages, 1).await?;
     for each in [messages.len() as i64, 2, 3] {
         let (rows, bad) = write_in_batches(subject, messages, each).await?;
@@ -51,10 +51,10 @@ async fn compare_batch_sizes<T: Target, K: Sink<T::Store>>(
 /// both next to each other and with other records in between.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn same_key_twice<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let again = |n: u64| match &subject.inputs.again {
         Some(make) => make(n),
         None => subject.message(n),
@@ -68,10 +68,10 @@ pub async fn same_key_twice<T: Target, K: Sink<T::Store>>(
 /// between and after the other records with their key.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let insert = |n: u64| subject.message(n);
     let delete = |n: u64| subject.message(n).without_value();
     let messages = [
@@ -97,8 +97,10 @@ pub async fn delete_then_insert<T: Target, K: Sink<T::Store>>(
 /// panic or fail.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn extremes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn extremes<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let given = std::mem::take(&mut subject.inputs.extremes);
     let checked = given_extremes(subject, &given).await;
     subject.inputs.extremes = given;
@@ -113,13 +115,13 @@ pub async fn extremes<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>)
 }
 
 async fn given_extremes<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-    given: &[(Message, Option<String>)],
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+    given: &[(TestRecord, Option<String>)],
+) -> Result<(), ScenarioFailure> {
     if given.is_empty() {
         return Ok(());
     }
-    let messages: Vec<Message> = given.iter().map(|(message, _)| message.clone()).collect();
+    let messages: Vec<TestRecord> = given.iter().map(|(message, _)| message.clone()).collect();
     let (rows, bad) = compare_batch_sizes(subject, &messages, "the records of .extremes(..)").await?;
     let mut expected: Vec<String> = given.iter().filter_map(|(_, row)| row.clone()).collect();
     expected.sort_unstable();
@@ -136,7 +138,7 @@ async fn given_extremes<T: Target, K: Sink<T::Store>>(
 }
 
 /// Returns copies of a JSON object, each with one number or string replaced by an extreme value.
-fn with_extreme_values(message: &Message) -> Vec<Message> {
+fn with_extreme_values(message: &TestRecord) -> Vec<TestRecord> {
     let object = message.value.as_deref().and_then(|value| serde_json::from_slice(value).ok());
     let Some(serde_json::Value::Object(object)) = object else { return Vec::new() };
     let long = format!("\"{}\"", "x".repeat(70_000));
@@ -180,7 +182,7 @@ fn with_extreme_values(message: &Message) -> Vec<Message> {
                     format!("{}:{value}", serde_json::Value::from(other.as_str()))
                 })
                 .collect();
-            made.push(Message {
+            made.push(TestRecord {
                 value: Some(format!("{{{}}}", fields.join(",")).into_bytes()),
                 ..message.clone()
             });

@@ -2,18 +2,18 @@
 
 use oncesink_engine::Sink;
 
-use super::super::report::Finding;
-use super::super::subject::Subject;
+use super::super::report::ScenarioFailure;
+use super::super::subject::ConnectorUnderTest;
 use super::super::target::Target;
 
 /// Runs [`Scenario::BatchAtLimit`](crate::testing::Scenario::BatchAtLimit). A batch that exceeds a
 /// statement's limits on parameters and rows must give the same result as many small batches.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn batch_at_limit<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let records = subject.inputs.large as i64;
     let log = subject.log(1, records);
     // 997 is prime, so these batches do not line up with the chunks that a connector is likely to use.

@@ -3,18 +3,18 @@
 use futures_util::future::join_all;
 use oncesink_engine::Sink;
 
-use super::super::report::Finding;
-use super::super::subject::Subject;
+use super::super::report::ScenarioFailure;
+use super::super::subject::ConnectorUnderTest;
 use super::super::target::Target;
 
 /// Runs [`Scenario::EightPartitions`](crate::testing::Scenario::EightPartitions). Eight owners concurrently
 /// write one partition each. Then a single owner writes all eight in each transaction.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn eight_partitions<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     let (log, apart) = (subject.log(8, 30), 20);
     let oracle = subject.oracle(&log, 30).await?;
     subject.fresh(8).await?;
@@ -27,7 +27,7 @@ pub async fn eight_partitions<T: Target, K: Sink<T::Store>>(
         for from in (0..apart).step_by(5) {
             owner.write(vec![subject.part(log, *partition, from, from + 5)]).await?;
         }
-        Ok::<_, Finding>(())
+        Ok::<_, ScenarioFailure>(())
     }));
     written.await.into_iter().collect::<Result<Vec<_>, _>>()?;
     drop(owners);

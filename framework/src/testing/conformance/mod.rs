@@ -26,19 +26,19 @@ pub use start::{another_identity, first_claim};
 
 use oncesink_engine::Sink;
 
-use super::report::Finding;
+use super::report::ScenarioFailure;
 use super::scenario::Scenario;
-use super::subject::Subject;
+use super::subject::ConnectorUnderTest;
 use super::target::Target;
 
 /// Runs the function of a scenario.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn run<T: Target, K: Sink<T::Store>>(
     scenario: Scenario,
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     match scenario {
         Scenario::RowsAndOffsetsTogether => rows_and_offsets_together(subject).await,
         Scenario::DroppedTransaction => dropped_transaction(subject).await,

@@ -3,8 +3,8 @@
 use oncesink_engine::Sink;
 use oncesink_engine::store::{Claim, Identity, Starts, Store, TopicIdentity, Wanted};
 
-use super::super::report::{Finding, ensure};
-use super::super::subject::{GROUP, Subject, identity};
+use super::super::report::{ScenarioFailure, ensure};
+use super::super::subject::{ConnectorUnderTest, GROUP, identity};
 use super::super::target::Target;
 
 /// Runs [`Scenario::FirstClaim`](crate::testing::Scenario::FirstClaim). The first claim must follow the start
@@ -12,8 +12,10 @@ use super::super::target::Target;
 /// recreated.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
-pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, K>) -> Result<(), Finding> {
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
+pub async fn first_claim<T: Target, K: Sink<T::Store>>(
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     subject.empty().await?;
     let mut owner = subject.owner("a").await?;
     let name = &[std::sync::Arc::clone(&subject.inputs.topic)];
@@ -76,10 +78,10 @@ pub async fn first_claim<T: Target, K: Sink<T::Store>>(subject: &mut Subject<T, 
 /// cluster id, topic id or target must be refused, and must not fence the current owner.
 ///
 /// # Errors
-/// Returns a [`Finding`] that describes the first failed check.
+/// Returns a [`ScenarioFailure`] that describes the first failed check.
 pub async fn another_identity<T: Target, K: Sink<T::Store>>(
-    subject: &mut Subject<T, K>,
-) -> Result<(), Finding> {
+    subject: &mut ConnectorUnderTest<T, K>,
+) -> Result<(), ScenarioFailure> {
     subject.fresh(1).await?;
     let log = subject.log(1, 4);
     let mut owner = subject.claimed("a", &[0]).await?;
@@ -102,5 +104,5 @@ pub async fn another_identity<T: Target, K: Sink<T::Store>>(
     owner
         .write(vec![subject.part(&log, 0, 2, 4)])
         .await
-        .map_err(|finding| Finding::new("refused claims not to fence the owner", finding.seen))
+        .map_err(|finding| ScenarioFailure::new("refused claims not to fence the owner", finding.seen))
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::future::try_join_all;
 use oncesink_engine::entries::{CommitOutcome, EntryStore, EntryTarget, EntryUpdate};
-use oncesink_engine::letters::{EVERY_OFFSET, Letters, Selection};
+use oncesink_engine::letters::{DeadLetterFilter, DeadLetterStore, EVERY_OFFSET};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::{Target, unique_name};
@@ -68,7 +68,7 @@ impl<F: EntryFixture> Target for EntryKitTarget<F> {
     }
 
     async fn dead_letters(&self, group: &str) -> Result<Vec<(TopicPartition, i64)>, Failure> {
-        let (store, all) = (self.store(group).await?, Selection::default());
+        let (store, all) = (self.store(group).await?, DeadLetterFilter::default());
         let mut places =
             Vec::from_iter(store.entries().count(&all).await?.into_iter().map(|count| count.place));
         places.dedup();

@@ -1,7 +1,7 @@
 //! The kit's Kafka target. It uses its own topics, and a new consumer group for every fresh target.
 
 use async_trait::async_trait;
-use oncesink_engine::kafka::{Kafka, Trial, dead_letter_topic};
+use oncesink_engine::kafka::{ConformanceFixture, Kafka, dead_letter_topic};
 use oncesink_engine::{Failure, Record, TopicPartition};
 
 use super::{Target, unique_name};
@@ -15,7 +15,7 @@ pub struct KafkaTarget {
     pub(crate) outputs: Vec<String>,
     input: String,
     sink: String,
-    trial: Option<Trial>,
+    trial: Option<ConformanceFixture>,
 }
 
 impl KafkaTarget {
@@ -28,7 +28,7 @@ impl KafkaTarget {
         self.outputs.iter().map(|output| output.replace("${topic}", &self.input)).collect()
     }
 
-    fn begin(&self) -> Result<Trial, Failure> {
+    fn begin(&self) -> Result<ConformanceFixture, Failure> {
         let Some(brokers) = &self.brokers else {
             return Err(Failure::fatal(format!(
                 "no brokers are configured. Call .brokers(..) or set {SERVER_VARIABLE}"
@@ -39,10 +39,10 @@ impl KafkaTarget {
                 "no output topic is configured. Call .output(..) for each topic that the connector writes to",
             ));
         }
-        Trial::new(brokers, &self.sink, &self.input, self.outputs())
+        ConformanceFixture::new(brokers, &self.sink, &self.input, self.outputs())
     }
 
-    fn trial(&self) -> Result<&Trial, Failure> {
+    fn trial(&self) -> Result<&ConformanceFixture, Failure> {
         self.trial.as_ref().ok_or_else(|| Failure::fatal("no target has been created yet"))
     }
 }

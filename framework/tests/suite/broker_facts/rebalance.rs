@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::Event;
+use oncesink::kafka::ConsumerEvent;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 use rdkafka::client::ClientContext;
@@ -115,11 +115,11 @@ async fn rule_72_and_74_growth_is_one_assignment_under_which_nothing_stalls() {
             && let Some(event) = member.ready()
         {
             match event {
-                Event::Assigned { places, .. } => {
+                ConsumerEvent::Assigned { places, .. } => {
                     assert_eq!(BTreeSet::from_iter(places), BTreeSet::from_iter(member.places([2, 3])));
                     grown = Some(offset);
                 }
-                Event::Error { .. } => {}
+                ConsumerEvent::Error { .. } => {}
                 other => panic!("{other:?}"),
             }
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use oncesink::TopicPartition;
-use oncesink::kafka::{Ends, Monitor};
+use oncesink::kafka::{Monitor, PartitionBounds};
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::{Servers, eventually_within, unique};
 
@@ -84,13 +84,13 @@ async fn rule_79_offsets_are_asked_for_with_a_level_of_their_own() {
     assert!(
         matches!(
             ends[0],
-            Ok(Ends { log_start: 0, high_watermark: 6, last_stable: 5, leader_epoch: Some(_) })
+            Ok(PartitionBounds { log_start: 0, high_watermark: 6, last_stable: 5, leader_epoch: Some(_) })
         ),
         "{:?}",
         ends[0]
     );
     assert!(
-        matches!(ends[1], Ok(Ends { log_start: 0, high_watermark: 0, last_stable: 0, .. })),
+        matches!(ends[1], Ok(PartitionBounds { log_start: 0, high_watermark: 0, last_stable: 0, .. })),
         "{:?}",
         ends[1]
     );

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::{Command, Event, GroupProtocol};
+use oncesink::kafka::{ConsumerCommand, ConsumerEvent, GroupProtocol};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 
@@ -67,15 +67,17 @@ async fn a_start_is_held_back_while_a_revoke_waits_and_refused_for_what_was_revo
     let (gone, kept) = (revoked[0].partition, 1 - revoked[0].partition);
     let (gone_start, kept_start) = (first.start(gone, 0), first.start(kept, 0));
     let (gone_claim, kept_claim) = (gone_start.claim, kept_start.claim);
-    first.handle.send(Command::Assign(vec![gone_start, kept_start]));
-    first.handle.send(Command::Unassign { places: revoked.clone(), revoke: true });
+    first.handle.send(ConsumerCommand::Assign(vec![gone_start, kept_start]));
+    first.handle.send(ConsumerCommand::Unassign { places: revoked.clone(), revoke: true });
 
-    assert_eq!(first.next().await, Event::Unassigned { places: revoked });
+    assert_eq!(first.next().await, ConsumerEvent::Unassigned { places: revoked });
     match first.next().await {
-        Event::Refused { place, claim, .. } => assert_eq!((place.partition, claim), (gone, gone_claim)),
+        ConsumerEvent::Refused { place, claim, .. } => {
+            assert_eq!((place.partition, claim), (gone, gone_claim))
+        }
         other => panic!("{other:?}"),
     }
-    assert_eq!(first.next().await, Event::Positioned { place: first.place(kept), claim: kept_claim });
+    assert_eq!(first.next().await, ConsumerEvent::Positioned { place: first.place(kept), claim: kept_claim });
     let seen = first.read_until(|s| s.is_end(kept, 10)).await;
     assert_eq!(offsets(&seen, kept), Vec::from_iter(0..10));
     second.assigned(1).await;
@@ -93,7 +95,7 @@ async fn a_revoke_that_nobody_answers_is_answered_by_the_thread() {
     let mut second = Member::join(kafka, &topic, &group);
     let revoked = first.revoked().await;
     let begin = Instant::now();
-    assert_eq!(first.next().await, Event::Lost(revoked.clone()));
+    assert_eq!(first.next().await, ConsumerEvent::Lost(revoked.clone()));
     assert!(begin.elapsed() >= patience / 2, "not at once: {:?}", begin.elapsed());
     assert_eq!(second.assigned(1).await, revoked);
     // The late answer changes nothing.
@@ -114,14 +116,14 @@ async fn what_cannot_be_started_is_refused_and_the_rest_goes_on() {
     let good = member.start(2, 8);
     let (good_claim, good_place) = (good.claim, good.place.clone());
     let bad = [again.claim, negative.claim, nowhere.claim];
-    member.handle.send(Command::Assign(vec![again, negative, nowhere, good]));
+    member.handle.send(ConsumerCommand::Assign(vec![again, negative, nowhere, good]));
     for expected in bad {
         match member.next().await {
-            Event::Refused { claim, .. } => assert_eq!(claim, expected),
+            ConsumerEvent::Refused { claim, .. } => assert_eq!(claim, expected),
             other => panic!("{other:?}"),
         }
     }
-    assert_eq!(member.next().await, Event::Positioned { place: good_place, claim: good_claim });
+    assert_eq!(member.next().await, ConsumerEvent::Positioned { place: good_place, claim: good_claim });
     let seen = member.read_until(|s| s.is_end(2, 10)).await;
     assert_eq!(offsets(&seen, 2), [8, 9]);
     assert!(offsets(&seen, 1).is_empty());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncesink::kafka::{Event, FatalKind, GroupProtocol};
+use oncesink::kafka::{ConsumerEvent, FatalErrorKind, GroupProtocol};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 use rdkafka::mocking::MockCluster;
@@ -24,13 +24,13 @@ async fn a_lost_assignment_is_gone_at_once_and_a_start_from_before_is_refused() 
     let stale = member.start(0, 0);
     let unknown = [RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID];
     cluster.request_errors(RDKafkaApiKey::Heartbeat, &unknown);
-    assert_eq!(member.next().await, Event::Lost(member.places([0])));
+    assert_eq!(member.next().await, ConsumerEvent::Lost(member.places([0])));
     member.assigned(1).await;
 
     let claim = stale.claim;
-    member.handle.send(oncesink::kafka::Command::Assign(vec![stale]));
+    member.handle.send(oncesink::kafka::ConsumerCommand::Assign(vec![stale]));
     match member.next().await {
-        Event::Refused { claim: refused, .. } => assert_eq!(refused, claim),
+        ConsumerEvent::Refused { claim: refused, .. } => assert_eq!(refused, claim),
         other => panic!("{other:?}"),
     }
     member.begin_at(0, 0).await;
@@ -60,7 +60,7 @@ async fn the_older_of_two_with_one_name_dies_under_the_classic_protocol() {
     let (mut first, mut second) = twins(GroupProtocol::Cooperative).await;
     second.assigned(1).await;
     match first.next().await {
-        Event::Fatal { kind, .. } => assert_eq!(kind, FatalKind::FencedInstanceId),
+        ConsumerEvent::Fatal { kind, .. } => assert_eq!(kind, FatalErrorKind::FencedInstanceId),
         other => panic!("{other:?}"),
     }
     second.begin_at(0, 0).await;
@@ -73,7 +73,7 @@ async fn the_older_of_two_with_one_name_dies_under_the_classic_protocol() {
 async fn the_newer_of_two_with_one_name_dies_under_kip_848() {
     let (mut first, mut second) = twins(GroupProtocol::Consumer).await;
     match second.next().await {
-        Event::Fatal { kind, .. } => assert_eq!(kind, FatalKind::UnreleasedInstanceId),
+        ConsumerEvent::Fatal { kind, .. } => assert_eq!(kind, FatalErrorKind::UnreleasedInstanceId),
         other => panic!("{other:?}"),
     }
     let seen = first.read_until(|s| s.is_end(0, 10)).await;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::Item;
+use oncesink::kafka::QueueItem;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 use rdkafka::message::{Header, OwnedHeaders};
@@ -31,7 +31,7 @@ async fn a_record_comes_with_all_that_it_has() {
             queue.clear_wake();
             continue;
         };
-        let Item::Record(record) = item else { continue };
+        let QueueItem::Record(record) = item else { continue };
         assert_eq!((record.topic(), record.partition()), (&*topic, 0));
         assert!(record.leader_epoch().is_some());
         match record.offset() {
@@ -85,7 +85,7 @@ async fn headers_are_found_behind_any_value_however_it_is_packed() {
     while read < EACH * CODECS.len() {
         assert!(begin.elapsed() < DEADLINE, "{read} records");
         match queue.poll() {
-            Some(Item::Record(record)) => {
+            Some(QueueItem::Record(record)) => {
                 let found = (record.value(), record.headers().count());
                 assert_eq!(found, (value(read % EACH).as_deref(), count(read % EACH)), "record {read}");
                 read += 1;
@@ -171,7 +171,7 @@ async fn each_record_wakes_the_writer() {
             missed += u32::from(begin.elapsed() >= DEADLINE);
             queue.clear_wake();
             while let Some(item) = queue.poll() {
-                if let Item::Record(record) = item {
+                if let QueueItem::Record(record) = item {
                     read += 1;
                     let _ = sender.send(record.offset());
                 }

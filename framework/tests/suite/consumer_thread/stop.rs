@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::kafka::{Command, Event};
+use oncesink::kafka::{ConsumerCommand, ConsumerEvent};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{Servers, unique};
 
@@ -24,11 +24,11 @@ async fn a_stop_waits_for_the_writers_then_closes_with_records_still_queued() {
         member.queues[0].wait(Duration::from_millis(50));
         member.queues[0].clear_wake();
     }
-    member.handle.send(Command::Stop { deadline: Duration::from_secs(30) });
+    member.handle.send(ConsumerCommand::Stop { deadline: Duration::from_secs(30) });
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert_eq!(member.ready(), None, "it closed under a writer");
     member.queues.clear();
-    assert_eq!(member.next().await, Event::Stopped { clean: true }, "within its deadline");
+    assert_eq!(member.next().await, ConsumerEvent::Stopped { clean: true }, "within its deadline");
     member.handle.join();
 }
 
@@ -41,8 +41,8 @@ async fn a_writer_that_does_not_leave_costs_the_deadline_and_its_queue_stays_usa
     member.assigned(1).await;
     member.begin_at(0, 0).await;
     member.read_until(|s| matches!(s, Seen::Record { .. })).await;
-    member.handle.send(Command::Stop { deadline: Duration::from_millis(300) });
-    assert_eq!(member.next().await, Event::Stopped { clean: false });
+    member.handle.send(ConsumerCommand::Stop { deadline: Duration::from_millis(300) });
+    assert_eq!(member.next().await, ConsumerEvent::Stopped { clean: false });
     member.drain();
     let Member { handle, queues, .. } = member;
     handle.join();
@@ -59,7 +59,7 @@ async fn a_handle_that_is_dropped_stops_its_thread() {
     drop((handle, queues));
     let ended = async {
         while let Some(event) = events.recv().await {
-            if event == (Event::Stopped { clean: true }) {
+            if event == (ConsumerEvent::Stopped { clean: true }) {
                 return true;
             }
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::TopicPartition;
-use oncesink::kafka::{Ends, MockCluster, Monitor, TopicState};
+use oncesink::kafka::{MockCluster, Monitor, PartitionBounds, TopicState};
 use oncesink_test_support::{eventually, unique};
 
 use crate::member::{DEADLINE, Member, Seen, offsets};
@@ -45,7 +45,10 @@ async fn the_monitor_is_told_cluster_topics_and_ends() {
 
     let ends = monitor.ends(&[TopicPartition::new("t", 0), TopicPartition::new("t", 7)]).await;
     let [there, nowhere] = ends.expect("an answer").try_into().expect("two answers");
-    assert_eq!(there, Ok(Ends { log_start: 0, high_watermark: 10, last_stable: 10, leader_epoch: None }));
+    assert_eq!(
+        there,
+        Ok(PartitionBounds { log_start: 0, high_watermark: 10, last_stable: 10, leader_epoch: None })
+    );
     assert!(nowhere.is_err(), "{nowhere:?}");
 }
 

@@ -8,8 +8,8 @@ mod reference;
 
 use std::sync::Arc;
 
-use oncesink::plan::{Mapping, Mappings, Section, Table};
-use oncesink::schemas::{Id, Language, Registered, Schemas};
+use oncesink::plan::{Mapping, Table, TableMappingSection, TopicMappings};
+use oncesink::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use oncesink::{Batch, Part, SinkError, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
 
@@ -42,27 +42,31 @@ pub(crate) fn run(language: Language, input: &[u8]) {
     }
 }
 
-fn section(options: &Value) -> Section {
+fn section(options: &Value) -> TableMappingSection {
     serde_json::from_value(options.clone()).unwrap()
 }
 
 /// Returns mappings for the same table that give the connector only JSON, and no typed values.
-fn untyped<T: Table>(typed: &Mappings<T>, options: &Value) -> Mappings<T> {
+fn untyped<T: Table>(typed: &TopicMappings<T>, options: &Value) -> TopicMappings<T> {
     let mapping = Mapping::of(section(options), Arc::clone(&typed.targets()[0].table)).unwrap();
-    let mut mappings = Mappings::default();
+    let mut mappings = TopicMappings::default();
     mappings.add(TOPIC, mapping.without_typed_values());
     mappings
 }
 
 /// Encodes a batch with typed values, and again with JSON only.
-fn both<T: Table>(typed: &Mappings<T>, options: &Value, batch: &Batch) -> [Result<EncodedCells, String>; 2] {
+fn both<T: Table>(
+    typed: &TopicMappings<T>,
+    options: &Value,
+    batch: &Batch,
+) -> [Result<EncodedCells, String>; 2] {
     [cells(typed, batch), cells(&untyped(typed, options), batch)]
 }
 
 type EncodedCells = Vec<Option<Vec<u8>>>;
 
 fn schemas(language: Language, text: &str) -> Schemas {
-    Schemas::fixed([(Id::Number(1), Registered::new(language, text, Vec::new()))])
+    Schemas::fixed([(SchemaId::Number(1), RegisteredSchema::new(language, text, Vec::new()))])
 }
 
 fn batch(schemas: &Schemas, value: &[u8]) -> Batch {
@@ -74,7 +78,7 @@ fn batch(schemas: &Schemas, value: &[u8]) -> Batch {
 }
 
 /// Those of all rows, or why the record is bad.
-fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Result<EncodedCells, String> {
+fn cells<T: Table>(mappings: &TopicMappings<T>, batch: &Batch) -> Result<EncodedCells, String> {
     let planned = mappings.encode(batch).map_err(|error| match error {
         SinkError::Bad(bad) => bad[0].message.clone(),
         SinkError::Failed(failure) => panic!("no record's fault: {failure}"),
@@ -87,7 +91,7 @@ fn cells<T: Table>(mappings: &Mappings<T>, batch: &Batch) -> Result<EncodedCells
 
 #[cfg(test)]
 mod tests {
-    use oncesink::plan::Takes;
+    use oncesink::plan::AcceptedValueKind;
 
     use super::*;
 
@@ -168,7 +172,7 @@ mod tests {
         types
     }
 
-    fn agree<T: Table>(only_times: bool, typed: &Mappings<T>, options: &Value) {
+    fn agree<T: Table>(only_times: bool, typed: &TopicMappings<T>, options: &Value) {
         let (types, untyped, mut rows) = (types(), untyped(typed, options), 0);
         // One array stands for all, and only times depend on the keys that differ.
         let columns = typed.targets()[0]
@@ -176,7 +180,7 @@ mod tests {
             .columns()
             .iter()
             .filter(|column| !column.name.ends_with("[]") || column.name == "bigint[]");
-        for column in columns.filter(|column| !only_times || column.takes == Takes::Time) {
+        for column in columns.filter(|column| !only_times || column.takes == AcceptedValueKind::Time) {
             for (of, values) in &types {
                 let schema =
                     json!({"type": "record", "name": "R", "fields": [{"name": column.name, "type": of}]});

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use oncesink::config::SinkSection;
 use oncesink::entries::{CommitOutcome, EntryStore, EntryTarget, EntryTx, EntryUpdate};
-use oncesink::inbox::IdPaths;
+use oncesink::inbox::EventIdPathStore;
 use oncesink::position::{Interval, StartPolicy};
-use oncesink::store::controls::Controls;
-use oncesink::store::pauses::Scope;
+use oncesink::store::controls::OperatorControls;
+use oncesink::store::pauses::PauseScope;
 use oncesink::store::{Claim, Fence, Identity, Mark, Settled, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{Failure, SliceEnd, Statements, TopicPartition, Uuid, async_trait};
 
@@ -132,7 +132,7 @@ async fn a_slow_client_can_pause_a_busy_partition_and_reports_its_final_offset()
     let (fence, _) = claim(&writer).await;
     let slow =
         EntryStore::new(BehindWriter { directory, writer, fence, offset: AtomicI64::new(0) }, "g", "test");
-    let moves = slow.entries().pause(&[Scope::Sink], &[], "now").await;
+    let moves = slow.entries().pause(&[PauseScope::Sink], &[], "now").await;
     assert!(moves.is_ok(), "{moves:?}");
     let written = lines(folder.path()).len() as i64;
     assert!(written >= 2, "the writer was not busy");
@@ -157,7 +157,7 @@ async fn event_ids_expire_only_when_their_topic_is_complete() {
     let config = std::sync::Arc::new(|| Ok(super::sink::Config { largest_line: None }));
     let task = oncesink::SinkTask::new::<_, super::sink::LineSink>(settings, store.clone(), config);
     oncesink::run(
-        vec![task.dedupe(oncesink::inbox::Dedupe::by("key").unwrap())],
+        vec![task.dedupe(oncesink::inbox::DedupeOptions::by("key").unwrap())],
         tokio::time::sleep(PATIENCE),
     )
     .await;

@@ -93,9 +93,9 @@ fn every_number_has_its_class() {
 fn only_errors_without_a_known_cause_are_suspicious() {
     let unexplained = [(1197, "HY000"), (3548, "SR001"), (1139, "42000"), (1206, "HY000"), (1038, "HY001")];
     for (number, state) in unexplained {
-        assert_eq!(class(number, state, "").1, Some(Suspicion::Unexplained), "{number}");
+        assert_eq!(class(number, state, "").1, Some(SuspectedCause::Unexplained), "{number}");
     }
-    assert_eq!(class(1526, "HY000", "").1, Some(Suspicion::MissingObject));
+    assert_eq!(class(1526, "HY000", "").1, Some(SuspectedCause::MissingObject));
     for number in [1205, 1213, 1142, 1146, 1114, 1021, 1053, 1062, 1644] {
         assert_eq!(class(number, "HY000", "").1, None, "{number}");
     }

@@ -1,6 +1,6 @@
 //! The table of the documentation names exactly the types that the code writes.
 
-use oncesink::plan::Takes;
+use oncesink::plan::AcceptedValueKind;
 
 #[test]
 fn every_type_is_documented_and_every_documented_type_is_there_on_mysql() {
@@ -19,8 +19,10 @@ fn every_type_is_documented_and_every_documented_type_is_there_on_mysql() {
             row[0].split(", ").map(|name| (name.trim_matches('`').to_owned(), row[2].replace('`', "")))
         })
         .collect();
-    let readings = |takes: Takes| {
-        let allowed = oncesink::value::Reading::ALL.into_iter().filter(|(_, reading)| takes.allows(*reading));
+    let readings = |takes: AcceptedValueKind| {
+        let allowed = oncesink::value::ValueInterpretation::ALL
+            .into_iter()
+            .filter(|(_, reading)| takes.allows(*reading));
         allowed.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
     };
     let known: Vec<_> =

@@ -11,7 +11,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Decimal, Fault, Form, Reading, wrong_type};
+use oncesink_sql::value::{
+    self, ColumnReadOptions, ConversionError, Decimal, ValueInterpretation, wrong_type,
+};
 use serde_json::value::RawValue;
 
 use super::storable;
@@ -27,9 +29,9 @@ type JsonMembers<'r> = BTreeMap<String, &'r RawValue>;
 pub(super) fn encode(
     parsed: ServerParsedType,
     raw: &str,
-    form: &Form,
+    form: &ColumnReadOptions,
     out: &mut Vec<u8>,
-) -> Result<(), Fault> {
+) -> Result<(), ConversionError> {
     let text = match parsed.delimiter {
         None => scalar(parsed.syntax, raw, form)?,
         Some(delimiter) if raw.starts_with('[') => array(parsed.syntax, delimiter, raw, form, 1)?.into(),
@@ -40,7 +42,11 @@ pub(super) fn encode(
 }
 
 /// Returns the text of one value, or of one element of an array.
-fn scalar<'r>(syntax: TextSyntax, raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
+fn scalar<'r>(
+    syntax: TextSyntax,
+    raw: &'r str,
+    form: &ColumnReadOptions,
+) -> Result<Cow<'r, str>, ConversionError> {
     Ok(match (syntax, raw.as_bytes().first()) {
         (TextSyntax::Spatial, Some(b'"')) if form.reading.is_some() => {
             spatial::from_bytes(value::bytes(raw, form)?)?.into()
@@ -69,7 +75,7 @@ fn scalar<'r>(syntax: TextSyntax, raw: &'r str, form: &Form) -> Result<Cow<'r, s
     })
 }
 
-fn object(syntax: TextSyntax, members: &JsonMembers<'_>) -> Result<String, Fault> {
+fn object(syntax: TextSyntax, members: &JsonMembers<'_>) -> Result<String, ConversionError> {
     match syntax {
         TextSyntax::Hstore => hstore(members),
         TextSyntax::Shape(shape) => shape::from_object(shape, members),
@@ -79,25 +85,28 @@ fn object(syntax: TextSyntax, members: &JsonMembers<'_>) -> Result<String, Fault
     }
 }
 
-fn expected_string(found: &str) -> Fault {
-    Fault::new(Reason::WrongType, format!("{found} (send a string in the text format of the column's type)"))
+fn expected_string(found: &str) -> ConversionError {
+    ConversionError::new(
+        Reason::WrongType,
+        format!("{found} (send a string in the text format of the column's type)"),
+    )
 }
 
 /// Returns the content of a string, decoded if `as` or a schema says that it holds bytes.
-fn string<'r>(raw: &'r str, form: &Form) -> Result<Cow<'r, str>, Fault> {
+fn string<'r>(raw: &'r str, form: &ColumnReadOptions) -> Result<Cow<'r, str>, ConversionError> {
     if form.reading.is_none() { value::text(raw) } else { utf8(value::bytes(raw, form)?).map(Cow::Owned) }
 }
 
-fn base64(raw: &str) -> Result<Vec<u8>, Fault> {
-    value::bytes(raw, &Form { reading: Some(Reading::Base64), zone: None })
+fn base64(raw: &str) -> Result<Vec<u8>, ConversionError> {
+    value::bytes(raw, &ColumnReadOptions { reading: Some(ValueInterpretation::Base64), zone: None })
 }
 
-fn utf8(bytes: Vec<u8>) -> Result<String, Fault> {
+fn utf8(bytes: Vec<u8>) -> Result<String, ConversionError> {
     String::from_utf8(bytes)
-        .map_err(|_| Fault::new(Reason::InvalidUtf8, "binary data that is not UTF-8 text"))
+        .map_err(|_| ConversionError::new(Reason::InvalidUtf8, "binary data that is not UTF-8 text"))
 }
 
-fn members(raw: &str) -> Result<JsonMembers<'_>, Fault> {
+fn members(raw: &str) -> Result<JsonMembers<'_>, ConversionError> {
     serde_json::from_str(raw).map_err(|_| wrong_type(raw))
 }
 
@@ -106,13 +115,13 @@ fn member<'r>(members: &JsonMembers<'r>, name: &str) -> Option<&'r str> {
     members.get(name).copied().map(RawValue::get).filter(|raw| !value::is_null(raw))
 }
 
-fn elements(raw: &str) -> Result<Vec<&str>, Fault> {
+fn elements(raw: &str) -> Result<Vec<&str>, ConversionError> {
     let elements: Vec<&RawValue> = serde_json::from_str(raw).map_err(|_| wrong_type(raw))?;
     Ok(elements.into_iter().map(RawValue::get).collect())
 }
 
 /// Returns the text of a finite number.
-fn number(raw: &str) -> Result<Cow<'_, str>, Fault> {
+fn number(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     let text = value::number(raw)?;
     value::double(&text)?;
     Ok(text)
@@ -124,9 +133,15 @@ fn quoted(text: &str) -> String {
 }
 
 /// Returns an array literal. The server checks that it is rectangular.
-fn array(syntax: TextSyntax, delimiter: char, raw: &str, form: &Form, depth: usize) -> Result<String, Fault> {
+fn array(
+    syntax: TextSyntax,
+    delimiter: char,
+    raw: &str,
+    form: &ColumnReadOptions,
+    depth: usize,
+) -> Result<String, ConversionError> {
     if depth > DIMENSIONS_MAX {
-        return Err(Fault::new(Reason::WrongType, "an array of more than 6 dimensions"));
+        return Err(ConversionError::new(Reason::WrongType, "an array of more than 6 dimensions"));
     }
     let takes_arrays = matches!(syntax, TextSyntax::Vector | TextSyntax::SparseVector);
     let element = |raw: &str| match raw {
@@ -134,7 +149,7 @@ fn array(syntax: TextSyntax, delimiter: char, raw: &str, form: &Form, depth: usi
         _ if raw.starts_with('[') && !takes_arrays => array(syntax, delimiter, raw, form, depth + 1),
         _ => match scalar(syntax, raw, form) {
             Ok(text) => Ok(quoted(&text)),
-            Err(fault) => Err(Fault::new(fault.reason, format!("an array with {}", fault.what))),
+            Err(fault) => Err(ConversionError::new(fault.reason, format!("an array with {}", fault.what))),
         },
     };
     let texts = elements(raw)?.into_iter().map(element).collect::<Result<Vec<_>, _>>()?;
@@ -142,7 +157,7 @@ fn array(syntax: TextSyntax, delimiter: char, raw: &str, form: &Form, depth: usi
 }
 
 /// Writes a number with the server's decimal point. Under a German locale, `12.50` would be read as 1250.
-fn money(number: &str, currency: MoneyFormat) -> Result<String, Fault> {
+fn money(number: &str, currency: MoneyFormat) -> Result<String, ConversionError> {
     const INTEGER_DIGITS_MAX: i64 = 19;
     let (amount, scale) = (value::decimal(number)?, i64::from(currency.scale));
     amount.within(INTEGER_DIGITS_MAX, scale)?;
@@ -156,26 +171,35 @@ fn money(number: &str, currency: MoneyFormat) -> Result<String, Fault> {
 
 /// Rejects a formatted amount that the server would change. The server reads a text without digits as 0,
 /// ignores thousands separators wherever they are, and rounds the fraction.
-fn require_exact_amount(text: &str, currency: MoneyFormat) -> Result<(), Fault> {
+fn require_exact_amount(text: &str, currency: MoneyFormat) -> Result<(), ConversionError> {
     let is_digit = |c: char| c.is_ascii_digit();
     let parts = text.rsplit_once(currency.decimal_point).filter(|(_, rest)| rest.starts_with(is_digit));
     let (whole, fraction) = parts.unwrap_or((text, ""));
     let groups = Vec::from_iter(whole.split(|c| !is_digit(c)).filter(|group| !group.is_empty()));
     if !text.contains(is_digit) || matches!(groups[..], [_, .., last] if last.len() < 3) {
-        return Err(Fault::new(Reason::WrongType, "a string that is not an amount in the server's format"));
+        return Err(ConversionError::new(
+            Reason::WrongType,
+            "a string that is not an amount in the server's format",
+        ));
     }
     if fraction.chars().filter(|c| is_digit(*c)).skip(currency.scale.into()).any(|digit| digit != '0') {
-        return Err(Fault::new(Reason::Inexact, "an amount with more decimal places than the currency has"));
+        return Err(ConversionError::new(
+            Reason::Inexact,
+            "an amount with more decimal places than the currency has",
+        ));
     }
     Ok(())
 }
 
-fn hstore(members: &JsonMembers<'_>) -> Result<String, Fault> {
+fn hstore(members: &JsonMembers<'_>) -> Result<String, ConversionError> {
     let pair = |(key, raw): (&String, &&RawValue)| {
         let raw = raw.get();
         let text = match raw.as_bytes().first() {
             Some(b'{' | b'[') => {
-                return Err(Fault::new(Reason::WrongType, "an object that contains an object or an array"));
+                return Err(ConversionError::new(
+                    Reason::WrongType,
+                    "an object that contains an object or an array",
+                ));
             }
             Some(b'n') => "NULL".to_owned(),
             Some(b'"') => quoted(&value::text(raw)?),

@@ -3,7 +3,7 @@
 //! A point, a line and a circle have their numbers as members. The other shapes arrive as WKB.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::Fault;
+use oncesink_sql::value::ConversionError;
 
 use super::{JsonMembers, base64, member, members, number};
 use crate::catalog::GeometricShape;
@@ -12,7 +12,10 @@ use crate::catalog::GeometricShape;
 const LINE_STRING: u32 = 2;
 const POLYGON: u32 = 3;
 
-pub(super) fn from_object(shape: GeometricShape, object: &JsonMembers<'_>) -> Result<String, Fault> {
+pub(super) fn from_object(
+    shape: GeometricShape,
+    object: &JsonMembers<'_>,
+) -> Result<String, ConversionError> {
     let part = |name| member(object, name).ok_or_else(misfit);
     let has_only = |names: &[&str]| object.keys().all(|name| names.contains(&name.as_str()));
     Ok(match shape {
@@ -83,6 +86,6 @@ fn points(wkb: &[u8]) -> Option<(u32, Vec<[f64; 2]>)> {
     (points.len() == count).then_some((kind, points))
 }
 
-fn misfit() -> Fault {
-    Fault::new(Reason::WrongType, "an object that does not describe a shape of the column's type")
+fn misfit() -> ConversionError {
+    ConversionError::new(Reason::WrongType, "an object that does not describe a shape of the column's type")
 }

@@ -3,7 +3,7 @@
 //! GeoJSON is converted here because `geography` cannot parse it, and `geometry` would leave out its SRID.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Fault};
+use oncesink_sql::value::{self, ConversionError};
 
 use super::{JsonMembers, base64, elements, member, members, number, utf8};
 
@@ -15,12 +15,12 @@ const HAS_SRID: u32 = 0x2000_0000;
 const DEPTH_MAX: usize = 16;
 
 /// Converts bytes that hold either WKB or text. WKB starts with its byte order, which is 0 or 1.
-pub(super) fn from_bytes(bytes: Vec<u8>) -> Result<String, Fault> {
+pub(super) fn from_bytes(bytes: Vec<u8>) -> Result<String, ConversionError> {
     if matches!(bytes.first(), Some(0 | 1)) { Ok(hex::encode(bytes)) } else { utf8(bytes) }
 }
 
 /// Converts Debezium's struct or a GeoJSON geometry.
-pub(super) fn from_object(object: &JsonMembers<'_>) -> Result<String, Fault> {
+pub(super) fn from_object(object: &JsonMembers<'_>) -> Result<String, ConversionError> {
     let Some(wkb) = member(object, "wkb") else {
         let srid = member(object, "crs").map_or(Ok(WGS_84), srid_of_crs)?;
         return Ok(format!("SRID={srid};{}", wkt(object, 0)?));
@@ -33,9 +33,9 @@ pub(super) fn from_object(object: &JsonMembers<'_>) -> Result<String, Fault> {
 }
 
 /// Returns EWKB with this SRID. Debezium sends EWKB for Postgres, and plain WKB for other sources.
-fn with_srid(wkb: &[u8], srid: u32) -> Result<Vec<u8>, Fault> {
+fn with_srid(wkb: &[u8], srid: u32) -> Result<Vec<u8>, ConversionError> {
     let [order @ (0 | 1), a, b, c, d, rest @ ..] = wkb else {
-        return Err(Fault::new(Reason::WrongType, "an object whose wkb member is not WKB"));
+        return Err(ConversionError::new(Reason::WrongType, "an object whose wkb member is not WKB"));
     };
     let bytes = |word: u32| if *order == 0 { word.to_be_bytes() } else { word.to_le_bytes() };
     let kind = [*a, *b, *c, *d];
@@ -45,12 +45,15 @@ fn with_srid(wkb: &[u8], srid: u32) -> Result<Vec<u8>, Fault> {
     } else if rest.starts_with(&bytes(srid)) {
         Ok(wkb.to_vec())
     } else {
-        Err(Fault::new(Reason::WrongType, "an object whose srid differs from the one in its wkb member"))
+        Err(ConversionError::new(
+            Reason::WrongType,
+            "an object whose srid differs from the one in its wkb member",
+        ))
     }
 }
 
 /// Reads the `crs` member of the 2008 GeoJSON specification, which PostGIS and GDAL write.
-fn srid_of_crs(crs: &str) -> Result<i32, Fault> {
+fn srid_of_crs(crs: &str) -> Result<i32, ConversionError> {
     let read = || {
         let properties = members(member(&members(crs).ok()?, "properties")?).ok()?;
         let name = value::text(member(&properties, "name")?).ok()?;
@@ -60,10 +63,10 @@ fn srid_of_crs(crs: &str) -> Result<i32, Fault> {
             _ => None,
         }
     };
-    read().ok_or(Fault::new(Reason::WrongType, "GeoJSON whose crs does not name an EPSG code"))
+    read().ok_or(ConversionError::new(Reason::WrongType, "GeoJSON whose crs does not name an EPSG code"))
 }
 
-fn wkt(geometry: &JsonMembers<'_>, depth: usize) -> Result<String, Fault> {
+fn wkt(geometry: &JsonMembers<'_>, depth: usize) -> Result<String, ConversionError> {
     let name = value::text(member(geometry, "type").ok_or_else(not_geometry)?)?;
     let part = |name| member(geometry, name).ok_or_else(not_geometry);
     let body = match &*name {
@@ -80,7 +83,7 @@ fn wkt(geometry: &JsonMembers<'_>, depth: usize) -> Result<String, Fault> {
         }
         "Feature" | "FeatureCollection" => {
             let what = "a GeoJSON feature (map its geometry member to the column)";
-            return Err(Fault::new(Reason::WrongType, what));
+            return Err(ConversionError::new(Reason::WrongType, what));
         }
         _ => return Err(not_geometry()),
     };
@@ -88,7 +91,7 @@ fn wkt(geometry: &JsonMembers<'_>, depth: usize) -> Result<String, Fault> {
 }
 
 /// Converts a position that is nested in `levels` arrays.
-fn coordinates(raw: &str, levels: usize) -> Result<String, Fault> {
+fn coordinates(raw: &str, levels: usize) -> Result<String, ConversionError> {
     let parts = elements(raw).map_err(|_| not_geometry())?;
     if levels > 0 {
         let each = parts.into_iter().map(|raw| coordinates(raw, levels - 1));
@@ -102,6 +105,9 @@ fn list(parts: &[String]) -> String {
     if parts.is_empty() { "EMPTY".to_owned() } else { format!("({})", parts.join(",")) }
 }
 
-fn not_geometry() -> Fault {
-    Fault::new(Reason::WrongType, "an object that is neither a GeoJSON geometry nor has a wkb member")
+fn not_geometry() -> ConversionError {
+    ConversionError::new(
+        Reason::WrongType,
+        "an object that is neither a GeoJSON geometry nor has a wkb member",
+    )
 }

@@ -27,7 +27,7 @@ fn every_type_is_documented_and_every_documented_type_is_there() {
         })
         .collect();
     for ((name, documented), (_, takes)) in readings.iter().zip(oncesink_postgres::column_types()) {
-        let expected: Vec<_> = oncesink::value::Reading::ALL
+        let expected: Vec<_> = oncesink::value::ValueInterpretation::ALL
             .into_iter()
             .filter(|(_, reading)| takes.allows(*reading))
             .map(|(name, _)| name)

@@ -9,13 +9,16 @@ mod table;
 pub(crate) use table::UNKNOWN_EQUALITY;
 pub use table::{as_key, mode, option, rules, written};
 
-pub use oncesink_engine::config::{Choice, ONE_WRITER};
+pub use oncesink_engine::config::{ONE_WRITER, OptionalFeature};
+
+use super::table_config::Mode;
 
 // These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{OptionRule as Goes, Support as Holds};
-
-use super::table_config::Mode;
+pub use self::{
+    CapabilityRow as Row, OptionRule as Goes, OptionalFeature as Choice, Support as Holds,
+    WriteModeRules as Rules,
+};
 
 /// Defines an enum with a constant `ALL` that lists its variants.
 macro_rules! listed {
@@ -93,13 +96,13 @@ impl Support {
 
 /// A row of the capability matrix, which has one cell for each database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Row {
+pub struct CapabilityRow {
     postgres: Support,
     mysql: Support,
     sqlite: Support,
 }
 
-impl Row {
+impl CapabilityRow {
     /// Returns the cell for a database.
     pub const fn on(self, target: Target) -> Support {
         match target {
@@ -240,7 +243,7 @@ pub enum OptionRule {
 
 /// The options that a write mode requires or allows, on every database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct WriteModeRules {
     /// The rule for `key`.
     pub key: OptionRule,
     /// The rule for `delete` with any value.
@@ -265,7 +268,7 @@ pub(crate) fn unwritten(target: Option<Target>, type_name: &str) -> String {
 
 /// Checks that a database supports a write mode and options. The error names the option, the database and the
 /// reason.
-pub(crate) fn check(target: Target, asked: Mode, choices: &[Choice]) -> Result<(), String> {
+pub(crate) fn check(target: Target, asked: Mode, choices: &[OptionalFeature]) -> Result<(), String> {
     if let Some(why) = mode(asked).on(target).refusal() {
         return Err(format!("mode = {:?} is not supported on {}: {why}", asked.name(), target.name()));
     }
@@ -286,7 +289,7 @@ mod tests {
     fn reasons_are_sentences_that_can_stand_behind_a_colon() {
         let modes = Mode::ALL.iter().map(|one| mode(*one));
         let rows = modes
-            .chain(Choice::ALL.iter().map(|choice| option(*choice)))
+            .chain(OptionalFeature::ALL.iter().map(|choice| option(*choice)))
             .chain(Class::ALL.iter().flat_map(|class| [written(*class), as_key(*class)]));
         for row in rows {
             for target in Target::ALL {

@@ -2,15 +2,15 @@
 //! missing.
 
 use super::Support::{Absent, No, With, Yes};
-use super::{Choice, Class, ONE_WRITER, OptionRule, Row, Rules, Support, Target};
+use super::{CapabilityRow, Class, ONE_WRITER, OptionRule, OptionalFeature, Support, Target, WriteModeRules};
 use crate::plan::Mode;
 
-const fn row(postgres: Support, mysql: Support, sqlite: Support) -> Row {
-    Row { postgres, mysql, sqlite }
+const fn row(postgres: Support, mysql: Support, sqlite: Support) -> CapabilityRow {
+    CapabilityRow { postgres, mysql, sqlite }
 }
 
 /// Returns which databases support a write mode.
-pub const fn mode(mode: Mode) -> Row {
+pub const fn mode(mode: Mode) -> CapabilityRow {
     match mode {
         Mode::Insert | Mode::Update => row(Yes, Yes, Yes),
         Mode::Upsert => row(
@@ -31,33 +31,37 @@ pub const fn mode(mode: Mode) -> Row {
 }
 
 /// Returns which databases support an option.
-pub const fn option(choice: Choice) -> Row {
+pub const fn option(choice: OptionalFeature) -> CapabilityRow {
     match choice {
-        Choice::Tombstone | Choice::Zone | Choice::DeadLetters => row(Yes, Yes, Yes),
-        Choice::ForeignKeyWait => {
+        OptionalFeature::Tombstone | OptionalFeature::Zone | OptionalFeature::DeadLetters => {
+            row(Yes, Yes, Yes)
+        }
+        OptionalFeature::ForeignKeyWait => {
             row(Yes, Yes, With("oncesink turns on PRAGMA foreign_keys for its connections"))
         }
-        Choice::AcceptUniqueIndexes => row(
+        OptionalFeature::AcceptUniqueIndexes => row(
             No("this option is not needed, because ON CONFLICT matches only on the key columns"),
             With(
                 "this option applies to `upsert` mode. It also applies to `insert-ignore` mode if the `key` option is set",
             ),
             No("this option is not needed, because ON CONFLICT matches only on the key columns"),
         ),
-        Choice::ExtraColumn => row(Yes, Yes, Yes),
-        Choice::Schema => row(
+        OptionalFeature::ExtraColumn => row(Yes, Yes, Yes),
+        OptionalFeature::Schema => row(
             Yes,
             With("the schema is the name of another database on the same server"),
             No("the table must be in the target's database file, whose schema is named `main`. Other files \
                  are never attached, because they would not commit atomically with the offsets"),
         ),
-        Choice::Writers => row(Yes, Yes, No(ONE_WRITER)),
-        Choice::Processes => {
+        OptionalFeature::Writers => row(Yes, Yes, No(ONE_WRITER)),
+        OptionalFeature::Processes => {
             row(Yes, Yes, No("only one process can write to the file, and a second one is refused"))
         }
-        Choice::Password => row(Yes, Yes, No("a SQLite file takes no password, so remove this option")),
-        Choice::Tls => row(Yes, Yes, Absent("SQLite has no server")),
-        Choice::AsynchronousCommit => row(
+        OptionalFeature::Password => {
+            row(Yes, Yes, No("a SQLite file takes no password, so remove this option"))
+        }
+        OptionalFeature::Tls => row(Yes, Yes, Absent("SQLite has no server")),
+        OptionalFeature::AsynchronousCommit => row(
             With(
                 "batches commit with `synchronous_commit = off`. The transaction in which a process takes ownership of a partition still waits for the disk",
             ),
@@ -68,7 +72,7 @@ pub const fn option(choice: Choice) -> Row {
                 "batches commit with `synchronous = NORMAL`. The transaction in which a process takes ownership of a partition still waits for the disk",
             ),
         ),
-        Choice::Pooler => row(
+        OptionalFeature::Pooler => row(
             With(
                 "this option is for PgBouncer in transaction mode. Large batches of upserts are then sent as arrays instead of through a temporary table",
             ),
@@ -77,12 +81,12 @@ pub const fn option(choice: Choice) -> Row {
             ),
             Absent("SQLite has no server"),
         ),
-        Choice::Hosts => row(
+        OptionalFeature::Hosts => row(
             With("oncesink connects to the host that accepts writes"),
             With("oncesink connects to the host that accepts writes"),
             Absent("SQLite has no server"),
         ),
-        Choice::OwnStatements => row(
+        OptionalFeature::OwnStatements => row(
             With(
                 "if the connector runs COMMIT, oncesink detects the commit and stops the sink with an error. The committed rows remain in the table",
             ),
@@ -93,30 +97,30 @@ pub const fn option(choice: Choice) -> Row {
 }
 
 /// Returns the options that a write mode requires or allows.
-pub const fn rules(mode: Mode) -> Rules {
+pub const fn rules(mode: Mode) -> WriteModeRules {
     match mode {
-        Mode::Insert => Rules {
+        Mode::Insert => WriteModeRules {
             key: OptionRule::Not,
             delete: OptionRule::May,
             tombstone: OptionRule::Not,
             accept_unique_indexes: OptionRule::Not,
             folds: false,
         },
-        Mode::Upsert => Rules {
+        Mode::Upsert => WriteModeRules {
             key: OptionRule::May,
             delete: OptionRule::Must,
             tombstone: OptionRule::May,
             accept_unique_indexes: OptionRule::May,
             folds: true,
         },
-        Mode::Update => Rules {
+        Mode::Update => WriteModeRules {
             key: OptionRule::May,
             delete: OptionRule::Must,
             tombstone: OptionRule::May,
             accept_unique_indexes: OptionRule::Not,
             folds: true,
         },
-        Mode::InsertIgnore => Rules {
+        Mode::InsertIgnore => WriteModeRules {
             key: OptionRule::May,
             delete: OptionRule::May,
             tombstone: OptionRule::Not,
@@ -127,7 +131,7 @@ pub const fn rules(mode: Mode) -> Rules {
 }
 
 /// Returns on which databases a class of column types can be written.
-pub const fn written(class: Class) -> Row {
+pub const fn written(class: Class) -> CapabilityRow {
     match class {
         Class::Integer | Class::Date | Class::TimeOfDay | Class::Bytes => row(Yes, Yes, Yes),
         Class::Unsigned => row(
@@ -270,7 +274,7 @@ pub(crate) const UNKNOWN_EQUALITY: &str =
 
 /// Returns on which databases a column of this class can be a key column. That requires knowing for certain
 /// when two of its values are equal.
-pub const fn as_key(class: Class) -> Row {
+pub const fn as_key(class: Class) -> CapabilityRow {
     match class {
         Class::Text => row(
             With("a key column must have a deterministic collation"),
@@ -281,12 +285,12 @@ pub const fn as_key(class: Class) -> Row {
         Class::Json => row(No(UNKNOWN_EQUALITY), No(UNKNOWN_EQUALITY), No(UNKNOWN_EQUALITY)),
         Class::Array => row(No(UNKNOWN_EQUALITY), Absent(NO_TYPE), Absent(NO_TYPE)),
         Class::Money | Class::Xml | Class::Range | Class::Geometry | Class::Search => {
-            Row { postgres: No(UNKNOWN_EQUALITY), ..written(class) }
+            CapabilityRow { postgres: No(UNKNOWN_EQUALITY), ..written(class) }
         }
         // The values of the remaining classes have a canonical form, so every writable type can be a key.
         other => {
             let row = written(other);
-            Row {
+            CapabilityRow {
                 postgres: without_caveat(row.postgres),
                 mysql: without_caveat(row.mysql),
                 sqlite: without_caveat(row.sqlite),

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::AvroLayout;
 use super::wire::AvroScalar::{self, Bytes, Fixed, Int, Long};
 use crate::decode::schema::{Encoding, LogicalType, Schema};
-use crate::value::Unit::{Microseconds, Milliseconds, Nanoseconds};
+use crate::value::EpochUnit::{Microseconds, Milliseconds, Nanoseconds};
 
 /// Returns the layout and the schema of a scalar type, given the JSON that declares it.
 pub(super) fn scalar(scalar: AvroScalar, tree: &Value) -> Result<(AvroLayout, Schema), &'static str> {

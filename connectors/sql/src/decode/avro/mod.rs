@@ -13,7 +13,7 @@ mod wire;
 
 use std::sync::Arc;
 
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::RegisteredSchema;
 
 use self::walk::AvroToJson;
 use self::wire::{AvroReader, AvroScalar};
@@ -57,7 +57,7 @@ struct RecordField {
 }
 
 /// Compiles an Avro schema. An error is the rest of a sentence that begins with "the schema".
-pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, String> {
+pub(super) fn compile(schema: &RegisteredSchema) -> Result<Box<dyn CompiledSchema>, String> {
     let (nodes, top) = parse::parse(schema)?;
     let nodes: Arc<[AvroType]> = nodes.into();
     Ok(Box::new(match &nodes[top].shape {

@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::names;
-use oncesink_engine::schemas::{Registered, without_comments};
+use oncesink_engine::schemas::{RegisteredSchema, without_comments};
 use serde_json::Value;
 
 use super::wire::AvroScalar;
@@ -34,11 +34,11 @@ struct SchemaParser {
 }
 
 /// Returns all types of a schema, and the index of the outermost one.
-pub(super) fn parse(schema: &Registered) -> Result<(Vec<AvroType>, usize), String> {
+pub(super) fn parse(schema: &RegisteredSchema) -> Result<(Vec<AvroType>, usize), String> {
     let (mut parser, mut top) = (SchemaParser::default(), 0);
     // Each schema text sees only its own references, because two texts may use different versions of one
     // name.
-    let mut scopes: HashMap<*const Registered, HashMap<String, usize>> = HashMap::new();
+    let mut scopes: HashMap<*const RegisteredSchema, HashMap<String, usize>> = HashMap::new();
     for text in with_references(schema) {
         let referred = text.references.iter().filter_map(|(_, other)| scopes.get(&Arc::as_ptr(other)));
         parser.referred = referred.flat_map(HashMap::clone).collect();

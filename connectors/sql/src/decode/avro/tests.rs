@@ -7,9 +7,9 @@ use super::*;
 use crate::decode::arena::RecordArena;
 use crate::decode::schema::LogicalType;
 
-fn registered(schema: &Json, references: Vec<Registered>) -> Registered {
+fn registered(schema: &Json, references: Vec<RegisteredSchema>) -> RegisteredSchema {
     let references = references.into_iter().map(|other| (String::new(), Arc::new(other))).collect();
-    Registered::new(Language::Avro, schema.to_string(), references)
+    RegisteredSchema::new(Language::Avro, schema.to_string(), references)
 }
 
 fn record(name: &str, fields: &[(&str, Json)]) -> Json {
@@ -22,7 +22,7 @@ fn array(items: Json) -> Json {
 }
 
 /// Returns the value as a JSON column would store it, and its schema.
-fn decode(schema: &Registered, digits: &str) -> Result<(String, Arc<Schema>), String> {
+fn decode(schema: &RegisteredSchema, digits: &str) -> Result<(String, Arc<Schema>), String> {
     let arena = RecordArena::default();
     let (compiled, bytes, mut out) =
         (compile(schema)?, hex::decode(digits).unwrap(), JsonWriter::new(&arena));
@@ -194,5 +194,5 @@ fn a_schema_that_cannot_be_read_says_why() {
 fn comments_in_a_schema_are_ignored() {
     let text = "// A boat.\n{\"type\": \"record\", \"name\": \"Boat\", \"doc\": \"See https://example.com\", \
                 \"fields\": [/* The key. */ {\"name\": \"id\", \"type\": \"int\"}]}";
-    assert_eq!(decode(&Registered::new(Language::Avro, text, vec![]), "0e").unwrap().0, r#"{"id":7}"#);
+    assert_eq!(decode(&RegisteredSchema::new(Language::Avro, text, vec![]), "0e").unwrap().0, r#"{"id":7}"#);
 }

@@ -10,7 +10,7 @@ mod types;
 
 use std::sync::Arc;
 
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::RegisteredSchema;
 use serde_json::value::RawValue;
 
 use super::decoder::{CompiledSchema, TypeDecoder};
@@ -20,7 +20,7 @@ use super::json_writer::JsonWriter;
 use super::schema::Schema;
 
 /// Compiles a JSON Schema. An error is the rest of a sentence that begins with "the schema".
-pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, String> {
+pub(super) fn compile(schema: &RegisteredSchema) -> Result<Box<dyn CompiledSchema>, String> {
     let files = tree::files(schema)?;
     Ok(Box::new(JsonSchemaDecoder(types::of(&files)?)))
 }

@@ -7,9 +7,9 @@ use crate::decode::schema::Encoding;
 
 fn read(text: &str) -> Result<Arc<Schema>, String> {
     let other = r##"{"$id":"https://example.com/v1/day","$ref":"#/$defs/a~1b c","$defs":{"a/b c":{"type":"string","format":"date"}}}"##;
-    let other = Arc::new(Registered::new(Language::Json, other, Vec::new()));
+    let other = Arc::new(RegisteredSchema::new(Language::Json, other, Vec::new()));
     let compiled =
-        compile(&Registered::new(Language::Json, text, vec![("common/day.json".to_owned(), other)]))?;
+        compile(&RegisteredSchema::new(Language::Json, text, vec![("common/day.json".to_owned(), other)]))?;
     Ok(Arc::clone(compiled.select(&[], None).unwrap().0.schema()))
 }
 

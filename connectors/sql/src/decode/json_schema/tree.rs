@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::RegisteredSchema;
 use percent_encoding::percent_decode_str;
 
 use crate::decode::json;
@@ -30,9 +30,9 @@ pub(super) struct SchemaDocument<'t> {
 }
 
 /// Parses a schema and all that it refers to. The schema's own file comes first.
-pub(super) fn files(schema: &Registered) -> Result<Vec<SchemaDocument<'_>>, String> {
-    let all: Vec<&Registered> = with_references(schema).into_iter().rev().collect();
-    let place = |wanted: &Registered| all.iter().position(|schema| std::ptr::eq(*schema, wanted));
+pub(super) fn files(schema: &RegisteredSchema) -> Result<Vec<SchemaDocument<'_>>, String> {
+    let all: Vec<&RegisteredSchema> = with_references(schema).into_iter().rev().collect();
+    let place = |wanted: &RegisteredSchema| all.iter().position(|schema| std::ptr::eq(*schema, wanted));
     let mut files = Vec::new();
     for schema in &all {
         // Parsing with serde_json also limits the depth.

@@ -19,7 +19,7 @@ mod wire;
 
 use std::sync::Arc;
 
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::RegisteredSchema;
 use prost_reflect::MessageDescriptor;
 
 use self::message::MessageType;
@@ -38,7 +38,7 @@ use crate::value::Value;
 const DEPTH_MAX: usize = 100;
 
 /// Compiles a Protobuf schema. An error is the rest of a sentence that begins with "the schema".
-pub(super) fn compile(schema: &Registered) -> Result<Box<dyn CompiledSchema>, String> {
+pub(super) fn compile(schema: &RegisteredSchema) -> Result<Box<dyn CompiledSchema>, String> {
     let source = ProtoSource::of(schema)?;
     let messages = types::messages(&source).into();
     Ok(Box::new(ProtobufSchema(roots(source.file.messages().collect(), &source, &messages))))

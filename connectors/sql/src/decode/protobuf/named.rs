@@ -1,7 +1,7 @@
 //! Chooses the message of a schema file by its name, because its records have no message indexes.
 
 use oncesink_engine::names;
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::RegisteredSchema;
 
 use super::source::ProtoSource;
 use super::{MessageDecoder, types};
@@ -14,7 +14,7 @@ struct NamedMessage(MessageDecoder);
 /// Compiles the message with this name, with or without its package. The name may be omitted if the file
 /// declares only one message. The error completes "the schema ...".
 pub(in crate::decode) fn compile_message(
-    schema: &Registered,
+    schema: &RegisteredSchema,
     name: Option<&str>,
 ) -> Result<Box<dyn CompiledSchema>, String> {
     let source = ProtoSource::of(schema)?;

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use oncesink_engine::names;
-use oncesink_engine::schemas::Registered;
+use oncesink_engine::schemas::RegisteredSchema;
 use prost_reflect::prost::Message as _;
 use prost_reflect::prost_types::FileDescriptorProto;
 use prost_reflect::{FileDescriptor, MessageDescriptor};
@@ -35,9 +35,9 @@ pub(super) struct ProtoSource {
 impl ProtoSource {
     /// Compiles a schema with its references. An error is the rest of a sentence that begins with "the
     /// schema".
-    pub(super) fn of(schema: &Registered) -> Result<Self, String> {
+    pub(super) fn of(schema: &RegisteredSchema) -> Result<Self, String> {
         let references = with_references(schema).into_iter().flat_map(|schema| &schema.references);
-        let named: HashMap<&str, &Registered> =
+        let named: HashMap<&str, &RegisteredSchema> =
             references.map(|(name, schema)| (name.as_str(), &**schema)).chain([(OWN, schema)]).collect();
         let texts = named.into_iter().map(|(name, schema)| (name.to_owned(), schema.text.clone())).collect();
         let notes = Rc::<RefCell<SchemaNotes>>::default();

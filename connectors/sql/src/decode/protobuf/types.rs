@@ -13,7 +13,7 @@ use super::message::{FieldPresence, FieldType, JsonForm, MessageField, MessageTy
 use super::source::ProtoSource;
 use super::wire::{DELIMITED, EnumNames, GROUP, ScalarType};
 use crate::decode::schema::{DEPTH_MAX, Encoding, LogicalType, Schema};
-use crate::value::Unit;
+use crate::value::EpochUnit;
 
 /// Builds all message types of a source, in the order of their indices.
 pub(super) fn messages(source: &ProtoSource) -> Vec<MessageType> {
@@ -199,14 +199,14 @@ fn schema(declared: &MessageDescriptor, shape: JsonForm, fields: &[MessageField]
         }
         JsonForm::Known(WellKnownType::Wrapper) => plain(fields[0].schema.logical_type),
         JsonForm::Known(WellKnownType::Timestamp) => {
-            Schema::new(Encoding::Instant(Unit::Microseconds), LogicalType::Instant)
+            Schema::new(Encoding::Instant(EpochUnit::Microseconds), LogicalType::Instant)
         }
         JsonForm::Known(WellKnownType::Duration) => {
-            Schema::new(Encoding::Duration(Unit::Seconds), LogicalType::Interval)
+            Schema::new(Encoding::Duration(EpochUnit::Seconds), LogicalType::Interval)
         }
         JsonForm::Known(WellKnownType::Date) => Schema::new(Encoding::Day, LogicalType::Day),
         JsonForm::Known(WellKnownType::TimeOfDay) => {
-            Schema::new(Encoding::TimeOfDay(Unit::Microseconds), LogicalType::TimeOfDay)
+            Schema::new(Encoding::TimeOfDay(EpochUnit::Microseconds), LogicalType::TimeOfDay)
         }
         JsonForm::Known(WellKnownType::Decimal) => {
             Schema::new(Encoding::Decimal(0), LogicalType::VariableDecimal)

@@ -12,7 +12,7 @@ use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
-use crate::map::convert::{ConversionContext, SourceKind};
+use crate::map::convert::{ConversionContext, ValueProducerKind};
 
 /// What a record of a Debezium topic says about its source table. [`Decode::decode_change`] returns it.
 ///
@@ -78,7 +78,7 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
     // The key comes first, so that one round of fetches gets both schemas. Its error matters only for a row.
     let key = RecordKey::decode(record, &mut decoder);
     let value = value_of(record, &mut decoder)?;
-    let context = ConversionContext { source: SourceKind::Debezium(value.as_ref()), arena };
+    let context = ConversionContext { source: ValueProducerKind::Debezium(value.as_ref()), arena };
     let typed_key = || read_key(key.as_ref().map_err(Clone::clone)?, context);
     let Some(event) = &value else { return Ok(Change::Tombstone { key: typed_key()? }) };
     let before = |location: Option<_>| location.map(|at| read_row(event, at, "before", context)).transpose();

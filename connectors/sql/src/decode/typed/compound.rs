@@ -18,8 +18,8 @@ use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::Encoding;
-use crate::map::convert::{ConversionContext, SourceKind, map_entry};
-use crate::value::{self, Fault, Value};
+use crate::map::convert::{ConversionContext, ValueProducerKind, map_entry};
+use crate::value::{self, ConversionError, Value};
 
 /// The deepest nesting of objects and arrays. It is the limit that serde_json has.
 const DEPTH_MAX: usize = 128;
@@ -50,7 +50,8 @@ impl<'b> ValueDeserializer<'_, 'b> {
     /// Returns whether the value is a string that holds a JSON document. Without a schema, this is assumed
     /// for a string of Debezium that begins with the `bracket` of the expected type.
     fn has_embedded_json(self, bracket: char) -> bool {
-        let is_guessed = self.schema().is_none() && matches!(self.context.source, SourceKind::Debezium(_));
+        let is_guessed =
+            self.schema().is_none() && matches!(self.context.source, ValueProducerKind::Debezium(_));
         let begins_with_bracket = |field: FieldValue<'_>| {
             let text = field.value.existing_json().and_then(|raw| raw.strip_prefix('"'));
             text.is_some_and(|text| text.trim_ascii_start().starts_with(bracket))
@@ -75,7 +76,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
         let elements = self.convert(&visitor, |Scalar { field, context }| {
             let node = JsonNode { raw: context.arena.json(field.value), schema: field.schema };
             match self.encoding() {
-                Encoding::Map(..) => Err(Fault::new(Reason::WrongType, "a map")),
+                Encoding::Map(..) => Err(ConversionError::new(Reason::WrongType, "a map")),
                 _ if !field.value.is_array() => Err(value::wrong_type(node.raw)),
                 Encoding::Array(_) | Encoding::Plain | Encoding::Document => {
                     node.elements().map_err(|_| schema_mismatch())
@@ -132,7 +133,8 @@ impl<'b> ValueDeserializer<'_, 'b> {
             let values = values.map(|(&value, &schema)| FieldValue { value, schema });
             return Ok(object.names().iter().map(name).zip(values).collect());
         }
-        let repeated = |_| Fault::new(Reason::InvalidJson, "an object in which a name occurs twice");
+        let repeated =
+            |_| ConversionError::new(Reason::InvalidJson, "an object in which a name occurs twice");
         self.convert(expected, |scalar| match (arena.json(scalar.field.value), self.encoding()) {
             (raw, Encoding::Map(keys, values)) if raw.starts_with('[') => {
                 let pair = |raw| match map_entry(raw).as_deref() {
@@ -147,11 +149,12 @@ impl<'b> ValueDeserializer<'_, 'b> {
                     |(key, value): (Cow<'b, str>, _)| (typed(arena.keep(&key), keys), typed(value, values));
                 Ok(pairs.into_iter().map(entry).collect())
             }
-            _ if scalar.is_decimal() => Err(Fault::new(Reason::WrongType, "a number")),
+            _ if scalar.is_decimal() => Err(ConversionError::new(Reason::WrongType, "a number")),
             (raw, _) if !self.is_object() => Err(value::wrong_type(raw)),
             _ if !takes_objects => Err(schema_mismatch()),
             (raw, encoding) => {
-                let invalid = |_| Fault::new(Reason::InvalidUtf8, "a name that is not valid Unicode");
+                let invalid =
+                    |_| ConversionError::new(Reason::InvalidUtf8, "a name that is not valid Unicode");
                 let members = json::fields(raw).map_err(invalid)?;
                 json::check_unique(&members).map_err(repeated)?;
                 let entry = |(key, raw): &(Cow<'b, str>, &'b str)| {
@@ -202,15 +205,16 @@ impl<'b> ValueDeserializer<'_, 'b> {
             // The enum may have a variant for all other names.
             (None, Some(name)) => visitor.visit_enum(VariantReader { name, content: self, is_field: false }),
             (None, None) => {
-                let fault = Fault::new(Reason::WrongType, "an object that does not have exactly one field");
+                let fault =
+                    ConversionError::new(Reason::WrongType, "an object that does not have exactly one field");
                 Err(TypeError::from_fault(&fault, &visitor))
             }
         }
     }
 }
 
-fn schema_mismatch() -> Fault {
-    Fault::new(Reason::InvalidJson, "a value that does not match its schema")
+fn schema_mismatch() -> ConversionError {
+    ConversionError::new(Reason::InvalidJson, "a value that does not match its schema")
 }
 
 struct ElementReader<'e, 'b> {

@@ -15,7 +15,7 @@ use crate::decode::document::Document;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::map::convert::ConversionContext;
-use crate::value::{self, Fault, Value};
+use crate::value::{self, ConversionError, Value};
 
 /// The name of the newtype by which `serde_json::value::RawValue` asks for JSON text.
 const RAW_JSON: &str = "$serde_json::private::RawValue";
@@ -121,7 +121,7 @@ impl<'e, 'b> ValueDeserializer<'e, 'b> {
     pub(super) fn convert<T>(
         self,
         expected: &dyn Expected,
-        convert: impl FnOnce(Scalar<'e, 'b>) -> Result<T, Fault>,
+        convert: impl FnOnce(Scalar<'e, 'b>) -> Result<T, ConversionError>,
     ) -> Result<T, TypeError> {
         convert(self.scalar()?).map_err(|fault| TypeError::from_fault(&fault, expected))
     }

@@ -9,7 +9,7 @@ use oncesink_engine::{Reason, names};
 use serde::de::{self, Expected, Unexpected};
 
 use crate::decode::error::RecordError;
-use crate::value::Fault;
+use crate::value::ConversionError;
 
 /// The error of the deserializer.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ impl TypeError {
 
     /// Returns the error for a value that cannot be converted to the expected type.
     #[cold]
-    pub(super) fn from_fault(fault: &Fault, expected: &dyn Expected) -> Self {
+    pub(super) fn from_fault(fault: &ConversionError, expected: &dyn Expected) -> Self {
         // The advice in parentheses is about the options of a table mapping, which a custom sink lacks.
         let found = fault.what.split(" (").next().unwrap_or_default();
         Self::new(fault.reason, format!("expected {expected}, but found {found}"))

@@ -13,7 +13,7 @@ use crate::compat::column::NonFinite;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::LogicalType;
 use crate::map::convert::{ColumnConverter, ConversionContext};
-use crate::value::{self, Decimal, Fault, Form, Value};
+use crate::value::{self, ColumnReadOptions, ConversionError, Decimal, Value};
 
 /// A decoded value, with what its conversion needs.
 #[derive(Clone, Copy)]
@@ -24,7 +24,7 @@ pub(super) struct Scalar<'e, 'b> {
 
 impl<'b> Scalar<'_, 'b> {
     /// Returns what a column of this class would receive, with a time in ISO 8601.
-    fn convert(self, class: Class) -> Result<Value<'b>, Fault> {
+    fn convert(self, class: Class) -> Result<Value<'b>, ConversionError> {
         let converter = ColumnConverter::for_class(class);
         match converter.convert(&self.field, self.context) {
             Value::Invalid(fault) => Err(fault.clone()),
@@ -45,12 +45,12 @@ impl<'b> Scalar<'_, 'b> {
         self.is(|of| matches!(of, LogicalType::Decimal { .. } | LogicalType::VariableDecimal))
     }
 
-    pub(super) fn boolean(self) -> Result<bool, Fault> {
+    pub(super) fn boolean(self) -> Result<bool, ConversionError> {
         value::boolean(self.print(self.convert(Class::Boolean)?))
     }
 
     /// Returns a string, or a number or a boolean as it is written.
-    pub(super) fn text(self) -> Result<Cow<'b, str>, Fault> {
+    pub(super) fn text(self) -> Result<Cow<'b, str>, ConversionError> {
         let value = self.convert(Class::Text)?;
         if let Some(text) = value.as_text() {
             return Ok(text.into());
@@ -61,25 +61,27 @@ impl<'b> Scalar<'_, 'b> {
         }
     }
 
-    pub(super) fn bytes(self) -> Result<Vec<u8>, Fault> {
+    pub(super) fn bytes(self) -> Result<Vec<u8>, ConversionError> {
         match self.convert(Class::Bytes)? {
             Value::Bytes(bytes) => Ok(bytes.to_vec()),
-            Value::Formatted { json, reading, .. } => value::bytes(json, &Form { reading, zone: None }),
+            Value::Formatted { json, reading, .. } => {
+                value::bytes(json, &ColumnReadOptions { reading, zone: None })
+            }
             other => Err(value::wrong_type(self.print(other))),
         }
     }
 
     /// Returns the text that a JSON column would store.
-    pub(super) fn json(self) -> Result<&'b str, Fault> {
+    pub(super) fn json(self) -> Result<&'b str, ConversionError> {
         Ok(self.print(self.convert(Class::Json)?))
     }
 
     /// Returns the digits of a number.
-    pub(super) fn digits(self) -> Result<Cow<'b, str>, Fault> {
+    pub(super) fn digits(self) -> Result<Cow<'b, str>, ConversionError> {
         value::number(self.print(self.convert(Class::Integer)?))
     }
 
-    pub(super) fn integer<T: TryFrom<i128> + FromStr>(self) -> Result<T, Fault> {
+    pub(super) fn integer<T: TryFrom<i128> + FromStr>(self) -> Result<T, ConversionError> {
         let value = self.convert(Class::Integer)?;
         if let Some(small) = value.as_i64().and_then(|number| T::try_from(number.into()).ok()) {
             return Ok(small);
@@ -89,7 +91,7 @@ impl<'b> Scalar<'_, 'b> {
         text.parse().or_else(|_| value::integer(&text))
     }
 
-    pub(super) fn double(self) -> Result<f64, Fault> {
+    pub(super) fn double(self) -> Result<f64, ConversionError> {
         let text = match self.convert(Class::Float)? {
             Value::Double(number) => return Ok(number),
             Value::NonFinite(NonFinite::Infinity) => return Ok(f64::INFINITY),
@@ -101,7 +103,7 @@ impl<'b> Scalar<'_, 'b> {
         if is_exact { exact_double(&text) } else { value::double(&text) }
     }
 
-    pub(super) fn single(self) -> Result<f32, Fault> {
+    pub(super) fn single(self) -> Result<f32, ConversionError> {
         let double = self.double()?;
         let single = double as f32;
         if f64::from(single) == double || double.is_nan() {
@@ -112,13 +114,13 @@ impl<'b> Scalar<'_, 'b> {
             Ok(single) if single.is_finite() && self.is(|of| of == LogicalType::Float32) => Ok(single),
             Ok(single) if single.is_finite() && prints_as(single, &text) => Ok(single),
             Ok(single) if single.is_finite() => Err(too_many_digits()),
-            _ => Err(Fault::new(Reason::OutOfRange, "a number out of range")),
+            _ => Err(ConversionError::new(Reason::OutOfRange, "a number out of range")),
         }
     }
 }
 
 /// Parses a number as an `f64`, and fails if that would change one of its digits.
-pub(super) fn exact_double(text: &str) -> Result<f64, Fault> {
+pub(super) fn exact_double(text: &str) -> Result<f64, ConversionError> {
     let double = value::double(text)?;
     if prints_as(double, text) { Ok(double) } else { Err(too_many_digits()) }
 }
@@ -136,6 +138,6 @@ fn prints_as(float: impl std::fmt::LowerExp, text: &str) -> bool {
         || Decimal::parse(&format!("{float:.precision$e}")) == Some(number)
 }
 
-fn too_many_digits() -> Fault {
-    Fault::new(Reason::Inexact, "a number with more digits than a float keeps")
+fn too_many_digits() -> ConversionError {
+    ConversionError::new(Reason::Inexact, "a number with more digits than a float keeps")
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::declared::{DeclaredColumn, DeclaredTable, DeclaredType};
 use crate::compat::capability::Target;
 use crate::plan::TableName;
-use crate::statement::{Token, token};
+use crate::statement::{SqlTokenKind, token};
 
 /// The keywords that end the type in a column definition.
 const KEYWORDS_AFTER_TYPE: [&str; 19] = [
@@ -70,7 +70,7 @@ fn tokenize(text: &str, target: Target) -> Result<Vec<&str>, &str> {
         let rest = &text[at..];
         // A psql meta-command, as found in the output of pg_dump, extends to the end of its line.
         let (kind, length) = if rest.starts_with('\\') {
-            (Token::Blank, rest.find('\n').unwrap_or(rest.len()))
+            (SqlTokenKind::Blank, rest.find('\n').unwrap_or(rest.len()))
         } else {
             token(rest, target).ok_or(rest)?
         };
@@ -80,7 +80,7 @@ fn tokenize(text: &str, target: Target) -> Result<Vec<&str>, &str> {
         depth =
             (depth + usize::from(rest.starts_with('('))).saturating_sub(usize::from(rest.starts_with(')')));
         at += length;
-        if depth == 0 && !matches!(kind, Token::Blank) {
+        if depth == 0 && !matches!(kind, SqlTokenKind::Blank) {
             tokens.push(&text[start..at]);
         }
     }

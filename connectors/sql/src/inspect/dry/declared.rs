@@ -1,9 +1,9 @@
 //! Table definitions as `CREATE TABLE` declares them, for any database.
 
 use crate::compat::capability::{Class, Target};
-use crate::plan::{Column, Section, TableName, Takes};
+use crate::plan::{AcceptedValueKind, Column, TableMappingSection, TableName};
 use crate::statement::{NAME, Parameter, Statement};
-use crate::value::Reading;
+use crate::value::ValueInterpretation;
 
 /// A table as it is declared in SQL.
 #[derive(Clone, Debug, Default)]
@@ -73,7 +73,7 @@ impl DeclaredTable {
     }
 
     /// Converts a declared column to the form that a mapping uses. All privileges are assumed to be granted.
-    pub fn column(&self, column: &DeclaredColumn, takes: Takes) -> Column {
+    pub fn column(&self, column: &DeclaredColumn, takes: AcceptedValueKind) -> Column {
         let not_null = column.not_null || self.primary.contains(&column.name);
         Column {
             name: column.name.clone(),
@@ -83,7 +83,7 @@ impl DeclaredTable {
                 column.of.list(),
                 if column.of.is_array { "[]" } else { "" }
             ),
-            takes: if column.is_generated { Takes::Generated } else { takes },
+            takes: if column.is_generated { AcceptedValueKind::Generated } else { takes },
             not_null,
             required: not_null && !column.is_filled && !column.is_generated,
             insert_only: false,
@@ -106,11 +106,15 @@ impl DeclaredTable {
     }
 
     /// Creates a table whose columns are the parameters of a custom statement.
-    pub(super) fn from_statement(statement: &Statement, section: &Section, target: Target) -> Self {
+    pub(super) fn from_statement(
+        statement: &Statement,
+        section: &TableMappingSection,
+        target: Target,
+    ) -> Self {
         let column = |parameter: &Parameter| {
             let keys = section.columns.get(&parameter.name).map(|keys| &keys.value);
-            let is_text =
-                section.is_debezium || keys.is_some_and(|keys| keys.reading == Some(Reading::JsonText));
+            let is_text = section.is_debezium
+                || keys.is_some_and(|keys| keys.reading == Some(ValueInterpretation::JsonText));
             let name = match (parameter.class, target) {
                 (Class::Date, _) => "date",
                 (Class::Instant, Target::Mysql) => "datetime(6)",

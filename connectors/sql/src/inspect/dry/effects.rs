@@ -7,10 +7,10 @@ use crate::compat::capability::Class;
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::map::convert::ColumnConverter;
-use crate::plan::{Mapping, Mappings, Mode, Table, Takes};
+use crate::plan::{AcceptedValueKind, Mapping, Mode, Table, TopicMappings};
 use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
-use crate::value::{self, Form, Reading, Value, iso};
+use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
 
 /// One change that a record makes to a table.
 #[derive(Debug)]
@@ -25,7 +25,7 @@ pub struct RowEffect {
     pub adds: Vec<(String, String)>,
 }
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<RowEffect>, SinkError> {
         let mut effects = Vec::new();
         let arena = RecordArena::default();
@@ -79,7 +79,8 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
         (mapping.mode == Mode::Update, "whether the row to update exists"),
         (mapping.merge.version.is_some(), "which record is newer"),
     ];
-    let unwritten = mapping.table.columns().iter().filter(|column| column.takes == Takes::Unsupported);
+    let unwritten =
+        mapping.table.columns().iter().filter(|column| column.takes == AcceptedValueKind::Unsupported);
     let types = unwritten
         .map(|column| format!("the type {:?}, for which only null is accepted here", column.type_name));
     let columns = mapping.table.columns().iter().zip(&mapping.converters);
@@ -91,7 +92,9 @@ pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
 }
 
 fn format_cell<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
-    let one = |raw: &str, form: &Form| interpret(raw, form, converter).unwrap_or_else(|| raw.to_owned());
+    let one = |raw: &str, form: &ColumnReadOptions| {
+        interpret(raw, form, converter).unwrap_or_else(|| raw.to_owned())
+    };
     match (cell, converter.json_and_form(cell, arena)) {
         (_, Some((raw, form))) if converter.detail.element.is_some() => {
             let elements: Vec<String> =
@@ -110,12 +113,12 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 /// Returns the JSON of a value as its column interprets it, or `None` if the value can be shown unchanged.
-fn interpret(raw: &str, form: &Form, converter: &ColumnConverter) -> Option<String> {
+fn interpret(raw: &str, form: &ColumnReadOptions, converter: &ColumnConverter) -> Option<String> {
     let digits = converter.detail.digits;
     let trimmed = |time: String| time.trim_end_matches('0').trim_end_matches('.').to_owned();
     let text = match converter.class {
         _ if value::is_null(raw) => return None,
-        _ if form.reading == Some(Reading::JsonText) => raw.to_owned(),
+        _ if form.reading == Some(ValueInterpretation::JsonText) => raw.to_owned(),
         _ if converter.is_number() => {
             return Some(value::number(raw).ok()?.into_owned()).filter(|text| json::is_value(text));
         }

@@ -23,7 +23,10 @@ pub use super::make::limits::FEWER_COLUMNS;
 use crate::compat::capability::Target;
 use crate::config::WriteMode;
 use crate::expression::ParsedExpression;
-use crate::plan::{EncodedBatch, Keys, Mappings, Section, Table, TableKeys, TableName};
+use crate::plan::{
+    ConfiguredTableMappings, EncodedBatch, Table, TableMappingSection, TableName, TableSinkConfig,
+    TopicMappings,
+};
 use crate::route::topic::TableRoute;
 use crate::statement::Statement;
 
@@ -35,7 +38,7 @@ pub trait OfflineConnector {
     /// Returns what the records of one topic would do to these tables.
     fn trial(
         &self,
-        keys: &Keys,
+        keys: &ConfiguredTableMappings,
         tables: &[DeclaredTable],
         topic: &str,
         records: &[Record<'_>],
@@ -44,7 +47,7 @@ pub trait OfflineConnector {
     /// Encodes a batch of one topic for these tables, exactly as a sink would before its transaction.
     fn encode(
         &self,
-        _keys: &Keys,
+        _keys: &ConfiguredTableMappings,
         _tables: &[DeclaredTable],
         _topic: &str,
         _batch: &Batch,
@@ -58,7 +61,12 @@ pub trait OfflineConnector {
 
     /// Returns the name and the `CREATE TABLE` statement of each table for which these records have rows. The
     /// column types come from the records' schema, as with `create = true`, or otherwise from their values.
-    fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String>;
+    fn ddl(
+        &self,
+        keys: &ConfiguredTableMappings,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Vec<(String, String)>, String>;
 }
 
 /// The result of running a sample of records through their table mappings without a database.
@@ -99,7 +107,7 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
 
     fn trial(
         &self,
-        keys: &Keys,
+        keys: &ConfiguredTableMappings,
         tables: &[DeclaredTable],
         topic: &str,
         records: &[Record<'_>],
@@ -118,7 +126,7 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
 
     fn encode(
         &self,
-        keys: &Keys,
+        keys: &ConfiguredTableMappings,
         tables: &[DeclaredTable],
         topic: &str,
         batch: &Batch,
@@ -137,7 +145,12 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
         propose::propose(self, request, records)
     }
 
-    fn ddl(&self, keys: &Keys, topic: &str, records: &[Record<'_>]) -> Result<Vec<(String, String)>, String> {
+    fn ddl(
+        &self,
+        keys: &ConfiguredTableMappings,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Vec<(String, String)>, String> {
         self.sampled(keys, topic, records)
     }
 }
@@ -152,19 +165,24 @@ impl<T: Table> TableFactory<T> {
     }
 
     /// Compiles the table mappings of a topic against declared tables.
-    fn compile(&self, keys: &Keys, tables: &[DeclaredTable], topic: &str) -> Result<Mappings<T>, String> {
+    fn compile(
+        &self,
+        keys: &ConfiguredTableMappings,
+        tables: &[DeclaredTable],
+        topic: &str,
+    ) -> Result<TopicMappings<T>, String> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
             takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
         }
-        let mut mappings = Mappings::default();
+        let mut mappings = TopicMappings::default();
         mappings.add_sections(topic, takers);
         Ok(mappings)
     }
 
     fn taker(
         &self,
-        section: Section,
+        section: TableMappingSection,
         tables: &[DeclaredTable],
         topic: &str,
     ) -> Result<TableRoute<T>, String> {

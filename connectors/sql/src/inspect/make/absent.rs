@@ -7,13 +7,17 @@ use oncesink_engine::{Reason, Record, command_hints};
 use crate::config::{FieldPath, ValueConversion};
 use crate::decode::arena::RecordArena;
 use crate::inspect::dry::{DeclaredTable, TableFactory};
-use crate::plan::{Mapping, Mode, Path, Section, Table, TableConfig, TableName, UnknownFields};
+use crate::plan::{Mapping, Mode, Path, Table, TableConfig, TableMappingSection, TableName, UnknownFields};
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 
 impl<T: Table> TableFactory<T> {
     /// Compiles a table mapping for an existing table.
-    pub(crate) fn map_table(self, section: Section, table: Arc<T>) -> Result<TableRoute<T>, String> {
+    pub(crate) fn map_table(
+        self,
+        section: TableMappingSection,
+        table: Arc<T>,
+    ) -> Result<TableRoute<T>, String> {
         let mut mapping = Mapping::of(section, table)?;
         mapping.table_factory = mapping.section.manages().then_some(self);
         Ok(TableRoute::Write(Box::new(mapping)))
@@ -21,12 +25,17 @@ impl<T: Table> TableFactory<T> {
 
     /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
     /// right name and no columns.
-    pub(crate) fn map_absent_table(self, section: Section, name: TableName) -> Result<TableRoute<T>, String> {
+    pub(crate) fn map_absent_table(
+        self,
+        section: TableMappingSection,
+        name: TableName,
+    ) -> Result<TableRoute<T>, String> {
         let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
         let unknown_fields =
             Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
         let config = TableConfig { delete, zone, unknown_fields, ..TableConfig::default() };
-        let bare = Section { config, rows: section.rows.clone(), ..Section::default() };
+        let bare =
+            TableMappingSection { config, rows: section.rows.clone(), ..TableMappingSection::default() };
         let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
         (mapping.mode, mapping.section) = (section.config.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();

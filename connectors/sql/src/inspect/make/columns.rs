@@ -16,8 +16,8 @@ use crate::decode::debezium::DELETED;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::map::projection::Projection;
-use crate::plan::{Column, Mode, Path, Section, UnknownFields};
-use crate::value::{Reading, Unit};
+use crate::plan::{Column, Mode, Path, TableMappingSection, UnknownFields};
+use crate::value::{EpochUnit, ValueInterpretation};
 
 /// The highest column limit of any database. Without a limit, a small schema whose types contain each other
 /// could be flattened into millions of columns.
@@ -32,8 +32,8 @@ pub(super) type TypeInference<'s> = &'s dyn Fn(&[JsonNode<'_>], bool) -> TypeAnd
 type TypeAndIsArray = (ColumnType, bool);
 
 /// The rows, values and keys that a table mapping received, from which its columns are derived.
-pub(super) struct ColumnInputs<'s> {
-    pub(super) section: &'s Section,
+pub(super) struct ColumnTypeEvidence<'s> {
+    pub(super) section: &'s TableMappingSection,
     pub(super) rows: Vec<JsonNode<'s>>,
     pub(super) values: Vec<JsonNode<'s>>,
     pub(super) keys: Vec<JsonNode<'s>>,
@@ -42,7 +42,7 @@ pub(super) struct ColumnInputs<'s> {
     pub(super) by_value: Option<TypeInference<'s>>,
 }
 
-impl<'s> ColumnInputs<'s> {
+impl<'s> ColumnTypeEvidence<'s> {
     /// Returns the columns and key of a new table. The error is a message for the user.
     pub(super) fn table(&self) -> Result<TableLayout, String> {
         let mut section = self.section.clone();
@@ -229,11 +229,22 @@ impl<'s> ColumnInputs<'s> {
             None => keys.from.iter().find_map(|place| self.type_at_path(place)),
         };
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
-            (Some(Reading::JsonText), ..) => return Some((ColumnType::JsonText, false)),
-            (Some(Reading::Epoch(Unit::Days)), ..) | (_, Some(ValueConversion::Date), _) => ColumnType::Date,
-            (Some(Reading::Epoch(_)), _, Some(of @ (ColumnType::Time | ColumnType::LocalTimestamp))) => of,
-            (Some(Reading::Epoch(_)), ..) | (_, Some(ValueConversion::Time), _) => ColumnType::Instant,
-            (Some(Reading::Base64 | Reading::Hex | Reading::Utf8), ..) => ColumnType::Bytes,
+            (Some(ValueInterpretation::JsonText), ..) => return Some((ColumnType::JsonText, false)),
+            (Some(ValueInterpretation::Epoch(EpochUnit::Days)), ..) | (_, Some(ValueConversion::Date), _) => {
+                ColumnType::Date
+            }
+            (
+                Some(ValueInterpretation::Epoch(_)),
+                _,
+                Some(of @ (ColumnType::Time | ColumnType::LocalTimestamp)),
+            ) => of,
+            (Some(ValueInterpretation::Epoch(_)), ..) | (_, Some(ValueConversion::Time), _) => {
+                ColumnType::Instant
+            }
+            (
+                Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8),
+                ..,
+            ) => ColumnType::Bytes,
             (_, Some(ValueConversion::BigEndian), _) => ColumnType::Integer,
             (_, Some(ValueConversion::Decimal(scale)), _) => ColumnType::Scaled(None, scale),
             (_, Some(ValueConversion::Unsigned), _) => ColumnType::Uint64,

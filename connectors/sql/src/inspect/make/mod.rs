@@ -14,26 +14,26 @@ pub(crate) mod types;
 
 use std::sync::Arc;
 
-use oncesink_engine::tables::{Alteration, Foreseen, Managed};
+use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{Class, Failure, Record};
 
-use self::columns::ColumnInputs;
+use self::columns::ColumnTypeEvidence;
 use self::sql::TableLayout;
 use super::dry::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::schema::Schema;
 use crate::map::projection::Projection;
-use crate::plan::{Mapping, Mappings, Table, TableName};
+use crate::plan::{Mapping, Table, TableName, TopicMappings};
 use crate::route::step::RowStep;
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 
 /// A mapping with the table or the columns that it lacks for a record.
-type MissingDdl<'m, T> = (&'m Mapping<T>, Result<TableLayout, String>);
+type RequiredTableLayout<'m, T> = (&'m Mapping<T>, Result<TableLayout, String>);
 
 /// The index of a table mapping, with the schemas of a row and of its record key.
 type SeenSchemas = (usize, [Option<*const Schema>; 2]);
 
-impl<T: Table> Mappings<T> {
+impl<T: Table> TopicMappings<T> {
     /// Returns the tables of a topic that the sink may create or add columns to.
     pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
         let mappings = self.all_of(topic).unwrap_or_default().into_iter();
@@ -70,7 +70,7 @@ impl<T: Table> Mappings<T> {
         &self,
         records: &[Record<'_>],
         refusal: &mut Option<Failure>,
-    ) -> Option<(usize, Alteration, Self)> {
+    ) -> Option<(usize, TableAlteration, Self)> {
         let topic = self.topic(records.first()?.topic()).ok()?;
         let table_factory = topic.mappings().find_map(|mapping| mapping.table_factory)?;
         let arena = RecordArena::default();
@@ -100,10 +100,10 @@ impl<T: Table> Mappings<T> {
     /// resulting table.
     fn generate_ddl(
         &self,
-        (mapping, layout): MissingDdl<'_, T>,
+        (mapping, layout): RequiredTableLayout<'_, T>,
         table_factory: TableFactory<T>,
         record: &Record<'_>,
-    ) -> Result<(Alteration, Self), Failure> {
+    ) -> Result<(TableAlteration, Self), Failure> {
         let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), table_factory.target);
         let layout = layout.map_err(|why| {
             let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
@@ -124,7 +124,7 @@ impl<T: Table> Mappings<T> {
                 )
             }
         };
-        let alteration = Alteration { table, quoted, creates: mapping.absent.is_some(), sql };
+        let alteration = TableAlteration { table, quoted, creates: mapping.absent.is_some(), sql };
         let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
         if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, target) {
             return Err(alteration.refused(why));
@@ -171,7 +171,7 @@ fn is_new<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> b
 }
 
 impl<T: Table> TopicRoutes<T> {
-    fn need(&self, step: &RowStep<'_, '_, T>) -> Option<MissingDdl<'_, T>> {
+    fn need(&self, step: &RowStep<'_, '_, T>) -> Option<RequiredTableLayout<'_, T>> {
         let mapping = self.sections[step.section].mapping()?;
         if step.element > Some(0) || (mapping.absent.is_none() && !mapping.section.adds_columns) {
             return None;
@@ -186,7 +186,7 @@ impl<T: Table> TopicRoutes<T> {
         Some((mapping, columns.map(|columns| TableLayout { columns, ..TableLayout::default() })))
     }
 
-    fn gather<'s, 'b: 's>(&self, step: &RowStep<'_, 'b, T>, inputs: &mut ColumnInputs<'s>) {
+    fn gather<'s, 'b: 's>(&self, step: &RowStep<'_, 'b, T>, inputs: &mut ColumnTypeEvidence<'s>) {
         inputs.rows.extend(step.row());
         inputs.values.extend(step.input.value.map(|value| value.node()));
         inputs.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
@@ -207,7 +207,7 @@ impl<T: Table> TopicRoutes<T> {
 }
 
 /// Returns an empty sample for a mapping, in which only the configured field paths are marked as used.
-fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnInputs<'_> {
+fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnTypeEvidence<'_> {
     let (section, mut elsewhere) = (&mapping.section, Projection::default());
     for (name, keys) in &section.columns {
         let paths = keys.value.from.iter().filter_map(|place| mapping.in_row(place));
@@ -215,7 +215,7 @@ fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnInputs<'_> {
             .filter(|path| !path.is_empty() && *path != std::slice::from_ref(name))
             .for_each(|path| elsewhere.add(path));
     }
-    ColumnInputs {
+    ColumnTypeEvidence {
         section,
         rows: Vec::new(),
         values: Vec::new(),

@@ -8,7 +8,7 @@ use crate::config::WriteMode;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::inspect::dry::TableFactory;
-use crate::plan::{Keys, Mapping, Mappings, Table, TableKeys, TableName};
+use crate::plan::{ConfiguredTableMappings, Mapping, Table, TableName, TableSinkConfig, TopicMappings};
 use crate::route::step::RowAction;
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 
@@ -19,7 +19,7 @@ impl<T: Table> TableFactory<T> {
     /// See [`OfflineConnector::ddl`](crate::inspect::dry::OfflineConnector::ddl).
     pub(crate) fn sampled(
         self,
-        keys: &Keys,
+        keys: &ConfiguredTableMappings,
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<Vec<(String, String)>, String> {
@@ -31,7 +31,7 @@ impl<T: Table> TableFactory<T> {
             };
             takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
         }
-        let mut mappings = Mappings::default();
+        let mut mappings = TopicMappings::default();
         mappings.add_sections(topic, takers);
         let topic = mappings.topic(topic).map_err(|failure| failure.message)?;
         let tables = topic.mappings().filter(|mapping| !mapping.is_statement()).filter_map(|mapping| {

@@ -2,7 +2,7 @@
 
 use crate::compat::capability::Target;
 use crate::decode::schema::{self, Encoding, Schema};
-use crate::value::Unit;
+use crate::value::EpochUnit;
 
 /// The number of characters that fit into one MySQL index, whose limit is 3,072 bytes.
 pub(crate) const KEY_CHARACTERS: usize = 760;
@@ -84,7 +84,7 @@ impl ColumnType {
             (SchemaType::Instant, _) => Self::Instant,
             (SchemaType::TimeWithOffset, _) => Self::TimeWithOffset,
             (SchemaType::Year, _) => Self::Year,
-            (SchemaType::Interval, Encoding::Duration(Unit::Seconds)) => Self::Seconds,
+            (SchemaType::Interval, Encoding::Duration(EpochUnit::Seconds)) => Self::Seconds,
             (SchemaType::Interval, Encoding::Duration(_)) => Self::CountedSpan,
             (SchemaType::Interval, _) => Self::IsoSpan,
             (SchemaType::Uuid, _) => Self::Uuid,

@@ -7,7 +7,7 @@ use crate::compat::capability::Class;
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
-use crate::value::{self, Decimal, Fault, Reading, Value};
+use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
 
 impl ColumnConverter {
     /// Converts a CSV value, which is a string or null. Numeric and time columns can read a string as it is.
@@ -16,7 +16,7 @@ impl ColumnConverter {
             |value| self.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena));
         let text = match (value::text(arena.json(value)), self.form.reading) {
             (Ok(text), None) => text,
-            (Ok(text), Some(Reading::Epoch(_))) if text.is_empty() => text,
+            (Ok(text), Some(ValueInterpretation::Epoch(_))) if text.is_empty() => text,
             _ => return convert(value),
         };
         let as_json = || convert(json::parse_value(arena.keep(text.trim_ascii())));
@@ -35,7 +35,7 @@ impl ColumnConverter {
             _ if text.is_empty() && has_no_empty_value() => Value::Null,
             _ if self.class == Class::Json || self.detail.element.is_some() => match json::is_value(&text) {
                 true => as_json(),
-                false => arena.invalid(Fault::new(Reason::WrongType, "text that is not JSON")),
+                false => arena.invalid(ConversionError::new(Reason::WrongType, "text that is not JSON")),
             },
             Class::Boolean if is(["true", "t", "1"]) => Value::Bool(true),
             Class::Boolean if is(["false", "f", "0"]) => Value::Bool(false),

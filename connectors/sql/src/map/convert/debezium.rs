@@ -2,10 +2,10 @@
 
 use oncesink_engine::Reason;
 
-use super::{ColumnConverter, ConversionContext, Converted, unchanged, variable_decimal};
+use super::{ColumnConverter, ConversionContext, ConversionResult, unchanged, variable_decimal};
 use crate::compat::capability::Class;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
-use crate::value::{self, Decimal, Fault, Value};
+use crate::value::{self, ConversionError, Decimal, Value};
 
 /// A string of this many lowercase hexadecimal digits is base64 of random bytes with a probability of 2^-64.
 const HEX_DIGITS_CERTAIN: usize = 32;
@@ -18,7 +18,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         let arena = context.arena;
         let raw = || arena.json(value);
         let is_year =
@@ -30,7 +30,7 @@ impl ColumnConverter {
             }
             // The binary log stores a year as an offset from 1900, and the year 0000 as 0.
             _ if is_year && value.as_i64() == Some(1900) => Ok(Value::Int(0)),
-            Class::Unsigned if raw().starts_with('-') => Err(Fault::new(
+            Class::Unsigned if raw().starts_with('-') => Err(ConversionError::new(
                 Reason::OutOfRange,
                 "a negative number (set as = \"unsigned\" if the source's column is a bigint unsigned)",
             )),
@@ -39,7 +39,7 @@ impl ColumnConverter {
                 self.decode(value, &Encoding::Float32, arena)
             }
             _ if schema.is_some() => Ok(unchanged(value, arena)),
-            Class::Bytes if is_certainly_hex(raw()) => Err(Fault::new(
+            Class::Bytes if is_certainly_hex(raw()) => Err(ConversionError::new(
                 Reason::WrongType,
                 "a string of hexadecimal digits (set as = \"hex\" if the source has \
                  binary.handling.mode=hex, and as = \"base64\" otherwise)",
@@ -94,7 +94,7 @@ fn is_single(raw: &str) -> bool {
 
 /// Rejects a string for a numeric column if it may be base64. Depending on its settings, Debezium sends a
 /// decimal as base64 or as digits, and `1234` is valid as both.
-fn refuse_base64(raw: &str) -> Result<(), Fault> {
+fn refuse_base64(raw: &str) -> Result<(), ConversionError> {
     let text = value::text(raw)?;
     if !text.len().is_multiple_of(4)
         || !text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte))
@@ -102,12 +102,12 @@ fn refuse_base64(raw: &str) -> Result<(), Fault> {
         return Ok(());
     }
     Err(if Decimal::parse(&text).is_some() || text == "Infinity" {
-        Fault::new(
+        ConversionError::new(
             Reason::WrongType,
             "a string that could be a number or base64 (set as = \"number\" or as = \"decimal:<scale>\")",
         )
     } else {
-        Fault::new(
+        ConversionError::new(
             Reason::NotANumber,
             "base64 without a schema (set as = \"decimal:<scale>\", with the scale of the source's column)",
         )

@@ -7,19 +7,19 @@ use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
-use super::{ColumnConverter, ConversionContext, Converted, schema_mismatch};
+use super::{ColumnConverter, ConversionContext, ConversionResult, schema_mismatch};
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::schema::{Encoding, Schema};
-use crate::value::{self, Fault, Value};
+use crate::value::{self, ConversionError, Value};
 
 /// Returns JSON text in the form that it has in a document.
 pub(crate) fn convert_for_document(
     raw: &str,
     schema: Option<&Schema>,
     arena: &RecordArena,
-) -> Result<String, Fault> {
+) -> Result<String, ConversionError> {
     ColumnConverter::for_documents(false).nested(raw, schema, arena).map(Cow::into_owned)
 }
 
@@ -30,7 +30,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         arena: &'b RecordArena,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         Ok(Value::json_or_null(match self.nested(arena.json(value), schema, arena)? {
             Cow::Borrowed(json) => json,
             Cow::Owned(json) => arena.keep(&json),
@@ -44,7 +44,7 @@ impl ColumnConverter {
         raw: &'b str,
         schema: Option<&Schema>,
         arena: &'b RecordArena,
-    ) -> Result<Cow<'b, str>, Fault> {
+    ) -> Result<Cow<'b, str>, ConversionError> {
         match schema.map(|schema| &schema.encoding) {
             _ if value::is_null(raw) => Ok(raw.into()),
             Some(encoding @ (Encoding::Struct(_) | Encoding::Array(_) | Encoding::Map(..))) => {
@@ -70,11 +70,11 @@ impl ColumnConverter {
         raw: &str,
         encoding: &Encoding,
         arena: &RecordArena,
-    ) -> Result<String, Fault> {
+    ) -> Result<String, ConversionError> {
         let field = |name: &str, raw, schema| {
             Ok(format!("{}:{}", json::string(name), self.nested(raw, schema, arena)?))
         };
-        let parts: Result<Vec<String>, Fault> = match encoding {
+        let parts: Result<Vec<String>, ConversionError> = match encoding {
             Encoding::Array(element) => json::elements(raw)
                 .map_err(schema_mismatch)?
                 .into_iter()
@@ -86,14 +86,14 @@ impl ColumnConverter {
                         let key = convert_for_document(key, Some(keys), arena)?;
                         // Keys that are maps themselves would double their escapes at each level.
                         if key.starts_with(['{', '[']) {
-                            return Err(Fault::new(
+                            return Err(ConversionError::new(
                                 Reason::WrongType,
                                 "a map whose keys are objects or arrays",
                             ));
                         }
                         field(&value::text(&key).unwrap_or(Cow::Borrowed(&key)), value, Some(&**values))
                     }
-                    _ => Err(Fault::new(Reason::WrongType, "a map that is not a list of pairs")),
+                    _ => Err(ConversionError::new(Reason::WrongType, "a map that is not a list of pairs")),
                 };
                 json::elements(raw).map_err(schema_mismatch)?.into_iter().map(pair).collect()
             }

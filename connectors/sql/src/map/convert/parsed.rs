@@ -5,27 +5,28 @@
 
 use oncesink_engine::Reason;
 
-use super::{ColumnConverter, ConversionContext, Converted, convert_for_document};
+use super::{ColumnConverter, ConversionContext, ConversionResult, convert_for_document};
 use crate::compat::capability::Class;
 use crate::config::ValueConversion;
 use crate::decode::schema::{Encoding, Schema};
-use crate::value::{self, Fault, Form, Reading, Value, unscaled};
+use crate::value::{self, ColumnReadOptions, ConversionError, Value, ValueInterpretation, unscaled};
 
 impl ColumnConverter {
-    /// Converts a value for a column with [`Detail::is_parsed`](crate::plan::Detail::is_parsed).
+    /// Converts a value for a column with
+    /// [`ColumnTypeDetail::is_parsed`](crate::plan::ColumnTypeDetail::is_parsed).
     pub(super) fn parsed<'b>(
         &self,
         raw: &'b str,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         if self.form.reading.is_some() {
             return Ok(Value::Json(raw));
         }
         let (arena, is_string) = (context.arena, raw.starts_with('"'));
         let encoding = schema.map(|schema| &schema.element().map_or(schema, |element| &**element).encoding);
         let may_be_encoded = is_string && context.source.is_debezium();
-        let ambiguous = |what| Err(Fault::new(Reason::WrongType, what));
+        let ambiguous = |what| Err(ConversionError::new(Reason::WrongType, what));
         match (self.conversion, encoding) {
             (Some(ValueConversion::Decimal(scale)), None | Some(Encoding::Plain | Encoding::Bytes))
                 if is_string =>
@@ -34,9 +35,11 @@ impl ColumnConverter {
             }
             (Some(ValueConversion::Number), None | Some(Encoding::Plain)) => Ok(Value::Json(raw)),
             // With include.unknown.datatypes, Debezium sends the text of a value as bytes.
-            (_, Some(Encoding::Bytes)) => {
-                Ok(Value::Formatted { json: raw, reading: Some(Reading::Base64), uses_zone: false })
-            }
+            (_, Some(Encoding::Bytes)) => Ok(Value::Formatted {
+                json: raw,
+                reading: Some(ValueInterpretation::Base64),
+                uses_zone: false,
+            }),
             (_, None) if may_be_encoded && self.class == Class::Money && is_base64(raw) => ambiguous(
                 "a string that could be a decimal in base64 (set as = \"decimal:2\" if the source has \
                  decimal.handling.mode=precise, and otherwise as = \"number\")",
@@ -51,13 +54,14 @@ impl ColumnConverter {
     }
 }
 
-fn read_as(reading: Reading) -> Form {
-    Form { reading: Some(reading), zone: None }
+fn read_as(reading: ValueInterpretation) -> ColumnReadOptions {
+    ColumnReadOptions { reading: Some(reading), zone: None }
 }
 
 /// Returns whether a string is base64 with the padding that Kafka Connect writes.
 fn is_base64(raw: &str) -> bool {
-    raw.trim_matches('"').len().is_multiple_of(4) && value::bytes(raw, &read_as(Reading::Base64)).is_ok()
+    raw.trim_matches('"').len().is_multiple_of(4)
+        && value::bytes(raw, &read_as(ValueInterpretation::Base64)).is_ok()
 }
 
 /// Returns whether a string decodes to printable text.
@@ -68,5 +72,5 @@ fn is_encoded_text(raw: &str) -> bool {
             !text.is_empty() && text.chars().all(|c| c.is_whitespace() || !c.is_control())
         })
     };
-    (is_base64(raw) && decodes(Reading::Base64)) || decodes(Reading::Hex)
+    (is_base64(raw) && decodes(ValueInterpretation::Base64)) || decodes(ValueInterpretation::Hex)
 }

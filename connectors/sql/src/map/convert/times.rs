@@ -5,7 +5,7 @@
 
 use oncesink_engine::Reason;
 
-use super::{ColumnConverter, ConversionContext, Converted, SourceKind};
+use super::{ColumnConverter, ConversionContext, ConversionResult, ValueProducerKind};
 use crate::compat::capability::Class;
 use crate::compat::column::NonFinite;
 use crate::config::{EpochUnitOption, ValueConversion};
@@ -14,21 +14,28 @@ use crate::decode::debezium::SourceDatabase;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::decode::structured::{self, StructuredTime};
-use crate::value::{self, DAY, Fault, Form, Reading, TimeKind, Unit, Value, iso};
+use crate::value::{
+    self, ColumnReadOptions, ConversionError, DAY, EpochUnit, TimeKind, Value, ValueInterpretation, iso,
+};
 
 /// 4713 BC, where the calendars of Postgres and Oracle begin.
 const JULIAN_DAY_0: i64 = -2_440_588 * DAY;
 /// A MySQL `time` is shorter than 839 hours, in either direction.
 const MYSQL_TIME_LIMIT: u64 = 839 * 3_600_000_000;
 
-fn shorter_units(unit: Unit) -> impl Iterator<Item = Unit> {
+fn shorter_units(unit: EpochUnit) -> impl Iterator<Item = EpochUnit> {
     UNITS.into_iter().skip_while(move |other| *other != unit).skip(1)
 }
 
 impl ColumnConverter {
     /// Converts a count of time whose unit is known.
     #[inline]
-    pub(super) fn time<'b>(&self, value: Value<'b>, kind: TimeKind, arena: &'b RecordArena) -> Converted<'b> {
+    pub(super) fn time<'b>(
+        &self,
+        value: Value<'b>,
+        kind: TimeKind,
+        arena: &'b RecordArena,
+    ) -> ConversionResult<'b> {
         match value {
             Value::Int(count) | Value::Number(_, count, 0) => Ok(Value::Time(kind, count)),
             _ => self.time_as_json(arena.json(value), kind, arena),
@@ -42,10 +49,10 @@ impl ColumnConverter {
         count: &'b str,
         kind: TimeKind,
         arena: &'b RecordArena,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         let with_unit = |unit, uses_zone| Value::Formatted {
             json: count,
-            reading: Some(Reading::Epoch(unit)),
+            reading: Some(ValueInterpretation::Epoch(unit)),
             uses_zone,
         };
         let with_nanos = |time: String, unit| match arena
@@ -59,7 +66,7 @@ impl ColumnConverter {
         let timestamp =
             |unit| value::micros(count, unit).map(|micros| with_nanos(iso::timestamp(micros), unit));
         Ok(match (kind, self.class) {
-            (TimeKind::Day, Class::Date) => with_unit(Unit::Days, false),
+            (TimeKind::Day, Class::Date) => with_unit(EpochUnit::Days, false),
             (TimeKind::Day, _) => {
                 let date = iso::date(value::integer(&value::number(count)?)?);
                 arena.string(&if self.is_moment() { date + "T00:00:00" } else { date })
@@ -67,7 +74,7 @@ impl ColumnConverter {
             (TimeKind::TimeOfDay(unit), Class::TimeOfDay)
             | (TimeKind::LocalTimestamp(unit), Class::WallTime | Class::Date) => with_unit(unit, false),
             (TimeKind::TimeOfDay(unit), _) => {
-                let form = Form { reading: Some(Reading::Epoch(unit)), zone: None };
+                let form = ColumnReadOptions { reading: Some(ValueInterpretation::Epoch(unit)), zone: None };
                 arena.string(&with_nanos(iso::time(value::time_of_day(count, 6, &form)?), unit))
             }
             (TimeKind::LocalTimestamp(unit), _) => arena.string(&timestamp(unit)?),
@@ -83,7 +90,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Option<Converted<'b>> {
+    ) -> Option<ConversionResult<'b>> {
         let (arena, is_unzoned) =
             (context.arena, schema.is_some_and(|of| matches!(of.encoding, Encoding::Unzoned)));
         if self.class == Class::TimeWithOffset {
@@ -102,7 +109,7 @@ impl ColumnConverter {
         value: Value<'b>,
         schema: Option<&Schema>,
         context: ConversionContext<'_, 'b>,
-    ) -> Option<Converted<'b>> {
+    ) -> Option<ConversionResult<'b>> {
         if schema.is_none() && !context.source.is_debezium() {
             return None;
         }
@@ -115,7 +122,7 @@ impl ColumnConverter {
         // The largest markers mean the same in every unit.
         if self.is_moment()
             && let Some(infinity) =
-                value.as_i64().and_then(|count| markers::timestamp(count, Unit::Microseconds))
+                value.as_i64().and_then(|count| markers::timestamp(count, EpochUnit::Microseconds))
         {
             return Some(Ok(self.infinite_time(infinity)));
         }
@@ -137,9 +144,9 @@ impl ColumnConverter {
     }
 
     /// Returns what a number in this unit means for this column.
-    fn time_kind(&self, unit: Unit) -> TimeKind {
+    fn time_kind(&self, unit: EpochUnit) -> TimeKind {
         match (unit, self.class) {
-            (Unit::Days, _) => TimeKind::Day,
+            (EpochUnit::Days, _) => TimeKind::Day,
             (_, Class::TimeOfDay) => TimeKind::TimeOfDay(unit),
             _ => TimeKind::LocalTimestamp(unit),
         }
@@ -164,11 +171,11 @@ impl ColumnConverter {
         kind: TimeKind,
         is_declared: bool,
         context: ConversionContext<'_, 'b>,
-    ) -> Option<Converted<'b>> {
+    ) -> Option<ConversionResult<'b>> {
         let is_debezium = context.source.is_debezium();
         let infinity = match kind {
             TimeKind::Day => markers::day(value.as_i64()?),
-            TimeKind::LocalTimestamp(Unit::Nanoseconds) if is_debezium => {
+            TimeKind::LocalTimestamp(EpochUnit::Nanoseconds) if is_debezium => {
                 return self.nanoseconds(value.as_i64()?, is_declared, context);
             }
             TimeKind::LocalTimestamp(unit) | TimeKind::Instant(unit) => {
@@ -177,7 +184,7 @@ impl ColumnConverter {
             TimeKind::TimeOfDay(unit) if is_debezium && self.class != Class::Interval => {
                 let micros = value::micros(context.arena.json(value), unit).ok();
                 let micros = micros.filter(|micros| !(0..=DAY).contains(micros))?;
-                let is_of_mysql = matches!(unit, Unit::Microseconds | Unit::Nanoseconds)
+                let is_of_mysql = matches!(unit, EpochUnit::Microseconds | EpochUnit::Nanoseconds)
                     && micros.unsigned_abs() < MYSQL_TIME_LIMIT
                     && context.source.database() == Some(SourceDatabase::Mysql);
                 return (is_declared || is_of_mysql).then(|| self.time_since_midnight(micros, context.arena));
@@ -194,8 +201,9 @@ impl ColumnConverter {
         nanos: i64,
         is_declared: bool,
         context: ConversionContext<'_, 'b>,
-    ) -> Option<Converted<'b>> {
-        let infinity = markers::timestamp(nanos, Unit::Nanoseconds).or(markers::overflowed_infinity(nanos));
+    ) -> Option<ConversionResult<'b>> {
+        let infinity =
+            markers::timestamp(nanos, EpochUnit::Nanoseconds).or(markers::overflowed_infinity(nanos));
         if let Some(infinity) = infinity {
             return Some(Ok(self.infinite_time(infinity)));
         }
@@ -208,20 +216,20 @@ impl ColumnConverter {
             is_declared && context.source.database().is_some_and(|name| name != SourceDatabase::Other);
         let is_limit = |micros: &i64| !(YEAR_1 + DAY..YEAR_10000 - DAY).contains(micros);
         match markers::overflowed_time(nanos).filter(|micros| has_overflowed || is_limit(micros)) {
-            Some(micros) => Some(Ok(Value::Time(TimeKind::LocalTimestamp(Unit::Microseconds), micros))),
+            Some(micros) => Some(Ok(Value::Time(TimeKind::LocalTimestamp(EpochUnit::Microseconds), micros))),
             None => has_overflowed.then(|| {
                 let what =
                     "a time that overflowed in the source (set time.precision.mode=microseconds there)";
-                Err(Fault::new(Reason::OutOfRange, what))
+                Err(ConversionError::new(Reason::OutOfRange, what))
             }),
         }
     }
 
     /// Converts a MySQL `time`, which can be negative or longer than a day.
-    fn time_since_midnight<'b>(&self, micros: i64, arena: &'b RecordArena) -> Converted<'b> {
+    fn time_since_midnight<'b>(&self, micros: i64, arena: &'b RecordArena) -> ConversionResult<'b> {
         if self.class == Class::TimeOfDay && !self.has_long_times && !(0..=DAY).contains(&micros) {
             let what = "a time that is negative or exceeds 24 hours (use an interval or text column)";
-            return Err(Fault::new(Reason::OutOfRange, what));
+            return Err(ConversionError::new(Reason::OutOfRange, what));
         }
         Ok(arena.string(&iso::time(micros)))
     }
@@ -231,11 +239,11 @@ impl ColumnConverter {
         &self,
         value: Value<'b>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         // Intervals are always microseconds, but MySQL's time follows time.precision.mode.
         let is_nanos = self.times == Some(EpochUnitOption::EpochNs)
             && context.source.database() == Some(SourceDatabase::Mysql);
-        let unit = if is_nanos { Unit::Nanoseconds } else { Unit::Microseconds };
+        let unit = if is_nanos { EpochUnit::Nanoseconds } else { EpochUnit::Microseconds };
         self.decode(value, &Encoding::Duration(unit), context.arena)
     }
 
@@ -279,7 +287,7 @@ impl ColumnConverter {
         raw: &str,
         schema: Option<&Schema>,
         arena: &'b RecordArena,
-    ) -> Option<Converted<'b>> {
+    ) -> Option<ConversionResult<'b>> {
         let is_declared = schema
             .is_some_and(|schema| schema.fields().is_some() && schema.logical_type != LogicalType::Document);
         let is_text = matches!(self.class, Class::Text | Class::FoldedText | Class::Untyped);
@@ -300,7 +308,7 @@ impl ColumnConverter {
             }
             StructuredTime::Infinite(value) => Ok(self.infinite_time(value)),
             StructuredTime::ZeroDate(_) if self.nulls_non_finite => Ok(Value::Null),
-            StructuredTime::ZeroDate(_) if !is_text => Err(Fault::new(
+            StructuredTime::ZeroDate(_) if !is_text => Err(ConversionError::new(
                 Reason::NotATime,
                 "a date whose month or day is zero (set non_finite = \"null\" to write NULL instead)",
             )),
@@ -309,12 +317,12 @@ impl ColumnConverter {
     }
 
     /// Completes a time that lacks the offset which its column needs.
-    fn add_offset<'b>(&self, raw: &str, arena: &'b RecordArena) -> Option<Converted<'b>> {
-        let micros = value::time_of_day(raw, 6, &Form::default()).ok()?;
+    fn add_offset<'b>(&self, raw: &str, arena: &'b RecordArena) -> Option<ConversionResult<'b>> {
+        let micros = value::time_of_day(raw, 6, &ColumnReadOptions::default()).ok()?;
         // A time of day has no date, so a zone with daylight saving time cannot give its offset.
         Some(match self.form.zone.as_ref().and_then(value::Zone::fixed_offset) {
             Some(seconds) => Ok(arena.string(&(iso::time(micros) + &iso::offset(seconds.into())))),
-            None => Err(Fault::new(
+            None => Err(ConversionError::new(
                 Reason::NotATime,
                 format!(
                     "a time without an offset (set zone to \"UTC\" or to a fixed offset such as \"+01:00\", \
@@ -326,31 +334,35 @@ impl ColumnConverter {
     }
 
     /// Returns the unit in which a number without a schema is read. That is `None` if no option gives one.
-    pub(crate) fn unit(&self, raw: &str, source: SourceKind<'_, '_>) -> Result<Option<Unit>, Fault> {
-        let unknown = |what| Err(Fault::new(Reason::WrongType, what));
+    pub(crate) fn unit(
+        &self,
+        raw: &str,
+        source: ValueProducerKind<'_, '_>,
+    ) -> Result<Option<EpochUnit>, ConversionError> {
+        let unknown = |what| Err(ConversionError::new(Reason::WrongType, what));
         // A larger number is not a date but a timestamp, such as an Oracle DATE.
         let is_days = self.class == Class::Date
             && source.is_debezium()
             && self.conversion != Some(ValueConversion::Date)
             && value::integer::<i32>(raw).is_ok();
         Ok(Some(match (self.times, source) {
-            _ if is_days => Unit::Days,
-            (Some(EpochUnitOption::EpochS), _) => Unit::Seconds,
-            (Some(EpochUnitOption::EpochMs), _) => Unit::Milliseconds,
-            (Some(EpochUnitOption::EpochUs), _) => Unit::Microseconds,
-            (Some(EpochUnitOption::EpochNs), _) => Unit::Nanoseconds,
-            (_, SourceKind::Generic) => return Ok(None),
+            _ if is_days => EpochUnit::Days,
+            (Some(EpochUnitOption::EpochS), _) => EpochUnit::Seconds,
+            (Some(EpochUnitOption::EpochMs), _) => EpochUnit::Milliseconds,
+            (Some(EpochUnitOption::EpochUs), _) => EpochUnit::Microseconds,
+            (Some(EpochUnitOption::EpochNs), _) => EpochUnit::Nanoseconds,
+            (_, ValueProducerKind::Generic) => return Ok(None),
             (None, _) => {
                 return unknown(
                     "a number (its unit is unknown without a schema; set times = \"adaptive\" if the \
                      columns have the source's types, or the unit: \"epoch-ms\", \"epoch-us\" or \"epoch-ns\")",
                 );
             }
-            _ if self.detail.digits > 3 => Unit::Microseconds,
-            _ if self.class != Class::TimeOfDay => Unit::Milliseconds,
+            _ if self.detail.digits > 3 => EpochUnit::Microseconds,
+            _ if self.class != Class::TimeOfDay => EpochUnit::Milliseconds,
             _ => match source.database() {
-                Some(SourceDatabase::Mysql) => Unit::Microseconds,
-                Some(_) => Unit::Milliseconds,
+                Some(SourceDatabase::Mysql) => EpochUnit::Microseconds,
+                Some(_) => EpochUnit::Milliseconds,
                 None => {
                     return unknown(
                         "a number (its unit depends on the source database, which the record does not name; \
@@ -366,7 +378,7 @@ impl ColumnConverter {
         &self,
         value: Value<'b>,
         context: ConversionContext<'_, 'b>,
-    ) -> Converted<'b> {
+    ) -> ConversionResult<'b> {
         let (arena, raw) = (context.arena, context.arena.json(value));
         let Some(unit) = self.unit(raw, context.source)? else { return Ok(value) };
         let kind = self.time_kind(unit);
@@ -380,24 +392,25 @@ impl ColumnConverter {
         {
             return self.time(value, kind, arena);
         }
-        let shorter: Vec<String> =
-            shorter_units(unit).map(|unit| format!("as = {:?}", Reading::Epoch(unit).name())).collect();
+        let shorter: Vec<String> = shorter_units(unit)
+            .map(|unit| format!("as = {:?}", ValueInterpretation::Epoch(unit).name()))
+            .collect();
         let what = format!(
             "a number that is out of range in the unit {:?}, which times = \"adaptive\" derives from the \
              column (set the source's unit with {})",
-            Reading::Epoch(unit).name(),
+            ValueInterpretation::Epoch(unit).name(),
             shorter.join(" or "),
         );
-        Err(Fault::new(Reason::OutOfRange, what))
+        Err(ConversionError::new(Reason::OutOfRange, what))
     }
 
     /// Returns whether a number is too large for `unit`, and makes sense in a shorter one.
-    fn has_shorter_unit(&self, raw: &str, unit: Unit, source: SourceKind<'_, '_>) -> bool {
+    fn has_shorter_unit(&self, raw: &str, unit: EpochUnit, source: ValueProducerKind<'_, '_>) -> bool {
         let is_within = |unit, range: std::ops::Range<i64>| {
             value::micros(raw, unit).is_ok_and(|micros| range.contains(&micros))
         };
         let usual = if self.is_moment() { YEAR_1..YEAR_10000 } else { 0..DAY + 1 };
-        if unit == Unit::Days || is_within(unit, usual.clone()) {
+        if unit == EpochUnit::Days || is_within(unit, usual.clone()) {
             return false;
         }
         match source.database() {
@@ -416,7 +429,7 @@ impl ColumnConverter {
 
     /// Applies `as = "date"`, which drops the time of day from a timestamp. Without that option it does
     /// nothing.
-    pub(crate) fn day_only<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Converted<'b> {
+    pub(crate) fn day_only<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> ConversionResult<'b> {
         let time = (self.conversion == Some(ValueConversion::Date))
             .then(|| self.json_and_form(value, arena))
             .flatten();
@@ -425,7 +438,7 @@ impl ColumnConverter {
         };
         if Value::Json(raw).is_number() && form.unit().is_none() {
             let what = "a number (set the option times to its unit, such as \"epoch-ms\")";
-            return Err(Fault::new(Reason::WrongType, what));
+            return Err(ConversionError::new(Reason::WrongType, what));
         }
         Ok(Value::Time(TimeKind::Day, value::wall(raw, 6, &form)?.div_euclid(DAY)))
     }

@@ -11,7 +11,7 @@ use crate::compat::column::Table;
 use crate::compat::table_config::Mode;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::messages;
-use crate::map::projection::Unmapped;
+use crate::map::projection::UnmappedFieldPart;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::value::Value;
@@ -86,7 +86,7 @@ impl<'b> RowBuilder<'b> {
                 && !step.is_taken(name)
             {
                 path.insert(0, name.to_string());
-                let field = vec![(Cow::Owned(path.join(".")), Unmapped::Whole(""))];
+                let field = vec![(Cow::Owned(path.join(".")), UnmappedFieldPart::Whole(""))];
                 let message = messages::near_miss(&field[0].0, column, mapping);
                 return Err(Box::new(mapping.unknown_field_error(step.input.record, &field, message)));
             }

@@ -4,7 +4,7 @@ use oncesink_engine::{Reason, Record};
 
 use super::RowBuilder;
 use crate::compat::capability::Class;
-use crate::compat::column::{Table, Takes};
+use crate::compat::column::{AcceptedValueKind, Table};
 use crate::config::ValueConversion;
 use crate::decode::debezium::invalid_delete_mark;
 use crate::decode::error::RecordError;
@@ -15,7 +15,7 @@ use crate::map::convert::ConversionContext;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::value::{self, Decimal, Reading, Unit, Value, unscaled};
+use crate::value::{self, Decimal, EpochUnit, Value, ValueInterpretation, unscaled};
 
 /// A converted value, or `None` if the record does not have it.
 type FoundValue<'b> = Result<Option<Value<'b>>, RecordError>;
@@ -68,7 +68,7 @@ impl<'b> RowBuilder<'b> {
             ColumnSource::Index => Some(Value::Uint(step.element.or(step.input.nth).unwrap_or(0) as u64)),
             ColumnSource::Value(path) => match (value, path.first().map(String::as_str)) {
                 (None, _) => None,
-                (Some(value), None) if takes == Takes::Bytes => {
+                (Some(value), None) if takes == AcceptedValueKind::Bytes => {
                     let whole = record.value().filter(|_| step.input.nth.is_none());
                     Some(Value::RawBytes(whole.unwrap_or_else(|| value.node().raw.as_bytes())))
                 }
@@ -110,7 +110,10 @@ impl<'b> RowBuilder<'b> {
             },
             ColumnSource::Key(path) => match key.at(path) {
                 found if !path.is_empty() => found.map(|node| convert(node.into())),
-                Some(node) if takes == Takes::Json || (node.schema.is_some() && takes != Takes::Bytes) => {
+                Some(node)
+                    if takes == AcceptedValueKind::Json
+                        || (node.schema.is_some() && takes != AcceptedValueKind::Bytes) =>
+                {
                     Some(convert(node.into()))
                 }
                 _ => record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?,
@@ -133,14 +136,18 @@ impl<'b> RowBuilder<'b> {
                 Some(convert_metadata(FieldValue::without_schema(json::parse_value(arena.keep(raw)))))
             }
             ColumnSource::DeleteMark => Some(match (takes, self.is_deleted(step)?) {
-                (Takes::Time, true) => self.timestamp(mapping, column, record).ok_or_else(|| {
-                    RecordError::new(
-                        Reason::Rejected,
-                        "the record has no timestamp for the soft delete column",
-                    )
-                })?,
-                (Takes::Time, false) => Value::Null,
-                (Takes::Text, is_deleted) => Value::Quoted(if is_deleted { "\"true\"" } else { "\"false\"" }),
+                (AcceptedValueKind::Time, true) => {
+                    self.timestamp(mapping, column, record).ok_or_else(|| {
+                        RecordError::new(
+                            Reason::Rejected,
+                            "the record has no timestamp for the soft delete column",
+                        )
+                    })?
+                }
+                (AcceptedValueKind::Time, false) => Value::Null,
+                (AcceptedValueKind::Text, is_deleted) => {
+                    Value::Quoted(if is_deleted { "\"true\"" } else { "\"false\"" })
+                }
                 (_, is_deleted) => Value::Bool(is_deleted),
             }),
             ColumnSource::First(sources) => self.first(step, column, sources)?,
@@ -164,8 +171,10 @@ impl<'b> RowBuilder<'b> {
                     Err(fault) => return Ok(arena.invalid(fault)),
                 }
             }
-            Takes::Bytes => return Ok(Value::RawBytes(bytes)),
-            Takes::Time if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() => {
+            AcceptedValueKind::Bytes => return Ok(Value::RawBytes(bytes)),
+            AcceptedValueKind::Time
+                if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() =>
+            {
                 json::parse_value(json::utf8(bytes)?)
             }
             _ => Value::Text(json::utf8(bytes)?),
@@ -180,9 +189,11 @@ impl<'b> RowBuilder<'b> {
         column: usize,
         record: &Record<'_>,
     ) -> Option<Value<'b>> {
-        let is_time = mapping.table.columns()[column].takes == Takes::Time;
-        let reading =
-            mapping.converters[column].form.reading.or(is_time.then_some(Reading::Epoch(Unit::Milliseconds)));
+        let is_time = mapping.table.columns()[column].takes == AcceptedValueKind::Time;
+        let reading = mapping.converters[column]
+            .form
+            .reading
+            .or(is_time.then_some(ValueInterpretation::Epoch(EpochUnit::Milliseconds)));
         Some(Value::Formatted {
             json: self.arena.json(Value::Int(record.timestamp()?)),
             reading,

@@ -16,7 +16,7 @@ use rdkafka::error::KafkaResult;
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::context::places;
-use super::events::{Event, Start};
+use super::events::{ConsumerEvent, FetchStart};
 use super::ffi::{SharedClient, SharedQueue, set_leader_epoch, wake_leaders};
 use crate::model::record::TopicPartition;
 
@@ -85,7 +85,11 @@ pub(super) fn unassign(client: &SharedClient, wanted: &[TopicPartition]) {
 }
 
 /// Assigns partitions at their start offsets, and returns one event per start, in order.
-pub(super) fn assign(client: &SharedClient, queues: &[Arc<SharedQueue>], starts: Vec<Start>) -> Vec<Event> {
+pub(super) fn assign(
+    client: &SharedClient,
+    queues: &[Arc<SharedQueue>],
+    starts: Vec<FetchStart>,
+) -> Vec<ConsumerEvent> {
     let assigned: BTreeSet<TopicPartition> = assigned(client).into_iter().collect();
     let mut outcomes: Vec<Result<(), String>> =
         starts.iter().map(|start| prepare(queues, &assigned, start)).collect();
@@ -113,7 +117,7 @@ pub(super) fn assign(client: &SharedClient, queues: &[Arc<SharedQueue>], starts:
 fn prepare(
     queues: &[Arc<SharedQueue>],
     assigned: &BTreeSet<TopicPartition>,
-    start: &Start,
+    start: &FetchStart,
 ) -> Result<(), String> {
     if start.offset < 0 {
         return Err(format!("{} is not an absolute offset", start.offset));
@@ -124,14 +128,14 @@ fn prepare(
     forward(queues, start)
 }
 
-fn forward(queues: &[Arc<SharedQueue>], start: &Start) -> Result<(), String> {
+fn forward(queues: &[Arc<SharedQueue>], start: &FetchStart) -> Result<(), String> {
     let queue = queues.get(start.writer).ok_or_else(|| format!("there is no writer {}", start.writer))?;
     queue.forward(&start.place).then_some(()).ok_or_else(|| "librdkafka has no queue for it".into())
 }
 
 fn incremental_assign<'a>(
     client: &SharedClient,
-    starts: impl IntoIterator<Item = &'a Start>,
+    starts: impl IntoIterator<Item = &'a FetchStart>,
 ) -> KafkaResult<()> {
     let mut list = TopicPartitionList::new();
     for start in starts {
@@ -146,7 +150,7 @@ fn incremental_assign<'a>(
 
 /// Forwards the partition again and starts the check of its leader epoch. An earlier unassign that has only
 /// just completed may have removed the first forward.
-fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &Start) -> Result<(), String> {
+fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &FetchStart) -> Result<(), String> {
     let done = forward(queues, start).and_then(|()| match start.leader_epoch {
         Some(epoch) => seek(client, start, epoch),
         None => Ok(()),
@@ -159,7 +163,7 @@ fn follow_up(client: &SharedClient, queues: &[Arc<SharedQueue>], start: &Start) 
 
 /// Seeks to the offset at which the partition starts anyway. Only a seek with a leader epoch makes librdkafka
 /// ask the leader whether the log was truncated. The result arrives through the writer's queue.
-fn seek(client: &SharedClient, start: &Start, epoch: i32) -> Result<(), String> {
+fn seek(client: &SharedClient, start: &FetchStart, epoch: i32) -> Result<(), String> {
     let mut list = TopicPartitionList::new();
     let place = &start.place;
     list.add_partition_offset(&place.topic, place.partition, Offset::Offset(start.offset))
@@ -172,10 +176,10 @@ fn seek(client: &SharedClient, start: &Start, epoch: i32) -> Result<(), String> 
         .map_err(|error| format!("its leader epoch cannot be checked: {error}"))
 }
 
-fn answer(start: Start, outcome: Result<(), String>) -> Event {
+fn answer(start: FetchStart, outcome: Result<(), String>) -> ConsumerEvent {
     match outcome {
-        Ok(()) => Event::Positioned { place: start.place, claim: start.claim },
-        Err(reason) => Event::Refused { place: start.place, claim: start.claim, reason },
+        Ok(()) => ConsumerEvent::Positioned { place: start.place, claim: start.claim },
+        Err(reason) => ConsumerEvent::Refused { place: start.place, claim: start.claim, reason },
     }
 }
 

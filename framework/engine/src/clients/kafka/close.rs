@@ -15,13 +15,14 @@ use rdkafka::consumer::Consumer;
 use super::assignment;
 use super::consumer::ConsumerThread;
 use super::context::CallbackEvent;
-use super::events::{Command, Event};
+use super::events::{ConsumerCommand, ConsumerEvent};
 
 /// The minimum time for leaving the group, even if the writers have used up the deadline.
 const LEAVE_MIN: Duration = Duration::from_secs(1);
 
 impl ConsumerThread {
-    /// Closes the client, or leaks it if the deadline passes. [`Event::Stopped`] reports which happened.
+    /// Closes the client, or leaks it if the deadline passes. [`ConsumerEvent::Stopped`] reports which
+    /// happened.
     pub(super) fn close(mut self, mut deadline: Instant) {
         assignment::answer_revoke(&self.client, &assignment::assigned(&self.client));
         let events = self.events.clone();
@@ -29,7 +30,7 @@ impl ConsumerThread {
         if !clean {
             tracing::error!("the Kafka client did not close in time and is abandoned");
         }
-        let _ = events.send(Event::Stopped { clean });
+        let _ = events.send(ConsumerEvent::Stopped { clean });
     }
 
     /// Leaves the group on a separate thread, and waits for that thread until the deadline. Some librdkafka
@@ -52,7 +53,7 @@ impl ConsumerThread {
         loop {
             self.answer_everything();
             while let Ok(command) = self.commands.try_recv() {
-                if let Command::Stop { deadline: shorter } = command {
+                if let ConsumerCommand::Stop { deadline: shorter } = command {
                     *deadline = (*deadline).min(Instant::now() + shorter);
                 }
             }
@@ -100,7 +101,7 @@ impl ConsumerThread {
                         assignment::answer_revoke_with_nothing(&self.client);
                     }
                     CallbackEvent::Mirrored(_) => {}
-                    CallbackEvent::Error { code, reason } => self.send(Event::Error { code, reason }),
+                    CallbackEvent::Error { code, reason } => self.send(ConsumerEvent::Error { code, reason }),
                 }
             }
             if !polled && self.queue.is_empty() {

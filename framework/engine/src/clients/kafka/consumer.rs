@@ -16,15 +16,15 @@ use rdkafka::error::KafkaResult;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::context::{CallbackContext, CallbackEvent};
-use super::events::{Command, Event, FatalKind};
-use super::ffi::{self, ConsumerQueue, DrainQueue, SharedClient, SharedQueue, WakePipe};
+use super::events::{ConsumerCommand, ConsumerEvent, FatalErrorKind};
+use super::ffi::{self, ConsumerQueue, SharedClient, SharedQueue, WakePipe, WriterQueueReader};
 use super::login::{self, TokenStatus};
 use super::membership::{MembershipAction, MembershipInput, RebalanceState};
 use super::mirror::{self, MirrorCommitter, MirroredOffsets};
 use super::settings::ConsumerSettings;
-use super::{ErrorCode, Oversized, assignment};
+use super::{ErrorCode, OversizedResponse, assignment};
 use crate::model::record::TopicPartition;
-use crate::model::store::seat::{GroupMembership, Seat};
+use crate::model::store::seat::{GroupMembership, SharedGroupMembership};
 use crate::util::partition_log::log_partition;
 
 /// The longest time that the thread sleeps. It is only a safeguard against a lost wake-up.
@@ -50,17 +50,17 @@ impl ClientError {
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct ConsumerHandle {
-    commands: mpsc::Sender<Command>,
+    commands: mpsc::Sender<ConsumerCommand>,
     wake: Arc<WakePipe>,
-    clock: Arc<LoopClock>,
+    clock: Arc<LoopHeartbeat>,
     thread: Option<JoinHandle<()>>,
     tokens: TokenStatus,
 }
 
 impl ConsumerHandle {
     /// Sends a command to the thread and wakes it. The command is ignored if the thread has ended, which
-    /// [`Event::Stopped`] has already reported.
-    pub fn send(&self, command: Command) {
+    /// [`ConsumerEvent::Stopped`] has already reported.
+    pub fn send(&self, command: ConsumerCommand) {
         let _ = self.commands.send(command);
         self.wake.notify();
     }
@@ -87,18 +87,18 @@ impl ConsumerHandle {
 
 impl Drop for ConsumerHandle {
     fn drop(&mut self) {
-        self.send(Command::Stop { deadline: DEFAULT_CLOSE_DEADLINE });
+        self.send(ConsumerCommand::Stop { deadline: DEFAULT_CLOSE_DEADLINE });
     }
 }
 
 /// The time of the last iteration of the consumer thread's loop.
 #[derive(Debug)]
-struct LoopClock {
+struct LoopHeartbeat {
     begin: Instant,
     last: AtomicU64,
 }
 
-impl LoopClock {
+impl LoopHeartbeat {
     fn tick(&self) {
         self.last.store(self.begin.elapsed().as_millis() as u64, Ordering::Relaxed);
     }
@@ -118,8 +118,8 @@ impl LoopClock {
 pub fn start(
     settings: &ConsumerSettings,
     writers: usize,
-    events: UnboundedSender<Event>,
-) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
+    events: UnboundedSender<ConsumerEvent>,
+) -> Result<(ConsumerHandle, Vec<WriterQueueReader>), ClientError> {
     start_seated(settings, writers, events, None)
 }
 
@@ -133,9 +133,9 @@ pub fn start(
 pub fn start_seated(
     settings: &ConsumerSettings,
     writers: usize,
-    events: UnboundedSender<Event>,
-    seat: Option<Seat>,
-) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
+    events: UnboundedSender<ConsumerEvent>,
+    seat: Option<SharedGroupMembership>,
+) -> Result<(ConsumerHandle, Vec<WriterQueueReader>), ClientError> {
     start_mirrored(settings, writers, events, seat, None)
 }
 
@@ -143,10 +143,10 @@ pub fn start_seated(
 pub(crate) fn start_mirrored(
     settings: &ConsumerSettings,
     writers: usize,
-    events: UnboundedSender<Event>,
-    seat: Option<Seat>,
+    events: UnboundedSender<ConsumerEvent>,
+    seat: Option<SharedGroupMembership>,
     mirror: Option<MirroredOffsets>,
-) -> Result<(ConsumerHandle, Vec<DrainQueue>), ClientError> {
+) -> Result<(ConsumerHandle, Vec<WriterQueueReader>), ClientError> {
     let client = login::create(&settings.client_config(), CallbackContext::default())
         .map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
@@ -156,13 +156,14 @@ pub(crate) fn start_mirrored(
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
     let queues: Result<Vec<_>, _> = (0..writers).map(|_| SharedQueue::new(&client).map(Arc::new)).collect();
     let queues = queues.map_err(|error| ClientError::new(&error))?;
-    let drains = queues.iter().map(|shared| DrainQueue::new(Arc::clone(shared), Arc::clone(&wake))).collect();
+    let drains =
+        queues.iter().map(|shared| WriterQueueReader::new(Arc::clone(shared), Arc::clone(&wake))).collect();
     if !settings.topics.is_empty() {
         subscribe(&client, &settings.topics).map_err(|error| ClientError::new(&error))?;
     }
 
     let (commands, received) = mpsc::channel();
-    let clock = Arc::new(LoopClock { begin: Instant::now(), last: AtomicU64::new(0) });
+    let clock = Arc::new(LoopHeartbeat { begin: Instant::now(), last: AtomicU64::new(0) });
     let membership = RebalanceState::new(settings.revoke_deadline);
     let wakeup = Arc::clone(&wake);
     let consumer_thread = ConsumerThread {
@@ -188,9 +189,9 @@ fn run(consumer_thread: ConsumerThread) {
     let events = consumer_thread.events.clone();
     // Unwinding never drops the client, so a panic leaks it intact.
     if catch_unwind(AssertUnwindSafe(|| consumer_thread.run())).is_err() {
-        let kind = FatalKind::Other("panic".into());
-        let _ = events.send(Event::Fatal { kind, reason: "the consumer thread panicked".into() });
-        let _ = events.send(Event::Stopped { clean: false });
+        let kind = FatalErrorKind::Other("panic".into());
+        let _ = events.send(ConsumerEvent::Fatal { kind, reason: "the consumer thread panicked".into() });
+        let _ = events.send(ConsumerEvent::Stopped { clean: false });
     }
 }
 
@@ -206,12 +207,12 @@ pub(super) struct ConsumerThread {
     pub(super) queue: ConsumerQueue,
     pub(super) queues: Vec<Arc<SharedQueue>>,
     pub(super) wake: Arc<WakePipe>,
-    clock: Arc<LoopClock>,
+    clock: Arc<LoopHeartbeat>,
     membership: RebalanceState,
-    seat: Option<Seat>,
+    seat: Option<SharedGroupMembership>,
     committer: Option<MirrorCommitter>,
-    pub(super) commands: mpsc::Receiver<Command>,
-    pub(super) events: UnboundedSender<Event>,
+    pub(super) commands: mpsc::Receiver<ConsumerCommand>,
+    pub(super) events: UnboundedSender<ConsumerEvent>,
 }
 
 impl ConsumerThread {
@@ -298,7 +299,7 @@ impl ConsumerThread {
         }
     }
 
-    fn next_command(&self) -> Result<Option<Command>, LoopExit> {
+    fn next_command(&self) -> Result<Option<ConsumerCommand>, LoopExit> {
         match self.commands.try_recv() {
             Ok(command) => Ok(Some(command)),
             Err(mpsc::TryRecvError::Empty) => Ok(None),
@@ -323,8 +324,8 @@ impl ConsumerThread {
             }
             if let Some((code, reason)) = self.client.client().fatal_error() {
                 // Under KIP-848, a rejection by the group is fatal for the client.
-                self.send(Event::Error { code, reason: reason.clone() });
-                self.send(Event::Fatal { kind: fatal_kind(code), reason });
+                self.send(ConsumerEvent::Error { code, reason: reason.clone() });
+                self.send(ConsumerEvent::Fatal { kind: fatal_kind(code), reason });
                 return Err(LoopExit::Fatal);
             }
             // A poll that ran a callback also returns nothing, so check the queue too.
@@ -352,7 +353,7 @@ impl ConsumerThread {
                     offset,
                     "{place}@{offset}: a record arrived outside the writers' queues"
                 );
-                self.send(Event::Stray { place, offset });
+                self.send(ConsumerEvent::Stray { place, offset });
                 true
             }
         }
@@ -363,9 +364,9 @@ impl ConsumerThread {
             CallbackEvent::Assigned(places) => self.step(MembershipInput::Assigned(places)),
             CallbackEvent::Revoked(places) => self.step(MembershipInput::Revoked(places)),
             CallbackEvent::Lost(places) => self.step(MembershipInput::Lost(places)),
-            CallbackEvent::Error { code, reason } => self.send(match Oversized::in_words(&reason) {
-                Some(refused) => Event::Oversized(refused),
-                None => Event::Error { code, reason },
+            CallbackEvent::Error { code, reason } => self.send(match OversizedResponse::in_words(&reason) {
+                Some(refused) => ConsumerEvent::Oversized(refused),
+                None => ConsumerEvent::Error { code, reason },
             }),
             CallbackEvent::Mirrored(answer) => {
                 if let Some(committer) = &mut self.committer {
@@ -407,7 +408,7 @@ impl ConsumerThread {
     }
 
     /// Sends an event to the supervisor. If the supervisor is gone, nobody needs the event.
-    pub(super) fn send(&self, event: Event) {
+    pub(super) fn send(&self, event: ConsumerEvent) {
         let _ = self.events.send(event);
     }
 }
@@ -418,10 +419,10 @@ fn subscribe(client: &SharedClient, topics: &[String]) -> KafkaResult<()> {
     client.subscribe(&topics)
 }
 
-fn fatal_kind(code: ErrorCode) -> FatalKind {
+fn fatal_kind(code: ErrorCode) -> FatalErrorKind {
     match code {
-        ErrorCode::FencedInstanceId => FatalKind::FencedInstanceId,
-        ErrorCode::UnreleasedInstanceId => FatalKind::UnreleasedInstanceId,
-        other => FatalKind::Other(format!("{other:?}")),
+        ErrorCode::FencedInstanceId => FatalErrorKind::FencedInstanceId,
+        ErrorCode::UnreleasedInstanceId => FatalErrorKind::UnreleasedInstanceId,
+        other => FatalErrorKind::Other(format!("{other:?}")),
     }
 }

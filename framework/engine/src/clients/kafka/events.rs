@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{ErrorCode, Oversized};
+use super::{ErrorCode, OversizedResponse};
 use crate::model::record::TopicPartition;
 
 /// Identifies one claim of a partition. The supervisor chooses it, and the consumer thread only returns it.
@@ -12,52 +12,52 @@ use crate::model::record::TopicPartition;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ClaimNumber(pub u64);
 
-/// Identifies one period of owning partitions, from [`Event::Assigned`] to [`Event::Revoked`] or
-/// [`Event::Lost`]. A [`Start`] names the tenure in which its partition was claimed. If the partition was
-/// lost and assigned again in the meantime, the start is rejected, because its offset is stale.
+/// Identifies one period of owning partitions, from [`ConsumerEvent::Assigned`] to [`ConsumerEvent::Revoked`]
+/// or [`ConsumerEvent::Lost`]. A [`FetchStart`] names the tenure in which its partition was claimed. If the
+/// partition was lost and assigned again in the meantime, the start is rejected, because its offset is stale.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Tenure(pub u64);
+pub struct AssignmentEpoch(pub u64);
 
 /// A message from the consumer thread to the supervisor.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
+pub enum ConsumerEvent {
     /// The group has assigned partitions to us. The thread has already answered with an empty incremental
     /// assignment, so the claims can take their time.
     Assigned {
         /// The assigned partitions. The list is never empty.
         places: Vec<TopicPartition>,
-        /// The tenure that each [`Start`] for these partitions must name.
-        tenure: Tenure,
+        /// The tenure that each [`FetchStart`] for these partitions must name.
+        tenure: AssignmentEpoch,
     },
     /// We are a member of the group, and our assignment, which may be empty, has not changed.
     Joined,
     /// The group revokes these partitions, of which there is at least one. It waits for a
-    /// [`Command::Unassign`] that has `revoke` set and names all of them. Until then, all partitions of this
-    /// consumer are paused.
+    /// [`ConsumerCommand::Unassign`] that has `revoke` set and names all of them. Until then, all partitions
+    /// of this consumer are paused.
     Revoked(Vec<TopicPartition>),
     /// These partitions are lost. They are already unassigned, so no answer is needed. This is also sent when
     /// a revocation was not answered in time and the thread has answered it.
     Lost(Vec<TopicPartition>),
-    /// A [`Start`] was carried out, and fetching has begun.
+    /// A [`FetchStart`] was carried out, and fetching has begun.
     Positioned {
         /// The partition.
         place: TopicPartition,
-        /// The claim number from the [`Start`].
+        /// The claim number from the [`FetchStart`].
         claim: ClaimNumber,
     },
-    /// A [`Start`] was not carried out. The partition is not fetched, and never falls back to a default
+    /// A [`FetchStart`] was not carried out. The partition is not fetched, and never falls back to a default
     /// offset.
     Refused {
         /// The partition.
         place: TopicPartition,
-        /// The claim number from the [`Start`].
+        /// The claim number from the [`FetchStart`].
         claim: ClaimNumber,
         /// A readable explanation.
         reason: String,
     },
-    /// [`Command::Unassign`] was carried out.
+    /// [`ConsumerCommand::Unassign`] was carried out.
     Unassigned {
         /// The partitions from the command, whether they were assigned or not.
         places: Vec<TopicPartition>,
@@ -72,10 +72,10 @@ pub enum Event {
     },
     /// A broker's response exceeded our size limit, so some partition is stuck at a batch that is too large.
     /// This is reported at most every 30 s for as long as it lasts.
-    Oversized(Oversized),
+    Oversized(OversizedResponse),
     /// A broker is unreachable, a topic is not known yet, or access was denied and an operator must fix it.
     /// The client retries by itself and sends no further event. A fatal error is also reported here, before
-    /// [`Event::Fatal`].
+    /// [`ConsumerEvent::Fatal`].
     Error {
         /// librdkafka's error code.
         code: ErrorCode,
@@ -83,10 +83,10 @@ pub enum Event {
         reason: String,
     },
     /// The client has failed for good. No revocation follows, and all partitions count as lost. Once the
-    /// writers' queues are dropped, the thread ends with [`Event::Stopped`].
+    /// writers' queues are dropped, the thread ends with [`ConsumerEvent::Stopped`].
     Fatal {
         /// The kind of fatal error.
-        kind: FatalKind,
+        kind: FatalErrorKind,
         /// librdkafka's error message.
         reason: String,
     },
@@ -100,7 +100,7 @@ pub enum Event {
 /// The kind of fatal error that ended a Kafka client.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FatalKind {
+pub enum FatalErrorKind {
     /// Another member with our `group.instance.id` has replaced us (classic protocol).
     FencedInstanceId,
     /// Another member has our `group.instance.id`, and keeps it until its session ends (KIP-848).
@@ -112,19 +112,20 @@ pub enum FatalKind {
 /// A request to the consumer thread. Commands are carried out in order and within milliseconds.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Command {
-    /// Fetch these partitions from these offsets. Each is answered by [`Event::Positioned`] or
-    /// [`Event::Refused`]. While a revocation is pending, the command is deferred until that has been
+pub enum ConsumerCommand {
+    /// Fetch these partitions from these offsets. Each is answered by [`ConsumerEvent::Positioned`] or
+    /// [`ConsumerEvent::Refused`]. While a revocation is pending, the command is deferred until that has been
     /// answered.
-    Assign(Vec<Start>),
-    /// Stop fetching those of the partitions that are assigned. It is answered by [`Event::Unassigned`].
+    Assign(Vec<FetchStart>),
+    /// Stop fetching those of the partitions that are assigned. It is answered by
+    /// [`ConsumerEvent::Unassigned`].
     ///
     /// librdkafka would take a plain unassign for the answer to a pending revocation, so it is deferred too.
     /// Answer the revocation first.
     Unassign {
-        /// The partitions. For a revocation, these must include all that [`Event::Revoked`] named.
+        /// The partitions. For a revocation, these must include all that [`ConsumerEvent::Revoked`] named.
         places: Vec<TopicPartition>,
-        /// Whether this answers [`Event::Revoked`].
+        /// Whether this answers [`ConsumerEvent::Revoked`].
         revoke: bool,
     },
     /// Subscribe to these topics, which must include all earlier ones. The command is deferred during a
@@ -141,11 +142,11 @@ pub enum Command {
 /// The position from which to fetch a claimed partition, and the writer that receives its records.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Start {
+pub struct FetchStart {
     /// The partition.
     pub place: TopicPartition,
     /// The tenure in which it was claimed.
-    pub tenure: Tenure,
+    pub tenure: AssignmentEpoch,
     /// The claim number, which is returned in the resulting event.
     pub claim: ClaimNumber,
     /// The next offset to read. It is absolute and never negative.
@@ -153,6 +154,6 @@ pub struct Start {
     /// The leader epoch of exactly this offset, which lets the consumer detect a truncated log at the start.
     /// Use `None` if it is unknown, because the epoch of another offset causes a false alarm.
     pub leader_epoch: Option<i32>,
-    /// The index of the [`DrainQueue`](super::DrainQueue) that receives the records.
+    /// The index of the [`WriterQueueReader`](super::WriterQueueReader) that receives the records.
     pub writer: usize,
 }

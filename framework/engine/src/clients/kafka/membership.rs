@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use super::events::{Command, Event, Start, Tenure};
+use super::events::{AssignmentEpoch, ConsumerCommand, ConsumerEvent, FetchStart};
 use crate::model::record::TopicPartition;
 
 /// An input to the rebalance state machine: a callback, a command or the passing of time.
@@ -21,7 +21,7 @@ pub(super) enum MembershipInput {
     Assigned(Vec<TopicPartition>),
     Revoked(Vec<TopicPartition>),
     Lost(Vec<TopicPartition>),
-    Assign(Vec<Start>),
+    Assign(Vec<FetchStart>),
     Unassign {
         places: Vec<TopicPartition>,
         revoke: bool,
@@ -34,12 +34,12 @@ pub(super) enum MembershipInput {
 impl MembershipInput {
     /// Converts a command into an input. A stop command does not concern the group, so its deadline is
     /// returned as the error.
-    pub(super) fn from_command(command: Command) -> Result<Self, Duration> {
+    pub(super) fn from_command(command: ConsumerCommand) -> Result<Self, Duration> {
         match command {
-            Command::Assign(starts) => Ok(Self::Assign(starts)),
-            Command::Unassign { places, revoke } => Ok(Self::Unassign { places, revoke }),
-            Command::Subscribe(topics) => Ok(Self::Subscribe(topics)),
-            Command::Stop { deadline } => Err(deadline),
+            ConsumerCommand::Assign(starts) => Ok(Self::Assign(starts)),
+            ConsumerCommand::Unassign { places, revoke } => Ok(Self::Unassign { places, revoke }),
+            ConsumerCommand::Subscribe(topics) => Ok(Self::Subscribe(topics)),
+            ConsumerCommand::Stop { deadline } => Err(deadline),
         }
     }
 }
@@ -53,9 +53,9 @@ pub(super) enum MembershipAction {
     AnswerRevoke(Vec<TopicPartition>),
     /// Unassign partitions outside a rebalance. Nothing is called if none of them is assigned.
     Unassign(Vec<TopicPartition>),
-    Assign(Vec<Start>),
+    Assign(Vec<FetchStart>),
     Subscribe(Vec<String>),
-    Send(Event),
+    Send(ConsumerEvent),
 }
 
 #[derive(Debug)]
@@ -66,7 +66,7 @@ struct PendingRevocation {
 
 #[derive(Debug)]
 enum DeferredCommand {
-    Assign(Vec<Start>),
+    Assign(Vec<FetchStart>),
     Unassign(Vec<TopicPartition>),
 }
 
@@ -74,7 +74,7 @@ enum DeferredCommand {
 #[derive(Debug)]
 pub(super) struct RebalanceState {
     revoke_deadline: Duration,
-    owned: BTreeMap<TopicPartition, Tenure>,
+    owned: BTreeMap<TopicPartition, AssignmentEpoch>,
     tenures: u64,
     waiting: Option<PendingRevocation>,
     deferred: VecDeque<DeferredCommand>,
@@ -161,12 +161,15 @@ impl RebalanceState {
     fn assigned(&mut self, places: Vec<TopicPartition>) -> Vec<MembershipAction> {
         self.rejoining_until = None;
         if places.is_empty() {
-            return vec![MembershipAction::AnswerAssign, MembershipAction::Send(Event::Joined)];
+            return vec![MembershipAction::AnswerAssign, MembershipAction::Send(ConsumerEvent::Joined)];
         }
         self.tenures += 1;
-        let tenure = Tenure(self.tenures);
+        let tenure = AssignmentEpoch(self.tenures);
         self.owned.extend(places.iter().map(|place| (place.clone(), tenure)));
-        vec![MembershipAction::AnswerAssign, MembershipAction::Send(Event::Assigned { places, tenure })]
+        vec![
+            MembershipAction::AnswerAssign,
+            MembershipAction::Send(ConsumerEvent::Assigned { places, tenure }),
+        ]
     }
 
     fn revoked(&mut self, places: Vec<TopicPartition>, now: Instant) -> Vec<MembershipAction> {
@@ -175,7 +178,7 @@ impl RebalanceState {
         }
         self.waiting =
             Some(PendingRevocation { places: places.clone(), deadline: now + self.revoke_deadline });
-        vec![MembershipAction::Send(Event::Revoked(places))]
+        vec![MembershipAction::Send(ConsumerEvent::Revoked(places))]
     }
 
     /// Returns whether an unassign answers the pending revocation. A late answer to an earlier revocation of
@@ -187,7 +190,7 @@ impl RebalanceState {
     fn answer(&mut self, places: Vec<TopicPartition>) -> Vec<MembershipAction> {
         let mut actions = vec![MembershipAction::AnswerRevoke(places.clone())];
         self.forget_waiting();
-        actions.push(MembershipAction::Send(Event::Unassigned { places }));
+        actions.push(MembershipAction::Send(ConsumerEvent::Unassigned { places }));
         self.release(actions)
     }
 
@@ -199,7 +202,7 @@ impl RebalanceState {
         self.forget_waiting();
         self.release(vec![
             MembershipAction::AnswerRevoke(places.clone()),
-            MembershipAction::Send(Event::Lost(places)),
+            MembershipAction::Send(ConsumerEvent::Lost(places)),
         ])
     }
 
@@ -224,12 +227,12 @@ impl RebalanceState {
         actions
     }
 
-    fn assign(&self, starts: Vec<Start>) -> Vec<MembershipAction> {
-        let (ours, others): (Vec<Start>, Vec<Start>) =
+    fn assign(&self, starts: Vec<FetchStart>) -> Vec<MembershipAction> {
+        let (ours, others): (Vec<FetchStart>, Vec<FetchStart>) =
             starts.into_iter().partition(|start| self.owned.get(&start.place) == Some(&start.tenure));
         let refusals = others.into_iter().map(|start| {
             let reason = "the consumer group has revoked the partition since it was claimed".to_owned();
-            MembershipAction::Send(Event::Refused { place: start.place, claim: start.claim, reason })
+            MembershipAction::Send(ConsumerEvent::Refused { place: start.place, claim: start.claim, reason })
         });
         let mut actions: Vec<MembershipAction> = refusals.collect();
         if !ours.is_empty() {
@@ -240,7 +243,10 @@ impl RebalanceState {
 }
 
 fn unassign(places: Vec<TopicPartition>) -> Vec<MembershipAction> {
-    vec![MembershipAction::Unassign(places.clone()), MembershipAction::Send(Event::Unassigned { places })]
+    vec![
+        MembershipAction::Unassign(places.clone()),
+        MembershipAction::Send(ConsumerEvent::Unassigned { places }),
+    ]
 }
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
 //! Kafka as the target of a sink, and a cluster for tests.
 //!
-//! A sink that writes to topics uses the store [`Kafka`], and sends [`Outgoing`] records through its [`Tx`].
-//! [`MockCluster`] runs brokers inside the process.
+//! A sink that writes to topics uses the store [`Kafka`], and sends [`OutgoingRecord`] records through its
+//! [`Tx`]. [`MockCluster`] runs brokers inside the process.
 
 // The other items of this module are the clients that are built on librdkafka. They are hidden, and are
 // public only for the command and for tests.
 //
-// The consumer thread turns rebalances into `Event`s and carries out `Command`s. Records reach a writer
-// through its own `DrainQueue`, and never pass through that thread. The `Monitor` queries topics and
-// offsets with a separate client, because on a consumer's connection a request has to wait for earlier
-// fetches.
+// The consumer thread turns rebalances into `ConsumerEvent`s and carries out `ConsumerCommand`s. Records
+// reach a writer through its own `WriterQueueReader`, and never pass through that thread. The `Monitor`
+// queries topics and offsets with a separate client, because on a consumer's connection a request has to wait
+// for earlier fetches.
 //
 // Invariants: every partition starts at an absolute offset. Only the `Kafka` store keeps its positions in
 // the consumer group. All unsafe code is in one module.
@@ -27,7 +27,7 @@ pub(crate) use secrets::SecretsFingerprint;
 pub use secrets::reload_secrets;
 mod events;
 #[doc(hidden)]
-pub use events::{ClaimNumber, Command, Event, FatalKind, Start, Tenure};
+pub use events::{AssignmentEpoch, ClaimNumber, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart};
 mod consumer;
 mod context;
 mod membership;
@@ -40,11 +40,11 @@ mod close;
 mod ffi;
 pub(crate) mod refusal;
 #[doc(hidden)]
-pub use refusal::Right;
+pub use refusal::ProducerPermission;
 mod assignment;
 mod last_timeout;
 #[doc(hidden)]
-pub use ffi::{DrainQueue, Item, RawHeaders, RawRecord, WriterWake};
+pub use ffi::{QueueItem, RawHeaders, RawRecord, WriterQueueReader, WriterWaker};
 mod mock;
 #[doc(hidden)]
 pub mod producer;
@@ -58,25 +58,36 @@ pub mod offline;
 pub(crate) use login::http::proxy_for;
 #[doc(hidden)]
 pub use monitor::{
-    ClusterFacts, Ends, Holder, IdAnswer, Monitor, MonitorError, Output, Oversized, PropertySource,
-    TopicFacts, TopicState,
+    ClusterFacts, MemberAssignment, Monitor, MonitorError, OversizedResponse, PartitionBounds,
+    PropertySource, TopicFacts, TopicState, TopicWritability, TransactionalIdResponse,
 };
 pub(crate) use monitor::{GroupClient, LogReader};
 #[doc(hidden)]
-pub use monitor::{GroupMember, GroupMembers, NextRecord, RecordTimes, Transactions};
+pub use monitor::{GroupMember, GroupMembers, NextRecord, RecordTimeReader, TransactionContents};
 mod store;
-pub use producer::{Header, Outgoing};
+pub use producer::{Header, OutgoingRecord};
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub use store::trial::Trial;
+pub use store::trial::ConformanceFixture;
 pub(crate) use store::{GROUP_OFFSETS, ONLY_EARLIEST};
 pub use store::{Kafka, Session, TopicConfig, TopicSink, Tx};
 #[doc(hidden)]
 pub use store::{dead_letter_topic, target_topics, transactional_prefix};
 
 pub use crate::model::settings::GroupProtocol;
-pub use crate::model::store::seat::Seat;
+pub use crate::model::store::seat::SharedGroupMembership;
 
 /// librdkafka's error codes.
 #[doc(hidden)]
 pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    AssignmentEpoch as Tenure, ConformanceFixture as Trial, ConsumerCommand as Command,
+    ConsumerEvent as Event, FatalErrorKind as FatalKind, FetchStart as Start, MemberAssignment as Holder,
+    OutgoingRecord as Outgoing, OversizedResponse as Oversized, PartitionBounds as Ends,
+    ProducerPermission as Right, QueueItem as Item, SharedGroupMembership as Seat,
+    TopicWritability as Output, TransactionalIdResponse as IdAnswer, WriterQueueReader as DrainQueue,
+    WriterWaker as WriterWake,
+};

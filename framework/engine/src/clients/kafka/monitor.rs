@@ -23,18 +23,18 @@ mod topics;
 mod writing;
 
 #[doc(hidden)]
-pub use api_versions::Transactions;
-pub use group::Holder;
+pub use api_versions::TransactionContents;
+pub use group::MemberAssignment;
 pub(crate) use group_client::GroupClient;
 pub(crate) use log_reader::LogReader;
 #[doc(hidden)]
 pub use members::{GroupMember, GroupMembers};
-pub use offsets::Ends;
-pub use oversized::Oversized;
+pub use offsets::PartitionBounds;
+pub use oversized::OversizedResponse;
 #[doc(hidden)]
-pub use record_times::{NextRecord, RecordTimes};
+pub use record_times::{NextRecord, RecordTimeReader};
 pub use topics::{TopicFacts, TopicState};
-pub use writing::{IdAnswer, Output};
+pub use writing::{TopicWritability, TransactionalIdResponse};
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -23,14 +23,21 @@ use rdkafka::producer::Producer as _;
 use rdkafka::{Offset, TopicPartitionList};
 
 use self::client::{DeliveryReports, NativeProducer, ProducerClient};
-pub(crate) use self::leftovers::LeftoverTracker;
-pub use self::types::{GroupOffset, Outgoing, Trouble, Verdict};
+pub(crate) use self::leftovers::LeftoverRecordTracker;
+pub use self::types::{CommitOutcome, GroupOffset, OutgoingRecord, ProducerError};
 use self::unconfirmed::UnconfirmedCommit;
 use super::ffi::transaction as native;
 use super::{ErrorCode, PropertySource, SecretsFingerprint};
 pub use crate::model::record::Header;
 use crate::model::record::TopicPartition;
-pub use crate::model::store::seat::Member;
+pub use crate::model::store::seat::GroupMemberIdentity;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    CommitOutcome as Verdict, GroupMemberIdentity as Member, OutgoingRecord as Outgoing,
+    ProducerError as Trouble,
+};
 
 /// After this time the brokers abort a transaction. It is also the timeout of each call.
 #[doc(hidden)]
@@ -55,7 +62,7 @@ impl Producer {
     /// # Errors
     ///
     /// Fails if the brokers do not respond or deny access, or if librdkafka rejects the properties.
-    pub async fn open(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
+    pub async fn open(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, ProducerError> {
         let secrets = SecretsFingerprint::of(properties);
         let client = ProducerClient::new(properties, id)?;
         let opened = client.call(|native| {
@@ -78,8 +85,8 @@ impl Producer {
     ///
     /// # Errors
     ///
-    /// Returns a [refusal](Trouble::is_refusal) if the topic is missing or we may not see it.
-    pub async fn look_up(&mut self, topic: &str) -> Result<(), Trouble> {
+    /// Returns a [refusal](ProducerError::is_refusal) if the topic is missing or we may not see it.
+    pub async fn look_up(&mut self, topic: &str) -> Result<(), ProducerError> {
         if self.found.contains(topic) {
             return Ok(());
         }
@@ -99,7 +106,7 @@ impl Producer {
     /// # Errors
     ///
     /// Fails if the producer has had a fatal error.
-    pub fn begin(self) -> Result<Transaction, Trouble> {
+    pub fn begin(self) -> Result<Transaction, ProducerError> {
         self.client.native.begin_transaction().map_err(|error| self.client.cause(error.into()))?;
         *self.client.reports() = DeliveryReports::default();
         Ok(Transaction { producer: self, sent: 0, may_have_duplicate_request: false })
@@ -122,16 +129,16 @@ impl Transaction {
     /// # Errors
     ///
     /// Fails like [`Producer::look_up`].
-    pub async fn look_up(&mut self, topic: &str) -> Result<(), Trouble> {
+    pub async fn look_up(&mut self, topic: &str) -> Result<(), ProducerError> {
         self.producer.look_up(topic).await
     }
 
     /// Queues a copy of a record without waiting. [`flush`](Self::flush) reports whether it was delivered.
-    pub fn send(&mut self, record: &Outgoing<'_>) {
+    pub fn send(&mut self, record: &OutgoingRecord<'_>) {
         let client = &self.producer.client;
         // Remember the failure, because librdkafka would commit without a record that it did not accept.
         if let Err(code) = native::produce(client.native.client(), record, self.sent) {
-            client.reports().failed(Trouble::of_record(self.sent, code));
+            client.reports().failed(ProducerError::of_record(self.sent, code));
         }
         self.sent += 1;
     }
@@ -142,7 +149,11 @@ impl Transaction {
     /// # Errors
     ///
     /// Fails if, for example, the group does not know this member. The transaction can then no longer commit.
-    pub async fn offsets(&mut self, offsets: &[GroupOffset], member: &Member) -> Result<(), Trouble> {
+    pub async fn offsets(
+        &mut self,
+        offsets: &[GroupOffset],
+        member: &GroupMemberIdentity,
+    ) -> Result<(), ProducerError> {
         let (offsets, member) = (offsets.to_vec(), member.clone());
         let sent = self.timed(move |native| {
             let mut list = TopicPartitionList::new();
@@ -161,7 +172,7 @@ impl Transaction {
     /// # Errors
     ///
     /// Returns why a record was not delivered. The transaction can then no longer commit.
-    pub async fn flush(&mut self) -> Result<(), Trouble> {
+    pub async fn flush(&mut self) -> Result<(), ProducerError> {
         let client = &self.producer.client;
         let flushed = client.call(client::flush).await;
         let trouble = {
@@ -195,17 +206,17 @@ impl Transaction {
     }
 
     /// Flushes and commits. If no producer is returned, the caller must open a new one.
-    pub async fn commit(mut self) -> (Verdict, Option<Producer>) {
+    pub async fn commit(mut self) -> (CommitOutcome, Option<Producer>) {
         if let Err(trouble) = self.flush().await {
-            return (Verdict::Aborted(trouble), self.abort().await);
+            return (CommitOutcome::Aborted(trouble), self.abort().await);
         }
         let unconfirmed = UnconfirmedCommit::new(self.ends());
         match self.timed(|native| native::commit(native.client(), TRANSACTION_TIMEOUT)).await {
             Ok(()) => {
                 unconfirmed.disarm();
-                (Verdict::Committed, self.reusable_producer())
+                (CommitOutcome::Committed, self.reusable_producer())
             }
-            Err(trouble) => (Verdict::InDoubt(trouble), None),
+            Err(trouble) => (CommitOutcome::InDoubt(trouble), None),
         }
     }
 
@@ -215,7 +226,7 @@ impl Transaction {
     }
 
     /// Aborts like [`abort`](Self::abort), and fails unless the brokers confirm it.
-    pub(crate) async fn try_abort(mut self) -> Result<Option<Producer>, Trouble> {
+    pub(crate) async fn try_abort(mut self) -> Result<Option<Producer>, ProducerError> {
         self.timed(|native| Ok(native.abort_transaction(TRANSACTION_TIMEOUT)?)).await?;
         // A deleted topic may have caused the abort, so look the topics up again.
         self.producer.found.clear();
@@ -228,8 +239,8 @@ impl Transaction {
 
     async fn timed(
         &mut self,
-        call: impl FnOnce(&NativeProducer) -> Result<(), Trouble> + Send + 'static,
-    ) -> Result<(), Trouble> {
+        call: impl FnOnce(&NativeProducer) -> Result<(), ProducerError> + Send + 'static,
+    ) -> Result<(), ProducerError> {
         // The flag stays set if the caller cancels this call.
         let before = std::mem::replace(&mut self.may_have_duplicate_request, true);
         let began = Instant::now();

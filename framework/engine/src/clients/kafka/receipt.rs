@@ -18,11 +18,11 @@ pub(crate) const OPEN_WAIT: Duration = Duration::from_secs(10);
 const LISTED_MAX: usize = 6;
 
 /// For each partition of a transaction, the offset after the last record that the transaction wrote there.
-pub(crate) type Receipt = BTreeMap<TopicPartition, i64>;
+pub(crate) type TransactionReceipt = BTreeMap<TopicPartition, i64>;
 
 /// The state of a transaction's records in one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RecordState {
+pub(crate) enum RecordCommitState {
     /// A `read_committed` consumer receives them.
     Committed,
     /// Only a `read_uncommitted` consumer receives them.
@@ -35,27 +35,27 @@ pub(crate) enum RecordState {
 
 /// The result of reading a receipt back: the end offset and the state of each partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ReadBack(pub(super) BTreeMap<TopicPartition, (i64, RecordState)>);
+pub(crate) struct ReceiptCheckResult(pub(super) BTreeMap<TopicPartition, (i64, RecordCommitState)>);
 
-impl ReadBack {
+impl ReceiptCheckResult {
     /// Assigns one state to every partition of a receipt.
-    pub(crate) fn all(receipt: &Receipt, state: RecordState) -> Self {
+    pub(crate) fn all(receipt: &TransactionReceipt, state: RecordCommitState) -> Self {
         Self(receipt.iter().map(|(place, end)| (place.clone(), (*end, state))).collect())
     }
 
     /// Returns the part of the receipt that is in this state.
-    pub(crate) fn with(&self, state: RecordState) -> Receipt {
+    pub(crate) fn with(&self, state: RecordCommitState) -> TransactionReceipt {
         let matching = self.0.iter().filter(|(_, (_, found))| *found == state);
         matching.map(|(place, (end, _))| (place.clone(), *end)).collect()
     }
 
-    pub(crate) fn any(&self, state: RecordState) -> bool {
+    pub(crate) fn any(&self, state: RecordCommitState) -> bool {
         self.0.values().any(|(_, found)| *found == state)
     }
 }
 
 /// Lists the last records of a receipt for a message, as `topic/partition@offset`.
-pub(crate) fn last_records(receipt: &Receipt) -> String {
+pub(crate) fn last_records(receipt: &TransactionReceipt) -> String {
     let listed = receipt.iter().take(LISTED_MAX).map(|(place, end)| format!("{place}@{}", end - 1));
     let listed = Vec::from_iter(listed).join(", ");
     match receipt.len().saturating_sub(LISTED_MAX) {

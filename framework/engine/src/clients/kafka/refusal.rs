@@ -78,7 +78,7 @@ pub(super) fn of_topic(topic: &str, properties: &Properties) -> String {
 /// A Kafka permission that a transactional producer needs.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
-pub enum Right<'n> {
+pub enum ProducerPermission<'n> {
     /// The permission to use this `transactional.id`.
     Id(&'n str),
     /// The permission to use every `transactional.id` with this prefix.
@@ -89,7 +89,7 @@ pub enum Right<'n> {
     Topic(&'n str),
 }
 
-impl Right<'_> {
+impl ProducerPermission<'_> {
     /// Returns the command that grants this permission to the user in these properties.
     pub fn grant(self, properties: &Properties) -> String {
         self.granted(properties).1
@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn a_right_is_granted_to_whom_the_token_names() {
         let grant = |method: &str| {
-            Right::IdsFrom("a-").grant(&[(login::METHOD.to_owned(), method.to_owned())].into())
+            ProducerPermission::IdsFrom("a-").grant(&[(login::METHOD.to_owned(), method.to_owned())].into())
         };
         assert!(grant("oidc").contains("--allow-principal User:'its subject'"));
         assert!(

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::login::{self, Login};
+use super::login::{self, TokenLogin};
 use crate::clients::diagnose::brokers::flaw_of_files;
 
 type Properties = BTreeMap<String, String>;
@@ -53,7 +53,7 @@ impl SecretsFingerprint {
         if digest(now) == self.digest {
             return Ok(false);
         }
-        Login::read(&|key| now.get(key).map(String::as_str)).map_err(|mistake| mistake.to_string())?;
+        TokenLogin::read(&|key| now.get(key).map(String::as_str)).map_err(|mistake| mistake.to_string())?;
         flaw_of_files(&now.clone().into_iter().collect()).map_or(Ok(true), Err)
     }
 

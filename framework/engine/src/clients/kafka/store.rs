@@ -36,7 +36,7 @@ pub use self::topics::{dead_letter_topic, target_topics};
 pub use self::tx::Tx;
 use super::last_timeout::LastTimeout;
 use super::monitor::locked;
-use super::{Monitor, PropertySource, Seat};
+use super::{Monitor, PropertySource, SharedGroupMembership};
 use crate::model::position::StartPolicy;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{
@@ -63,7 +63,7 @@ struct StoreState {
     letters: Option<String>,
     properties: PropertySource,
     monitor: Monitor,
-    seat: Seat,
+    seat: SharedGroupMembership,
     offsets: Arc<GroupOffsets>,
     producers: Arc<ProducerPool>,
     locks: Mutex<HashMap<TopicPartition, Arc<AsyncMutex<()>>>>,
@@ -133,7 +133,7 @@ impl StoreState {
             inputs: settings.selection()?,
             letters: keeps_letters.then(|| dead_letter_topic(&settings.name)),
             monitor: monitor.map_err(|error| Failure::fatal(error.to_string()))?,
-            seat: Seat::default(),
+            seat: SharedGroupMembership::default(),
             offsets: Arc::new(GroupOffsets::new(&properties, &settings.group, &last_timeout)),
             producers: Arc::new(ProducerPool::new(&properties, &settings.group, last_timeout)),
             properties,
@@ -156,7 +156,7 @@ impl Store for Kafka {
     type SessionId = ();
     type Tx = Tx;
 
-    fn seat(&self) -> Option<Seat> {
+    fn seat(&self) -> Option<SharedGroupMembership> {
         Some(self.0.seat.clone())
     }
 

@@ -8,7 +8,7 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 
 use super::login::{self, AuthenticatedClient};
-use super::producer::Trouble;
+use super::producer::ProducerError;
 use super::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 
 /// The request timeout of Kafka's own tools. It allows for fetching a token and for two logins, first at any
@@ -25,7 +25,7 @@ pub async fn create(
     properties: &BTreeMap<String, String>,
     name: &str,
     settings: &[(&str, &str)],
-) -> Result<bool, Trouble> {
+) -> Result<bool, ProducerError> {
     let mut config = ClientConfig::new();
     config.set("client.id", CLIENT_ID);
     config

@@ -9,10 +9,10 @@ use serde::de::IgnoredAny;
 
 use super::http::{FORBIDDEN, HttpClient, RegistryReply, TIMEOUT, escaped};
 use super::references::{ReferenceResolver, SchemaResponse};
-use super::{FetchedSchema, Id, RegistrySettings, SchemaKey, contexts};
+use super::{FetchedSchema, RegistrySettings, SchemaId, SchemaKey, contexts};
 
 /// An id that no registry has assigned.
-const UNUSED: SchemaKey = SchemaKey { id: Id::Number(i32::MAX.unsigned_abs()), subject: None };
+const UNUSED: SchemaKey = SchemaKey { id: SchemaId::Number(i32::MAX.unsigned_abs()), subject: None };
 
 /// A short-lived client for a series of requests to the schema registry.
 pub(super) struct RegistryClient<'c> {
@@ -85,8 +85,8 @@ impl<'c> RegistryClient<'c> {
         SchemaKey { id, subject }: &SchemaKey,
     ) -> Result<RegistryReply<SchemaResponse>, String> {
         let path = match id {
-            Id::Number(number) => format!("/schemas/ids/{number}"),
-            Id::Guid(guid) => return self.http.get(url, &format!("/schemas/guids/{guid}")),
+            SchemaId::Number(number) => format!("/schemas/ids/{number}"),
+            SchemaId::Guid(guid) => return self.http.get(url, &format!("/schemas/guids/{guid}")),
         };
         let Some(subject) = subject else { return self.http.get(url, &path) };
         match self.http.get(url, &format!("{path}?subject={}", escaped(subject)))? {

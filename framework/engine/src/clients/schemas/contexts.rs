@@ -6,20 +6,20 @@
 use serde::Deserialize;
 
 use super::http::{HttpClient, escaped};
-use super::{Id, SchemaKey};
+use super::{SchemaId, SchemaKey};
 
 #[derive(Deserialize)]
-struct Version {
+struct SubjectVersion {
     subject: String,
 }
 
 #[derive(Deserialize)]
-struct ContextId {
+struct ContextSchemaId {
     context: String,
     id: u32,
 }
 
-impl ContextId {
+impl ContextSchemaId {
     fn prefix(&self) -> String {
         if self.context == "." { String::new() } else { format!(":{}:", self.context) }
     }
@@ -36,13 +36,13 @@ pub(super) fn prefix(subject: &str) -> &str {
 pub(super) fn find(http: &HttpClient, url: &str, lookup: &SchemaKey) -> Result<String, String> {
     let subject = lookup.subject.as_deref().unwrap_or_default();
     let guid = match lookup.id {
-        Id::Number(number) => {
+        SchemaId::Number(number) => {
             let subjects = subjects(http, url, number, subject)?;
             return Ok(subjects.first().map_or("", |first| prefix(first)).to_owned());
         }
-        Id::Guid(guid) => guid,
+        SchemaId::Guid(guid) => guid,
     };
-    let ids: Vec<ContextId> =
+    let ids: Vec<ContextSchemaId> =
         http.get_if_supported(url, &format!("/schemas/guids/{guid}/ids"))?.unwrap_or_default();
     // The same text has the same GUID in every context, even if its references mean different schemas there.
     if ids.len() > 1 {
@@ -53,13 +53,13 @@ pub(super) fn find(http: &HttpClient, url: &str, lookup: &SchemaKey) -> Result<S
             }
         }
     }
-    Ok(ids.first().map(ContextId::prefix).unwrap_or_default())
+    Ok(ids.first().map(ContextSchemaId::prefix).unwrap_or_default())
 }
 
 /// Returns the subjects that have the schema of this number, in the context that `scope` leads to.
 fn subjects(http: &HttpClient, url: &str, number: u32, scope: &str) -> Result<Vec<String>, String> {
     let scope = if scope.is_empty() { String::new() } else { format!("&subject={}", escaped(scope)) };
     let path = format!("/schemas/ids/{number}/versions?deleted=true{scope}");
-    let versions: Vec<Version> = http.get_if_supported(url, &path)?.unwrap_or_default();
+    let versions: Vec<SubjectVersion> = http.get_if_supported(url, &path)?.unwrap_or_default();
     Ok(versions.into_iter().map(|version| version.subject).collect())
 }

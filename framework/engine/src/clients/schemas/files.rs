@@ -4,21 +4,21 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::{Language, Registered, SchemaFile, without_comments};
+use super::{Language, RegisteredSchema, SchemaFile, without_comments};
 
 impl SchemaFile {
     /// Reads an Avro schema. Each of `imports` may use the named types of those before it.
-    pub(crate) fn read_avro(self, imports: &[PathBuf]) -> Result<Registered, String> {
+    pub(crate) fn read_avro(self, imports: &[PathBuf]) -> Result<RegisteredSchema, String> {
         let mut references = Vec::new();
         for path in imports {
-            let schema = Registered::new(Language::Avro, read(path)?, references.clone());
+            let schema = RegisteredSchema::new(Language::Avro, read(path)?, references.clone());
             references.push((path.display().to_string(), Arc::new(schema)));
         }
-        Ok(Registered::new(Language::Avro, read(&self.path)?, references).with_file(self))
+        Ok(RegisteredSchema::new(Language::Avro, read(&self.path)?, references).with_file(self))
     }
 
     /// Reads a Protobuf schema, and the files that it imports from the first of `directories` that has them.
-    pub(crate) fn read_protobuf(self, directories: &[PathBuf]) -> Result<Registered, String> {
+    pub(crate) fn read_protobuf(self, directories: &[PathBuf]) -> Result<RegisteredSchema, String> {
         let mut reader = ProtoReader { directories, imported: HashMap::new() };
         Ok(reader.read(&self.path)?.with_file(self))
     }
@@ -34,11 +34,11 @@ fn read(path: &Path) -> Result<String, String> {
 struct ProtoReader<'d> {
     directories: &'d [PathBuf],
     /// The files by their import names. A file is `None` while its own imports are being read.
-    imported: HashMap<String, Option<Arc<Registered>>>,
+    imported: HashMap<String, Option<Arc<RegisteredSchema>>>,
 }
 
 impl ProtoReader<'_> {
-    fn read(&mut self, path: &Path) -> Result<Registered, String> {
+    fn read(&mut self, path: &Path) -> Result<RegisteredSchema, String> {
         let text = read(path)?;
         let mut references = Vec::new();
         for name in imports(&text) {
@@ -57,7 +57,7 @@ impl ProtoReader<'_> {
             };
             references.push((name, schema));
         }
-        Ok(Registered::new(Language::Protobuf, text, references))
+        Ok(RegisteredSchema::new(Language::Protobuf, text, references))
     }
 }
 

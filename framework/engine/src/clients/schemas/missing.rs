@@ -96,10 +96,10 @@ mod tests {
     use std::sync::LazyLock;
 
     use super::*;
-    use crate::clients::schemas::Id;
+    use crate::clients::schemas::SchemaId;
 
-    const ONE: &SchemaKey = &SchemaKey { id: Id::Number(1), subject: None };
-    const OTHER: &SchemaKey = &SchemaKey { id: Id::Number(2), subject: None };
+    const ONE: &SchemaKey = &SchemaKey { id: SchemaId::Number(1), subject: None };
+    const OTHER: &SchemaKey = &SchemaKey { id: SchemaId::Number(2), subject: None };
     const WAIT: Duration = Duration::from_secs(5);
 
     fn at(second: u64) -> Instant {

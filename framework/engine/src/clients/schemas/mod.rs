@@ -1,8 +1,8 @@
 //! The schema registry client, and the schemas that records refer to by number or GUID.
 //!
-//! A sink calls [`Record::schema`], which never waits, and reports a [`Lack`] as a bad record. If the schema
-//! has only not been fetched yet, the framework discards the sink's result, fetches it, and calls the sink
-//! again.
+//! A sink calls [`Record::schema`], which never waits, and reports a [`SchemaUnavailable`] as a bad record.
+//! If the schema has only not been fetched yet, the framework discards the sink's result, fetches it, and
+//! calls the sink again.
 
 mod awaited;
 mod client;
@@ -31,8 +31,16 @@ pub use settings::RegistrySettings;
 use self::client::RegistryClient;
 use self::missing::MissingSchemas;
 use crate::model::schemas::{FetchedSchema, SchemaCache, SchemaFiles, SchemaKey, SchemaLookups, locked};
-pub use crate::model::schemas::{Framed, Id, Lack, Language, Registered, SchemaFile, invalid};
+pub use crate::model::schemas::{
+    FramedPayload, Language, RegisteredSchema, SchemaFile, SchemaId, SchemaUnavailable, invalid,
+};
 use crate::{Class, Failure, Part, Record};
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    FramedPayload as Framed, RegisteredSchema as Registered, SchemaId as Id, SchemaUnavailable as Lack,
+};
 
 /// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
 /// commit no offsets, and an operator is often waiting for them.
@@ -62,7 +70,7 @@ impl Schemas {
     }
 
     /// Uses only the given schemas, without a registry.
-    pub fn fixed(schemas: impl IntoIterator<Item = (Id, impl Into<Arc<Registered>>)>) -> Self {
+    pub fn fixed(schemas: impl IntoIterator<Item = (SchemaId, impl Into<Arc<RegisteredSchema>>)>) -> Self {
         let source = SchemaSource::default();
         for (id, schema) in schemas {
             source
@@ -83,7 +91,7 @@ impl Schemas {
     }
 
     /// Returns the schemas from the options `key_schema` and `value_schema`.
-    pub fn files(&self) -> impl Iterator<Item = &Arc<Registered>> {
+    pub fn files(&self) -> impl Iterator<Item = &Arc<RegisteredSchema>> {
         self.1.iter().flat_map(|files| files.key.iter().chain(&files.value))
     }
 
@@ -127,7 +135,7 @@ impl Schemas {
 
     /// Returns a schema that has been fetched under this id. If several contexts of the registry use the id,
     /// it is any one of them; [`Record::schema`] returns the right one for a record.
-    pub fn known(&self, id: Id) -> Option<Arc<Registered>> {
+    pub fn known(&self, id: SchemaId) -> Option<Arc<RegisteredSchema>> {
         self.1.as_ref().and_then(|files| files.get(id).cloned()).or_else(|| self.0.cache.known(id))
     }
 

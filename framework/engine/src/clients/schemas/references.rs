@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::http::{BYTES_MAX, FORBIDDEN, HttpClient, RegistryReply, escaped};
 use super::rules::RuleSet;
-use super::{Language, Registered, contexts};
+use super::{Language, RegisteredSchema, contexts};
 
 /// The maximum depth of references. It also ends a cycle.
 const DEPTH_MAX: usize = 32;
@@ -36,7 +36,7 @@ struct Reference {
 pub(super) struct ReferenceResolver<'r> {
     http: &'r HttpClient,
     url: &'r str,
-    fetched: HashMap<String, Arc<Registered>>,
+    fetched: HashMap<String, Arc<RegisteredSchema>>,
     depth: usize,
     bytes: usize,
 }
@@ -51,7 +51,7 @@ impl<'r> ReferenceResolver<'r> {
         &mut self,
         stored: SchemaResponse,
         context: &str,
-    ) -> Result<Arc<Registered>, String> {
+    ) -> Result<Arc<RegisteredSchema>, String> {
         let language = stored.language()?;
         let named = stored.references.unwrap_or_default();
         self.bytes += stored.schema.len();
@@ -75,10 +75,10 @@ impl<'r> ReferenceResolver<'r> {
             named.into_iter().map(|one| self.follow(&one, context).map(|schema| (one.name, schema)));
         let references = references.collect::<Result<_, _>>()?;
         self.depth -= 1;
-        Ok(Arc::new(Registered::new(language, stored.schema, references)))
+        Ok(Arc::new(RegisteredSchema::new(language, stored.schema, references)))
     }
 
-    fn follow(&mut self, reference: &Reference, context: &str) -> Result<Arc<Registered>, String> {
+    fn follow(&mut self, reference: &Reference, context: &str) -> Result<Arc<RegisteredSchema>, String> {
         let Reference { subject, version, .. } = reference;
         let context = if contexts::prefix(subject).is_empty() { context } else { "" };
         let subject = format!("{context}{subject}");

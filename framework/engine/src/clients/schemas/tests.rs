@@ -13,7 +13,7 @@ use super::*;
 use crate::util::secret::Secret;
 use crate::{SliceBuilder, TopicPartition, Uuid};
 
-const SEVEN: Id = Id::Number(7);
+const SEVEN: SchemaId = SchemaId::Number(7);
 const NOT_FOUND: &str = r#"{"error_code":40403}"#;
 
 fn referring(subjects: &[String]) -> Answer {
@@ -35,9 +35,9 @@ fn without_it(subjects: &'static str) -> String {
     })
 }
 
-fn fetch(urls: &str, witnesses: &[Id]) -> Result<Option<Arc<Registered>>, String> {
+fn fetch(urls: &str, witnesses: &[SchemaId]) -> Result<Option<Arc<RegisteredSchema>>, String> {
     let settings = RegistrySettings::new(urls).unwrap();
-    let lookup = |id: &Id| SchemaKey { id: *id, subject: Some("t-value".to_owned()) };
+    let lookup = |id: &SchemaId| SchemaKey { id: *id, subject: Some("t-value".to_owned()) };
     let mut client = RegistryClient::new(
         HttpClient::new(&settings, TIMEOUT)?,
         &settings,
@@ -80,7 +80,10 @@ fn a_header_goes_before_the_first_bytes() {
     };
     assert_eq!(framed(b"\0\0\0\0\x07ab", None), Ok(Some((SEVEN, 2, None))));
     assert_eq!(framed(b"\0\0\0\0\x01ab", Some(b"\0\0\0\0\x07")), Ok(Some((SEVEN, 7, Some(0)))));
-    assert_eq!(framed(b"", Some(&[1; 19])), Ok(Some((Id::Guid(Uuid::from_bytes([1; 16])), 0, Some(2)))));
+    assert_eq!(
+        framed(b"", Some(&[1; 19])),
+        Ok(Some((SchemaId::Guid(Uuid::from_bytes([1; 16])), 0, Some(2))))
+    );
     assert!(framed(b"", Some(&[1; 16])).is_err());
     for bare in [&b"{\"a\":1}"[..], b"", b"\0\0\0\x07", b"\0\0\0\0\0a", b"\0\x80\0\0\0"] {
         assert_eq!(framed(bare, None), Ok(None));
@@ -91,8 +94,8 @@ fn a_header_goes_before_the_first_bytes() {
 fn only_a_registry_that_has_other_schemas_is_believed_to_lack_one() {
     let full = without_it("[\"a\"]");
     assert!(fetch(&full, &[]).unwrap().is_none());
-    assert!(fetch(&without_it("[]"), &[Id::Number(2), Id::Number(1)]).unwrap().is_none());
-    assert!(fetch(&full, &[Id::Number(2)]).unwrap_err().contains("has lost schemas"));
+    assert!(fetch(&without_it("[]"), &[SchemaId::Number(2), SchemaId::Number(1)]).unwrap().is_none());
+    assert!(fetch(&full, &[SchemaId::Number(2)]).unwrap_err().contains("has lost schemas"));
     for (urls, says) in [
         (without_it("[]"), "is empty"),
         (always(404, NOT_FOUND), "is empty"),

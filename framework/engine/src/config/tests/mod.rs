@@ -11,7 +11,7 @@ mod sink_config;
 
 struct Properties;
 
-impl KafkaProperties for Properties {
+impl KafkaPropertyValidator for Properties {
     fn known(&self) -> Vec<String> {
         [
             "bootstrap.servers",
@@ -47,13 +47,16 @@ const fn kind(
     schemes: &'static [&'static str],
     example: &'static str,
     one_writer: bool,
-) -> Kind {
-    let refuses =
-        if one_writer { |choice| (choice != Choice::DeadLetters).then_some("it has one") } else { |_| None };
-    Kind { name, schemes, example, check_url: |_| Ok(()), one_writer, refuses }
+) -> SinkKind {
+    let refuses = if one_writer {
+        |choice| (choice != OptionalFeature::DeadLetters).then_some("it has one")
+    } else {
+        |_| None
+    };
+    SinkKind { name, schemes, example, check_url: |_| Ok(()), one_writer, refuses }
 }
 
-pub(super) const KINDS: &[Kind] = &[
+pub(super) const KINDS: &[SinkKind] = &[
     kind("postgres", &["postgres", "postgresql"], "postgres://app@localhost/shop", false),
     kind("ledger", &["postgres", "postgresql"], "postgres://app@localhost/shop", false),
     kind("sqlite", &["sqlite"], "sqlite:shop.db", true),
@@ -64,7 +67,7 @@ fn environment(variables: &[(&str, &str)]) -> Environment {
 }
 
 fn load(text: &str, variables: &[(&str, &str)]) -> Result<Config, ConfigError> {
-    let known = Known { kafka: &Properties, kinds: KINDS };
+    let known = SupportedKindsAndProperties { kafka: &Properties, kinds: KINDS };
     Config::parse(text, "oncesink.toml", &environment(variables), &known)
 }
 
@@ -223,7 +226,7 @@ fn nothing_secret_is_printed() {
 
 #[test]
 fn librdkafka_judges_names_values_and_aliases() {
-    let known = Known { kafka: &Librdkafka, kinds: KINDS };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: KINDS };
     let parse = |lines: &str| Config::parse(&kafka(lines), "oncesink.toml", &environment(&[]), &known);
     let aliases = "sasl.mechanism = \"PLAIN\"\nmax.partition.fetch.bytes = 1000\nfetch.wait.max.ms = 100";
     assert!(parse(aliases).is_ok(), "{:?}", parse(aliases).err());

@@ -2,12 +2,12 @@
 
 use super::*;
 
-pub(super) fn resolved(text: &str, variables: &[(&str, &str)]) -> Resolved {
-    let known = Known { kafka: &Properties, kinds: KINDS };
-    Resolved::parse(text, "oncesink.toml", &environment(variables), &known).unwrap()
+pub(super) fn resolved(text: &str, variables: &[(&str, &str)]) -> ResolvedConfig {
+    let known = SupportedKindsAndProperties { kafka: &Properties, kinds: KINDS };
+    ResolvedConfig::parse(text, "oncesink.toml", &environment(variables), &known).unwrap()
 }
 
-fn from(resolved: &Resolved, path: &str) -> (serde_json::Value, String) {
+fn from(resolved: &ResolvedConfig, path: &str) -> (serde_json::Value, String) {
     let key = resolved.keys().iter().find(|key| key.path.join(".") == path);
     let key = key.unwrap_or_else(|| panic!("{path} in {}", resolved.toml()));
     (key.value.clone(), key.from.clone())
@@ -20,7 +20,7 @@ fn without_places(mut config: Config) -> Config {
     config
 }
 
-fn values(resolved: &Resolved) -> Vec<(Vec<String>, serde_json::Value)> {
+fn values(resolved: &ResolvedConfig) -> Vec<(Vec<String>, serde_json::Value)> {
     let mut all: Vec<_> = resolved.keys().iter().map(|key| (key.path.clone(), key.value.clone())).collect();
     all.sort_by(|one, other| one.0.cmp(&other.0));
     all

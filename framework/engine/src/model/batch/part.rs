@@ -106,8 +106,8 @@ impl Part {
     }
 
     /// Iterates over the records to write, in offset order.
-    pub fn records(&self) -> Records<'_> {
-        Records {
+    pub fn records(&self) -> RecordIter<'_> {
+        RecordIter {
             slice: &self.slice,
             entries: self.entries().iter(),
             bad: self.bad.keys().peekable(),
@@ -268,7 +268,7 @@ impl fmt::Debug for Part {
 
 /// An iterator over the records of a part that are to be written, in offset order.
 #[derive(Clone)]
-pub struct Records<'p> {
+pub struct RecordIter<'p> {
     slice: &'p Slice,
     entries: std::slice::Iter<'p, RecordEntry>,
     bad: Peekable<btree_map::Keys<'p, i64, BadRecord>>,
@@ -276,7 +276,7 @@ pub struct Records<'p> {
     left: usize,
 }
 
-impl<'p> Iterator for Records<'p> {
+impl<'p> Iterator for RecordIter<'p> {
     type Item = Record<'p>;
 
     #[inline]
@@ -297,7 +297,7 @@ impl<'p> Iterator for Records<'p> {
     }
 }
 
-impl ExactSizeIterator for Records<'_> {}
+impl ExactSizeIterator for RecordIter<'_> {}
 
 #[cfg(test)]
 mod tests {

@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use crate::model::error::{BadRecord, Reason};
 use crate::model::record::Record;
-use crate::model::schemas::Framed;
+use crate::model::schemas::FramedPayload;
 use crate::util::path::Path;
 use crate::util::units::show_duration;
 
@@ -24,13 +24,13 @@ const MISSING: &str = "is missing or empty";
 /// A sink's `dedupe` and `dedupe_for` options: where a record has its event id, and how long ids are
 /// remembered.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Dedupe {
+pub struct DedupeOptions {
     /// The paths of the parts of the id. There is at least one.
     paths: Vec<Path>,
     pub(crate) window: Duration,
 }
 
-impl Dedupe {
+impl DedupeOptions {
     /// Deduplicates by the id at `header:NAME`, `key`, `key.FIELD` or `value.FIELD`, and remembers ids for 7
     /// days.
     ///
@@ -41,8 +41,8 @@ impl Dedupe {
         Self::by_all([place])
     }
 
-    /// Deduplicates by an id that consists of several parts. Each part is a path as for [`Dedupe::by`], or
-    /// `topic`.
+    /// Deduplicates by an id that consists of several parts. Each part is a path as for
+    /// [`DedupeOptions::by`], or `topic`.
     ///
     /// # Errors
     ///
@@ -147,7 +147,7 @@ fn read<'r>(path: &Path, record: &Record<'r>) -> Result<Cow<'r, [u8]>, &'static 
     if id.is_empty() { Err(MISSING) } else { Ok(id) }
 }
 
-impl fmt::Display for Dedupe {
+impl fmt::Display for DedupeOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "one record for each {} within {}", self.paths().join(" + "), show_duration(self.window))
     }
@@ -155,7 +155,10 @@ impl fmt::Display for Dedupe {
 
 /// Returns the JSON of a key or value, without the schema id that may precede it. Avro and Protobuf are
 /// rejected, because only sinks can decode them.
-fn json<'r>(bytes: &'r [u8], framed: Result<Option<Framed<'r>>, String>) -> Result<&'r [u8], &'static str> {
+fn json<'r>(
+    bytes: &'r [u8],
+    framed: Result<Option<FramedPayload<'r>>, String>,
+) -> Result<&'r [u8], &'static str> {
     match framed {
         Ok(Some((_, rest))) if matches!(rest.trim_ascii_start(), [b'{', ..] | [b'"', b'{', ..]) => Ok(rest),
         Ok(Some(_)) => {
@@ -219,7 +222,7 @@ mod tests {
         let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         let headers = [(&b"id"[..], Some(&b"7"[..])), (b"null", None)];
         slice.push(0, None, None, Some(key.as_bytes()), value.map(str::as_bytes), headers);
-        Dedupe::by_all(place.split('+')).unwrap().id("g", &slice.build().record(0).unwrap())
+        DedupeOptions::by_all(place.split('+')).unwrap().id("g", &slice.build().record(0).unwrap())
     }
 
     #[test]
@@ -252,7 +255,7 @@ mod tests {
         assert_ne!(of("a", r#"{"id":"bc"}"#), of("ab", r#"{"id":"c"}"#));
         assert!(id("header:id+header:source", "", Some("")).unwrap_err().message.contains("header.source"));
         for invalid in [&[][..], &["topic"], &["key", "offset"], &["header:id", "header.id"]] {
-            assert!(Dedupe::by_all(invalid).is_err(), "{invalid:?}");
+            assert!(DedupeOptions::by_all(invalid).is_err(), "{invalid:?}");
         }
     }
 
@@ -282,7 +285,7 @@ mod tests {
     #[test]
     fn other_places_are_refused() {
         for place in ["", "id", "header:", "value", "value.ids[0]", "offset", "topic"] {
-            assert!(Dedupe::by(place).is_err(), "{place}");
+            assert!(DedupeOptions::by(place).is_err(), "{place}");
         }
     }
 }

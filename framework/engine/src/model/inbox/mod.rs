@@ -15,10 +15,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use uuid::Uuid;
 
-pub use self::id::Dedupe;
-pub use self::paths::IdPaths;
+pub use self::id::DedupeOptions;
+pub use self::paths::EventIdPathStore;
 pub(crate) use self::paths::require_same_paths;
-pub(crate) use self::plan::{BatchIds, DedupePlan};
+pub(crate) use self::plan::{BatchEventIds, DedupePlan};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
@@ -39,9 +39,13 @@ pub struct EventIdEntry {
 #[doc(hidden)]
 pub use self::EventIdEntry as Sighting;
 
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{DedupeOptions as Dedupe, StoredEventIds as Known};
+
 /// The ids that a lookup found to be stored. An id maps to the record that it was stored for, if that record
 /// was part of the lookup. A record at the same offset of a recreated topic is a different record.
-pub type Known = HashMap<Uuid, Option<EventIdEntry>>;
+pub type StoredEventIds = HashMap<Uuid, Option<EventIdEntry>>;
 
 /// The event ids that a consumer group has seen. They are stored in the same database as its rows and
 /// offsets. See [`Store::seen_ids`].
@@ -67,7 +71,7 @@ pub trait SeenIds<Tx>: Send + Sync {
     async fn note(&self, tx: &mut Tx, new: &[EventIdEntry]) -> Result<bool, Failure>;
 
     /// Returns those of the ids that are stored. The list is sorted and is not empty.
-    async fn look(&self, tx: &mut Tx, asked: &[EventIdEntry]) -> Result<Known, Failure>;
+    async fn look(&self, tx: &mut Tx, asked: &[EventIdEntry]) -> Result<StoredEventIds, Failure>;
 
     /// Deletes at most `most` expired ids in a separate transaction, and returns their number. An id has
     /// expired if it was stored more than `window` before the time up to which all these topics are
@@ -76,7 +80,7 @@ pub trait SeenIds<Tx>: Send + Sync {
 
     /// Returns the record of the paths from which the ids were read. Without one, a change of `dedupe` is not
     /// detected.
-    fn paths(&self) -> Option<&dyn IdPaths> {
+    fn paths(&self) -> Option<&dyn EventIdPathStore> {
         None
     }
 }

@@ -6,7 +6,7 @@
 
 use async_trait::async_trait;
 
-use super::Dedupe;
+use super::DedupeOptions;
 use crate::model::error::Failure;
 use crate::model::store::Store;
 use crate::util::command_hints::command;
@@ -17,7 +17,7 @@ use crate::util::command_hints::command;
 ///
 /// The methods return the failures of the store.
 #[async_trait]
-pub trait IdPaths: Send + Sync {
+pub trait EventIdPathStore: Send + Sync {
     /// Returns the paths that were recorded last.
     async fn recorded(&self) -> Result<Option<Vec<String>>, Failure>;
 
@@ -36,7 +36,7 @@ pub trait IdPaths: Send + Sync {
 pub(crate) async fn require_same_paths<S: Store>(
     store: &S,
     sink: &str,
-    dedupe: &Dedupe,
+    dedupe: &DedupeOptions,
     records: bool,
 ) -> Result<(), Failure> {
     let (ids, new) = (super::of(store)?, dedupe.paths());

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use super::{Dedupe, EventIdEntry, Known};
+use super::{DedupeOptions, EventIdEntry, StoredEventIds};
 use crate::model::batch::Batch;
 use crate::model::error::BadRecord;
 use crate::model::record::TopicPartition;
 
 /// The event ids of a batch's records, except known bad ones. They are sorted by id, then in batch order.
-pub(crate) struct BatchIds(pub(crate) Vec<EventIdEntry>);
+pub(crate) struct BatchEventIds(pub(crate) Vec<EventIdEntry>);
 
 /// The ids that a transaction must store, and the records that it leaves out as duplicates.
 #[derive(Default)]
@@ -24,9 +24,9 @@ pub(crate) struct DedupePlan {
     pairs: Vec<(EventIdEntry, EventIdEntry)>,
 }
 
-impl BatchIds {
+impl BatchEventIds {
     /// Reads the ids of a batch. If some records have no id, returns all of those as bad records.
-    pub(crate) fn of(batch: &Batch, dedupe: &Dedupe, group: &str) -> Result<Self, Vec<BadRecord>> {
+    pub(crate) fn of(batch: &Batch, dedupe: &DedupeOptions, group: &str) -> Result<Self, Vec<BadRecord>> {
         let (mut ids, mut without) = (Vec::with_capacity(batch.len()), Vec::new());
         for record in batch.records() {
             match dedupe.id(group, &record) {
@@ -44,7 +44,7 @@ impl BatchIds {
         if without.is_empty() { Ok(Self(ids)) } else { Err(without) }
     }
 
-    pub(crate) fn sift(&self, known: &Known) -> DedupePlan {
+    pub(crate) fn sift(&self, known: &StoredEventIds) -> DedupePlan {
         let mut sifted = DedupePlan::default();
         for same in self.0.chunk_by(|one, next| one.id == next.id) {
             let first = &same[0];
@@ -87,14 +87,14 @@ mod tests {
     use crate::{Part, Reason, SliceBuilder};
 
     /// Builds a batch with one partition per word and one record per letter. The letter is the event id.
-    fn batch(words: &str) -> (Batch, BatchIds) {
+    fn batch(words: &str) -> (Batch, BatchEventIds) {
         let parts = (0..).zip(words.split(' ')).map(|(partition, word)| {
             let mut slice = SliceBuilder::new(TopicPartition::new("t", partition), 0);
             (0..).zip(word.bytes()).for_each(|(at, id)| slice.push(at, None, None, Some(&[id]), None, []));
             Part::whole(Arc::new(slice.build()))
         });
         let batch = Batch::new(parts.collect());
-        let ids = BatchIds::of(&batch, &Dedupe::by("key").unwrap(), "g").unwrap();
+        let ids = BatchEventIds::of(&batch, &DedupeOptions::by("key").unwrap(), "g").unwrap();
         (batch, ids)
     }
 
@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn the_first_of_an_id_is_written_unless_it_is_stored_for_another() {
         let (mut batch, ids) = batch("aab bac");
-        let sifted = ids.sift(&Known::new());
+        let sifted = ids.sift(&StoredEventIds::new());
         assert_eq!(written(&mut batch, &sifted), [(0, 0), (0, 2), (1, 2)]);
         assert!(sifted.new.len() == 3 && sifted.new.is_sorted());
 
@@ -124,7 +124,7 @@ mod tests {
             let records = batch.records().filter(|record| offsets.contains(&record.offset()));
             records.map(|record| record.bad_record(Reason::Check, "")).collect()
         };
-        let sifted = ids.sift(&Known::new());
+        let sifted = ids.sift(&StoredEventIds::new());
         assert_eq!(sifted.certain(bad(&[0, 1, 3])), bad(&[0, 1]));
         assert_eq!(sifted.certain(bad(&[1, 3])), bad(&[1, 3]));
     }

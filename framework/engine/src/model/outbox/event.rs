@@ -32,7 +32,7 @@ pub struct Event {
 
 /// The topic of an event, and the headers from its `headers` column.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Address {
+pub struct EventDestination {
     /// The topic.
     pub topic: String,
     headers: Vec<(String, Option<String>)>,
@@ -49,18 +49,18 @@ impl Event {
     /// # Errors
     ///
     /// Returns the reason why the event cannot be published.
-    pub fn address(&self, rule: &TopicRule) -> Result<Address, String> {
+    pub fn address(&self, rule: &TopicTemplate) -> Result<EventDestination, String> {
         if self.aggregate_id.is_none() {
             return Err(
                 "its aggregate_id is NULL, and events without a key cannot be kept in order".to_owned()
             );
         }
         let headers = self.headers.as_deref().map(headers).transpose()?.unwrap_or_default();
-        Ok(Address { topic: rule.of(self)?, headers })
+        Ok(EventDestination { topic: rule.of(self)?, headers })
     }
 
     /// Iterates over all headers of the event's record: `id`, `type` and the additional ones.
-    pub fn all_headers<'e>(&'e self, address: &'e Address) -> impl Iterator<Item = Header<'e>> {
+    pub fn all_headers<'e>(&'e self, address: &'e EventDestination) -> impl Iterator<Item = Header<'e>> {
         let ours = [("id", Some(&self.id)), ("type", self.event_type.as_ref())];
         let own = address.headers.iter().map(|(name, value)| (name.as_str(), value.as_ref()));
         let all = ours.into_iter().filter(|(_, value)| value.is_some()).chain(own);
@@ -81,7 +81,7 @@ fn headers(json: &[u8]) -> Result<Vec<(String, Option<String>)>, String> {
 
 /// The parsed `topic` option of a relay, a template that yields each event's topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicRule(Vec<TemplatePiece>);
+pub struct TopicTemplate(Vec<TemplatePiece>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum TemplatePiece {
@@ -90,7 +90,7 @@ enum TemplatePiece {
     EventType,
 }
 
-impl TopicRule {
+impl TopicTemplate {
     pub(crate) fn parse(mut text: &str, columns: &Columns) -> Result<Self, String> {
         let mut pieces = Vec::new();
         while let Some((before, (name, rest))) =

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use serde::{Deserialize, Serialize};
 
-pub use self::event::{Address, Event, TopicRule};
+pub use self::event::{Event, EventDestination, TopicTemplate};
 use crate::util::command_hints::command;
 
 /// The name of a relay's ledger topic is this prefix followed by the relay's name.
@@ -19,7 +19,7 @@ pub const OUTBOX: &str = "oncesink_outbox";
 /// The configuration of an outbox table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct OutboxKeys {
+pub struct OutboxTableConfig {
     /// The name of the relay that reads the table.
     pub relay: String,
     /// The table's name, as `table` or `schema.table`.
@@ -29,7 +29,7 @@ pub struct OutboxKeys {
     /// Counts the rows that the relay deletes.
     #[doc(hidden)]
     #[serde(skip)]
-    pub own_deletes: OwnDeletes,
+    pub own_deletes: RelayDeleteCounter,
 }
 
 /// The column names of an outbox table. A name is empty if the table has no such column.
@@ -58,9 +58,9 @@ pub struct Columns {
 /// The number of rows that a relay has tried to delete in this process, shared by all of its connections.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
-pub struct OwnDeletes(Arc<AtomicI64>);
+pub struct RelayDeleteCounter(Arc<AtomicI64>);
 
-impl OwnDeletes {
+impl RelayDeleteCounter {
     /// Call this before the statement is sent, because the database also counts deletes that are rolled back.
     pub fn add(&self, rows: usize) {
         self.0.fetch_add(i64::try_from(rows).unwrap_or(i64::MAX), Ordering::Relaxed);
@@ -72,13 +72,13 @@ impl OwnDeletes {
 }
 
 /// The counter is not part of the configuration that holds it.
-impl PartialEq for OwnDeletes {
+impl PartialEq for RelayDeleteCounter {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for OwnDeletes {}
+impl Eq for RelayDeleteCounter {}
 
 /// Returns the message for a relay whose ledger topic does not exist.
 pub(crate) fn no_ledger(relay: &str, topic: &str) -> String {

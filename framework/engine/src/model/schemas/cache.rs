@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
-use super::{Id, Registered};
+use super::{RegisteredSchema, SchemaId};
 
 /// Identifies a schema. The id alone is not enough, because each context of a registry has its own numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct SchemaKey {
-    pub(crate) id: Id,
+    pub(crate) id: SchemaId,
     /// The subject, `TOPIC-key` or `TOPIC-value`. Fixed schemas have none.
     pub(crate) subject: Option<String>,
 }
@@ -23,7 +23,7 @@ impl fmt::Display for SchemaKey {
 /// A schema as the registry returned it.
 #[derive(Clone, Debug)]
 pub(crate) struct FetchedSchema {
-    pub(crate) schema: Arc<Registered>,
+    pub(crate) schema: Arc<RegisteredSchema>,
     /// Describes the first rule that a reader would have to apply, and that the configuration does not
     /// ignore.
     pub(crate) rule: Option<String>,
@@ -48,7 +48,7 @@ impl SchemaCache {
     }
 
     /// Returns any one of the schemas that have this id.
-    pub(crate) fn known(&self, id: Id) -> Option<Arc<Registered>> {
+    pub(crate) fn known(&self, id: SchemaId) -> Option<Arc<RegisteredSchema>> {
         let known = self.all_known();
         let (lookup, fetched) = known.range(SchemaKey { id, subject: None }..).next()?;
         (lookup.id == id).then(|| Arc::clone(&fetched.schema))

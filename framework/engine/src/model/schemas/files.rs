@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::{Id, Registered};
+use super::{RegisteredSchema, SchemaId};
 
 /// The id of the schema in `key_schema`. No registry generates this GUID.
-pub(super) const KEY_FILE: Id = Id::Guid(Uuid::from_bytes(*b"oncesink:key...."));
+pub(super) const KEY_FILE: SchemaId = SchemaId::Guid(Uuid::from_bytes(*b"oncesink:key...."));
 /// The id of the schema in `value_schema`.
-pub(super) const VALUE_FILE: Id = Id::Guid(Uuid::from_bytes(*b"oncesink:value.."));
+pub(super) const VALUE_FILE: SchemaId = SchemaId::Guid(Uuid::from_bytes(*b"oncesink:value.."));
 
 /// Describes a schema that was read from a file. The records of such a schema have neither a schema id nor
 /// Protobuf's message indexes.
@@ -33,14 +33,14 @@ pub struct SchemaFile {
 /// The schema files of one sink.
 #[derive(Debug)]
 pub(crate) struct SchemaFiles {
-    pub(crate) key: Option<Arc<Registered>>,
-    pub(crate) value: Option<Arc<Registered>>,
+    pub(crate) key: Option<Arc<RegisteredSchema>>,
+    pub(crate) value: Option<Arc<RegisteredSchema>>,
 }
 
 impl SchemaFiles {
     /// Returns the schema that has one of the reserved ids.
     #[inline]
-    pub(crate) fn get(&self, id: Id) -> Option<&Arc<Registered>> {
+    pub(crate) fn get(&self, id: SchemaId) -> Option<&Arc<RegisteredSchema>> {
         match id {
             KEY_FILE => self.key.as_ref(),
             VALUE_FILE => self.value.as_ref(),

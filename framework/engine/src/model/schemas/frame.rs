@@ -12,14 +12,14 @@ const KEY_HEADER: &str = "__key_schema_id";
 
 /// The id of a schema in a registry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Id {
+pub enum SchemaId {
     /// A numeric id, which is always positive.
     Number(u32),
     /// A GUID. It occurs only in headers.
     Guid(Uuid),
 }
 
-impl fmt::Display for Id {
+impl fmt::Display for SchemaId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             KEY_FILE => f.write_str("file of key_schema"),
@@ -31,7 +31,7 @@ impl fmt::Display for Id {
 }
 
 /// A schema id, and the payload that is encoded with that schema.
-pub type Framed<'a> = (Id, &'a [u8]);
+pub type FramedPayload<'a> = (SchemaId, &'a [u8]);
 
 impl<'a> Record<'a> {
     /// Returns the value's schema id and its payload without the id. Returns `None` for plain JSON, text and
@@ -42,7 +42,7 @@ impl<'a> Record<'a> {
     ///
     /// Fails if the schema id header is malformed. Pass the message to [`invalid`](super::invalid).
     #[inline]
-    pub fn framed_value(&self) -> Result<Option<Framed<'a>>, String> {
+    pub fn framed_value(&self) -> Result<Option<FramedPayload<'a>>, String> {
         self.framed(self.value, VALUE_HEADER, VALUE_FILE)
     }
 
@@ -52,7 +52,7 @@ impl<'a> Record<'a> {
     ///
     /// Fails like [`Record::framed_value`].
     #[inline]
-    pub fn framed_key(&self) -> Result<Option<Framed<'a>>, String> {
+    pub fn framed_key(&self) -> Result<Option<FramedPayload<'a>>, String> {
         self.framed(self.key, KEY_HEADER, KEY_FILE)
     }
 
@@ -68,7 +68,12 @@ impl<'a> Record<'a> {
     }
 
     #[inline]
-    fn framed(&self, bytes: Option<&'a [u8]>, name: &str, file: Id) -> Result<Option<Framed<'a>>, String> {
+    fn framed(
+        &self,
+        bytes: Option<&'a [u8]>,
+        name: &str,
+        file: SchemaId,
+    ) -> Result<Option<FramedPayload<'a>>, String> {
         let Some(bytes) = bytes else { return Ok(None) };
         if let Some(files) = self.lookups.files.get() {
             match files.get(file) {
@@ -96,16 +101,16 @@ impl<'a> Record<'a> {
 }
 
 #[inline]
-fn number(bytes: &[u8]) -> Option<Framed<'_>> {
+fn number(bytes: &[u8]) -> Option<FramedPayload<'_>> {
     let (number, rest) = bytes.strip_prefix(&[0])?.split_first_chunk()?;
     // Registries use Java's signed integers, and respond to a larger number as to an unknown path.
     let number = i32::from_be_bytes(*number);
-    (number > 0).then_some((Id::Number(number.unsigned_abs()), rest))
+    (number > 0).then_some((SchemaId::Number(number.unsigned_abs()), rest))
 }
 
-fn number_or_guid(header: &[u8]) -> Option<Framed<'_>> {
+fn number_or_guid(header: &[u8]) -> Option<FramedPayload<'_>> {
     number(header).or_else(|| {
         let (guid, rest) = header.strip_prefix(&[1])?.split_first_chunk()?;
-        Some((Id::Guid(Uuid::from_bytes(*guid)), rest))
+        Some((SchemaId::Guid(Uuid::from_bytes(*guid)), rest))
     })
 }

@@ -6,19 +6,19 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
-use super::{FetchedSchema, Id, Registered, SchemaCache, SchemaKey, locked};
+use super::{FetchedSchema, RegisteredSchema, SchemaCache, SchemaId, SchemaKey, locked};
 use crate::{BadRecord, Part, Reason, Record};
 
 /// Why a record has no usable schema. It applies only to this record in this call, so a sink must not cache
 /// it.
 #[derive(Clone, Debug)]
-pub struct Lack {
-    id: Id,
-    cause: LackCause,
+pub struct SchemaUnavailable {
+    id: SchemaId,
+    cause: SchemaUnavailableCause,
 }
 
 #[derive(Clone, Debug)]
-enum LackCause {
+enum SchemaUnavailableCause {
     NoRegistry,
     NotFetched,
     Unknown,
@@ -26,7 +26,7 @@ enum LackCause {
     Rule(String),
 }
 
-impl Lack {
+impl SchemaUnavailable {
     /// Returns the reason and the message of the bad record. The message begins with the code
     /// `unknown_schema`, or with `invalid_record` for a schema that encrypts or transforms its records. Put
     /// nothing in front of it.
@@ -39,14 +39,18 @@ impl Lack {
     #[doc(hidden)]
     pub fn code_and_message(&self) -> (&'static str, String) {
         let why = match &self.cause {
-            LackCause::NoRegistry => "but no schema registry is configured. Set url in [schema_registry]",
-            LackCause::NotFetched => "which has not been fetched yet",
+            SchemaUnavailableCause::NoRegistry => {
+                "but no schema registry is configured. Set url in [schema_registry]"
+            }
+            SchemaUnavailableCause::NotFetched => "which has not been fetched yet",
             // Karapace and Redpanda give the same answer for a missing schema as for a missing permission.
-            LackCause::Unknown => {
+            SchemaUnavailableCause::Unknown => {
                 "which the schema registry does not have or does not show to this login. Check that \
                  schema_registry.url is the producer's registry, and that the login may read the schema's subject"
             }
-            LackCause::Rule(why) => return (BadRecord::INVALID_RECORD, format!("schema {} {why}", self.id)),
+            SchemaUnavailableCause::Rule(why) => {
+                return (BadRecord::INVALID_RECORD, format!("schema {} {why}", self.id));
+            }
         };
         (BadRecord::UNKNOWN_SCHEMA, format!("the record uses schema {}, {why}", self.id))
     }
@@ -76,26 +80,26 @@ impl SchemaLookups {
         !locked(&self.open).wanted.is_empty()
     }
 
-    fn schema(&self, id: Id, subject: String) -> Result<Arc<Registered>, LackCause> {
+    fn schema(&self, id: SchemaId, subject: String) -> Result<Arc<RegisteredSchema>, SchemaUnavailableCause> {
         if let Some(schema) = self.files.get().and_then(|files| files.get(id)) {
             return Ok(Arc::clone(schema));
         }
-        let (schemas, _) = self.served.get().ok_or(LackCause::NoRegistry)?;
+        let (schemas, _) = self.served.get().ok_or(SchemaUnavailableCause::NoRegistry)?;
         if !schemas.has_registry {
-            return schemas.known(id).ok_or(LackCause::NoRegistry);
+            return schemas.known(id).ok_or(SchemaUnavailableCause::NoRegistry);
         }
         let lookup = SchemaKey { id, subject: Some(subject) };
         match schemas.fetched(&lookup) {
-            Some(FetchedSchema { rule: Some(rule), .. }) => return Err(LackCause::Rule(rule)),
+            Some(FetchedSchema { rule: Some(rule), .. }) => return Err(SchemaUnavailableCause::Rule(rule)),
             Some(FetchedSchema { schema, rule: None }) => return Ok(schema),
             None => {}
         }
         let mut open = locked(&self.open);
         if open.unknown.contains(&lookup) {
-            return Err(LackCause::Unknown);
+            return Err(SchemaUnavailableCause::Unknown);
         }
         open.wanted.insert(lookup);
-        Err(LackCause::NotFetched)
+        Err(SchemaUnavailableCause::NotFetched)
     }
 }
 
@@ -121,12 +125,14 @@ impl Record<'_> {
     /// # Errors
     ///
     /// Returns the cause, which the sink should report as a bad record.
-    pub fn schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
+    pub fn schema(&self, id: SchemaId) -> Result<Arc<RegisteredSchema>, SchemaUnavailable> {
         let names = |framed| matches!(framed, Ok(Some((named, _))) if named == id);
         if names(self.framed_key()) && !names(self.framed_value()) {
             return self.key_schema(id);
         }
-        self.lookups.schema(id, format!("{}-value", self.topic())).map_err(|cause| Lack { id, cause })
+        self.lookups
+            .schema(id, format!("{}-value", self.topic()))
+            .map_err(|cause| SchemaUnavailable { id, cause })
     }
 
     /// Returns the schema that this record's key names.
@@ -134,7 +140,9 @@ impl Record<'_> {
     /// # Errors
     ///
     /// Fails like [`Record::schema`].
-    pub fn key_schema(&self, id: Id) -> Result<Arc<Registered>, Lack> {
-        self.lookups.schema(id, format!("{}-key", self.topic())).map_err(|cause| Lack { id, cause })
+    pub fn key_schema(&self, id: SchemaId) -> Result<Arc<RegisteredSchema>, SchemaUnavailable> {
+        self.lookups
+            .schema(id, format!("{}-key", self.topic()))
+            .map_err(|cause| SchemaUnavailable { id, cause })
     }
 }

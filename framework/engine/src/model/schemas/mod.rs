@@ -13,10 +13,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub(crate) use self::cache::{FetchedSchema, SchemaCache, SchemaKey};
 pub use self::files::SchemaFile;
 pub(crate) use self::files::SchemaFiles;
-pub use self::frame::{Framed, Id};
-pub use self::lookups::Lack;
+pub use self::frame::{FramedPayload, SchemaId};
+pub use self::lookups::SchemaUnavailable;
 pub(crate) use self::lookups::{SchemaLookups, UnresolvedSchemas, are_unfetched};
-pub use self::registered::{Language, Registered};
+pub use self::registered::{Language, RegisteredSchema};
 use crate::model::error::{BadRecord, Reason};
 
 /// Reason and message of a record whose bytes do not fit their format: the code `invalid_record`.

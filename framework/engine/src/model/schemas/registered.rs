@@ -28,20 +28,20 @@ impl fmt::Display for Language {
 }
 
 /// A schema together with all schemas that it references.
-pub struct Registered {
+pub struct RegisteredSchema {
     /// The language of the text.
     pub language: Language,
     /// The schema's text, as it was registered.
     pub text: String,
     /// The referenced schemas, each with the name that the text uses for it. There are no cycles, but one
     /// schema may be reachable in several ways.
-    pub references: Vec<(String, Arc<Registered>)>,
+    pub references: Vec<(String, Arc<RegisteredSchema>)>,
     file: Option<SchemaFile>,
     /// The compiled forms, as one `OnceLock<Arc<T>>` for each type `T`.
     compiled: Mutex<Vec<Arc<dyn Any + Send + Sync>>>,
 }
 
-impl Registered {
+impl RegisteredSchema {
     /// Creates a schema. The text is not parsed or validated.
     pub fn new(language: Language, text: impl Into<String>, references: Vec<(String, Arc<Self>)>) -> Self {
         Self { language, text: text.into(), references, file: None, compiled: Mutex::default() }
@@ -72,8 +72,8 @@ impl Registered {
     }
 }
 
-impl fmt::Debug for Registered {
+impl fmt::Debug for RegisteredSchema {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Registered({}, {} bytes)", self.language, self.text.len())
+        write!(f, "RegisteredSchema({}, {} bytes)", self.language, self.text.len())
     }
 }

@@ -12,9 +12,13 @@ use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Claim, Claimed, Fence, Identity, Refusal, Settled, Step, Wanted};
 
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::RowLockedForClaim as Locked;
+
 /// An offset row, as a claim reads it while it holds the row's lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Locked {
+pub struct RowLockedForClaim {
     /// The next offset to read.
     pub offset: i64,
     /// The row's fence before the claim.
@@ -34,7 +38,7 @@ pub struct Locked {
     pub state: Option<String>,
 }
 
-impl Locked {
+impl RowLockedForClaim {
     /// Returns the first part of the identity that differs. A NULL column, as in an adopted row, does not
     /// differ, because the claim fills it in.
     fn differs(&self, identity: &Identity, want: &Wanted) -> Option<Refusal> {
@@ -68,7 +72,7 @@ pub fn claims<'a>(
     identity: &Identity,
     wanted: &'a [Wanted],
     mut absent: HashMap<TopicPartition, Claim>,
-    mut locked: HashMap<TopicPartition, Locked>,
+    mut locked: HashMap<TopicPartition, RowLockedForClaim>,
 ) -> (Vec<Claim>, Vec<(&'a Wanted, Fence)>) {
     let mut claims = Vec::with_capacity(wanted.len());
     let mut raises = Vec::new();

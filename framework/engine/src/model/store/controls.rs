@@ -6,10 +6,14 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
-use super::operator_rules::{CommandError, Moved};
-use super::pauses::{Pauses, Scope};
+use super::operator_rules::{CommandError, OffsetMove};
+use super::pauses::{PauseScope, Pauses};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
+
+// This name was released, and must keep working.
+#[doc(hidden)]
+pub use self::StoredEvent as Event;
 
 /// The kind of the event that `resume --dead-letter` writes. Its old and new offsets are the bounds of the
 /// range.
@@ -21,7 +25,7 @@ pub const ALL_PARTITIONS: i32 = -1;
 /// A row of `oncesink_events`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[non_exhaustive]
-pub struct Event {
+pub struct StoredEvent {
     /// Increases with every event of a table.
     pub id: i64,
     /// Milliseconds since the epoch, by the database's clock.
@@ -65,7 +69,7 @@ impl EventFilter {
 
 /// What a running sink needs to know to follow `resume --dead-letter`.
 #[async_trait]
-pub trait DeadLetterRanges: Send + Sync {
+pub trait DeadLetterRangeSource: Send + Sync {
     /// Returns for each partition the offset before which bad records are saved as dead letters, whatever
     /// `on_bad_record` and `bad_records_max` say.
     ///
@@ -74,7 +78,7 @@ pub trait DeadLetterRanges: Send + Sync {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure>;
 }
 
-impl fmt::Debug for dyn DeadLetterRanges {
+impl fmt::Debug for dyn DeadLetterRangeSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("DeadLetterRanges")
     }
@@ -85,9 +89,9 @@ impl fmt::Debug for dyn DeadLetterRanges {
 /// # Errors
 /// Every method returns the classified database error.
 #[async_trait]
-pub trait Controls: DeadLetterRanges {
+pub trait OperatorControls: DeadLetterRangeSource {
     /// Returns the latest `limit` events that the filter selects, the newest first.
-    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<Event>, Failure>;
+    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<StoredEvent>, Failure>;
 
     /// Returns the pauses that apply to partitions without a stored offset.
     async fn pauses(&self) -> Result<Pauses, Failure>;
@@ -95,12 +99,16 @@ pub trait Controls: DeadLetterRanges {
     /// Pauses the scopes, and returns their partitions that have a stored offset. After it has returned, no
     /// transaction of these scopes can commit. For that, `topics` must include every topic of the scopes
     /// whose first offsets a process may be storing at the same time. It is safe to call this again.
-    async fn pause(&self, scopes: &[Scope], topics: &[Arc<str>], reason: &str)
-    -> Result<Vec<Moved>, Failure>;
+    async fn pause(
+        &self,
+        scopes: &[PauseScope],
+        topics: &[Arc<str>],
+        reason: &str,
+    ) -> Result<Vec<OffsetMove>, Failure>;
 
     /// Ends the pauses of these scopes for partitions without a stored offset. The others are resumed one by
     /// one.
-    async fn end_pauses(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure>;
+    async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure>;
 
     /// Resumes a partition, and has its bad records before the offset `until` saved as dead letters.
     async fn resume_with_dead_letters(
@@ -108,5 +116,5 @@ pub trait Controls: DeadLetterRanges {
         place: &TopicPartition,
         until: i64,
         reason: Option<&str>,
-    ) -> Result<Moved, CommandError>;
+    ) -> Result<OffsetMove, CommandError>;
 }

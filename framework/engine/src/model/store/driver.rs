@@ -44,14 +44,14 @@ impl From<sqlx::Error> for Failure {
 
 /// A function that classifies the server errors of one driver. It returns `None` for the errors of other
 /// drivers.
-pub type Translation = fn(&(dyn DatabaseError + 'static)) -> Option<Failure>;
+pub type ErrorClassifier = fn(&(dyn DatabaseError + 'static)) -> Option<Failure>;
 
-static TRANSLATIONS: RwLock<BTreeMap<&'static str, Translation>> = RwLock::new(BTreeMap::new());
+static TRANSLATIONS: RwLock<BTreeMap<&'static str, ErrorClassifier>> = RwLock::new(BTreeMap::new());
 
 /// Registers the function with which [`Failure::from`] classifies the errors of one database's driver. Each
 /// store calls this when it is created, so that `?` in a connector gives the right class although this crate
 /// knows no driver.
-pub fn translate_errors_of(database: &'static str, translation: Translation) {
+pub fn translate_errors_of(database: &'static str, translation: ErrorClassifier) {
     let is_known = TRANSLATIONS.read().unwrap_or_else(PoisonError::into_inner).contains_key(database);
     if !is_known {
         TRANSLATIONS.write().unwrap_or_else(PoisonError::into_inner).insert(database, translation);
@@ -123,7 +123,7 @@ mod tests {
     fn an_error_has_the_class_that_its_own_store_gives_it_from_the_first_on() {
         let classified = || Failure::from(sqlx::Error::Database(Box::new(Full)));
         assert_eq!(classified().class, Class::Transient, "of a driver that no store is known for");
-        let translation: Translation = |error| {
+        let translation: ErrorClassifier = |error| {
             error.try_downcast_ref::<Full>().map(|full| Failure::new(Class::SickObject, full.to_string()))
         };
         translate_errors_of("full", translation);

@@ -22,7 +22,7 @@ use crate::model::sink::Statements;
 #[cfg(feature = "sqlx")]
 mod driver;
 #[cfg(feature = "sqlx")]
-pub use driver::{Translation, translate_errors_of};
+pub use driver::{ErrorClassifier, translate_errors_of};
 mod mark;
 pub use mark::Mark;
 pub mod claim_rules;
@@ -36,7 +36,7 @@ pub mod pauses;
 pub(crate) mod seat;
 /// These module names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{claim_rules as judge, operator_rules as operate};
+pub use self::{ErrorClassifier as Translation, claim_rules as judge, operator_rules as operate};
 
 /// The kind of an event that says why a partition could not be claimed.
 pub const UNCLAIMED: &str = "blocked";
@@ -281,7 +281,7 @@ pub trait Store: Send + Sync + 'static {
 
     /// Returns the handle through which the consumer shares its group membership, if this store keeps its
     /// offsets in Kafka.
-    fn seat(&self) -> Option<seat::Seat> {
+    fn seat(&self) -> Option<seat::SharedGroupMembership> {
         None
     }
 

@@ -14,11 +14,14 @@ use crate::util::plural::counted;
 
 // These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{CommandError as VerbError, LockedRow as Standing, OffsetMeaning as Meaning};
+pub use self::{
+    CommandError as VerbError, LockedRow as Standing, OffsetMeaning as Meaning, OffsetMove as Moved,
+    ResetRequest as Reset, ResetTarget as ResetTo, StoreCheckReport as Preflight,
+};
 
 /// How an operator command changed the stored offset of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Moved {
+pub struct OffsetMove {
     /// The partition.
     pub place: TopicPartition,
     /// The stored offset before the command, or `None` if there was no row.
@@ -83,7 +86,7 @@ impl StatusRow {
 
 /// The result of a store's checks before a start.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Preflight {
+pub struct StoreCheckReport {
     /// The version that the server or the library reports.
     pub server_version: String,
     /// The name of the offsets table, for use in messages.
@@ -141,10 +144,10 @@ impl fmt::Display for OffsetsTableProblem {
     }
 }
 
-/// A store's checks, and the cause if their only problem is an [`OffsetsTableProblem`]. [`Preflight`]
+/// A store's checks, and the cause if their only problem is an [`OffsetsTableProblem`]. [`StoreCheckReport`]
 /// cannot gain a field for it, because programs construct that struct.
 #[doc(hidden)]
-pub type StoreCheckWithCause = (Preflight, Option<OffsetsTableProblem>);
+pub type StoreCheckWithCause = (StoreCheckReport, Option<OffsetsTableProblem>);
 
 /// Why an operator command did nothing.
 #[derive(Debug)]
@@ -176,20 +179,20 @@ impl From<Failure> for CommandError {
 
 /// The arguments of the `reset` command.
 #[derive(Clone, Debug)]
-pub struct Reset<'a> {
+pub struct ResetRequest<'a> {
     /// The topic as the brokers and the configuration know it now.
     pub topic: &'a TopicIdentity,
     /// The cluster's id.
     pub cluster_id: &'a str,
     /// The partitions to reset, and their new offsets.
-    pub to: ResetTo<'a>,
+    pub to: ResetTarget<'a>,
     /// The operator's explanation.
     pub reason: &'a str,
 }
 
 /// The partitions that a reset applies to, and their new offsets.
 #[derive(Clone, Debug)]
-pub enum ResetTo<'a> {
+pub enum ResetTarget<'a> {
     /// One partition, whose number must be below the recorded partition count.
     One {
         /// The partition number.
@@ -278,7 +281,7 @@ pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), 
 /// # Errors
 /// Refuses the command if the partition is at another offset or has not stopped at a bad record, because the
 /// next record may then be a good one.
-pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<Moved, CommandError> {
+pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<OffsetMove, CommandError> {
     expected(place, expect, row.offset)?;
     if row.state() != "stopped" {
         return Err(CommandError::Refused(format!(
@@ -286,7 +289,7 @@ pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<M
             row.state()
         )));
     }
-    Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
+    Ok(OffsetMove { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
 }
 
 /// The prefix of `state_reason` in a blocked row whose partition waits at one record. It is a stored format:
@@ -308,12 +311,12 @@ pub fn skipped_record(
     expect: i64,
     row: &LockedRow,
     state_reason: Option<&str>,
-) -> Result<Moved, CommandError> {
+) -> Result<OffsetMove, CommandError> {
     if !waits_at_record(row, state_reason) {
         return skipped(place, expect, row);
     }
     expected(place, expect, row.offset)?;
-    Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
+    Ok(OffsetMove { place: place.clone(), old: Some(row.offset), new: Some(after(row.offset)) })
 }
 
 /// Decides the `resume` command, which applies only to a stopped, stuck or paused partition. The store must
@@ -321,14 +324,14 @@ pub fn skipped_record(
 ///
 /// # Errors
 /// Refuses the command if the partition is in any other state.
-pub fn resumed(place: &TopicPartition, row: &LockedRow) -> Result<Moved, CommandError> {
+pub fn resumed(place: &TopicPartition, row: &LockedRow) -> Result<OffsetMove, CommandError> {
     let (state, offset) = (row.state(), row.offset);
     if !matches!(state, "stopped" | "stuck" | "paused") {
         return Err(CommandError::Refused(format!(
             "{place} is neither stopped nor paused: it is {state}, at offset {offset}"
         )));
     }
-    Ok(Moved { place: place.clone(), old: Some(row.offset), new: Some(row.offset) })
+    Ok(OffsetMove { place: place.clone(), old: Some(row.offset), new: Some(row.offset) })
 }
 
 /// Returns the message for stored offsets that cannot be kept, because they belong to another cluster or
@@ -353,7 +356,7 @@ pub fn reset_one(
     to: i64,
     count: Option<i32>,
     row: Option<&LockedRow>,
-) -> Result<Moved, CommandError> {
+) -> Result<OffsetMove, CommandError> {
     let topic = &place.topic;
     match count {
         Some(count) if (0..count).contains(&place.partition) => {}
@@ -375,20 +378,20 @@ pub fn reset_one(
         (Some(_), None) => return Err(CommandError::Refused(format!("{place} has no stored offset"))),
         (None, _) => {}
     }
-    Ok(Moved { place: place.clone(), old: row.map(|row| row.offset), new: Some(to) })
+    Ok(OffsetMove { place: place.clone(), old: row.map(|row| row.offset), new: Some(to) })
 }
 
 /// Decides the `reset` of a whole topic. Returns a move for each current partition, followed by a deletion
 /// for each row whose partition no longer exists. `rows` has the partition number and offset of each existing
 /// row.
-pub fn reset_all(topic: &TopicIdentity, to: &[i64], rows: &[(i32, i64)]) -> Vec<Moved> {
+pub fn reset_all(topic: &TopicIdentity, to: &[i64], rows: &[(i32, i64)]) -> Vec<OffsetMove> {
     let place = |partition| TopicPartition::new(topic.name.clone(), partition);
-    let mut moves: Vec<Moved> =
-        (0..).zip(to).map(|(p, to)| Moved { place: place(p), old: None, new: Some(*to) }).collect();
+    let mut moves: Vec<OffsetMove> =
+        (0..).zip(to).map(|(p, to)| OffsetMove { place: place(p), old: None, new: Some(*to) }).collect();
     for &(partition, offset) in rows {
         match usize::try_from(partition).ok().and_then(|partition| moves.get_mut(partition)) {
             Some(moved) if moved.place.partition == partition => moved.old = Some(offset),
-            _ => moves.push(Moved { place: place(partition), old: Some(offset), new: None }),
+            _ => moves.push(OffsetMove { place: place(partition), old: Some(offset), new: None }),
         }
     }
     moves

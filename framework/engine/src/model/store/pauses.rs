@@ -17,7 +17,7 @@ pub const RESUMED: &str = "resumed";
 
 /// What a pause applies to. Wider scopes sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Scope {
+pub enum PauseScope {
     /// Every partition of the consumer group, including those of topics that appear later.
     Sink,
     /// Every partition of a topic, including those that are added later.
@@ -26,7 +26,7 @@ pub enum Scope {
     Partition(TopicPartition),
 }
 
-impl Scope {
+impl PauseScope {
     /// Returns whether this scope includes all of the other one.
     pub fn covers(&self, other: &Self) -> bool {
         match (self, other) {
@@ -60,7 +60,7 @@ impl Scope {
     }
 }
 
-impl fmt::Display for Scope {
+impl fmt::Display for PauseScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sink => f.write_str("the sink"),
@@ -79,11 +79,11 @@ pub fn stored_reason(who: &str, reason: &str) -> String {
 /// The reason of each pause in force. A scope without a reason was resumed within a wider pause. The
 /// narrowest scope decides.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Pauses(BTreeMap<Scope, Option<String>>);
+pub struct Pauses(BTreeMap<PauseScope, Option<String>>);
 
 impl Pauses {
     /// Pauses a scope, or resumes it if there is no reason. Returns whether that changed anything.
-    pub fn set(&mut self, scope: &Scope, reason: Option<String>) -> bool {
+    pub fn set(&mut self, scope: &PauseScope, reason: Option<String>) -> bool {
         let before = self.0.len();
         self.0.retain(|other, _| other == scope || !scope.covers(other));
         let changed = self.0.len() < before || self.reason(scope) != reason.as_deref();
@@ -95,17 +95,17 @@ impl Pauses {
     }
 
     /// Returns the reason if the scope is paused, by itself or as part of a wider one.
-    pub fn reason(&self, scope: &Scope) -> Option<&str> {
+    pub fn reason(&self, scope: &PauseScope) -> Option<&str> {
         self.0.iter().rev().find(|(other, _)| other.covers(scope))?.1.as_deref()
     }
 
     /// Returns the paused scopes and those that are exempt from a wider pause, the widest first.
-    pub(crate) fn with_exemptions(&self) -> impl Iterator<Item = (&Scope, Option<&str>)> {
+    pub(crate) fn with_exemptions(&self) -> impl Iterator<Item = (&PauseScope, Option<&str>)> {
         self.0.iter().map(|(scope, reason)| (scope, reason.as_deref()))
     }
 
     /// Returns the paused scopes with their reasons, the widest first.
-    pub fn iter(&self) -> impl Iterator<Item = (&Scope, &str)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&PauseScope, &str)> {
         self.0.iter().filter_map(|(scope, reason)| Some((scope, reason.as_deref()?)))
     }
 }
@@ -116,21 +116,21 @@ mod tests {
 
     #[test]
     fn the_latest_pause_or_resume_that_covers_a_partition_decides() {
-        let partition = |topic: &str, number| Scope::Partition(TopicPartition::new(topic, number));
-        let (a, mut pauses) = (Scope::Topic("a".into()), Pauses::default());
+        let partition = |topic: &str, number| PauseScope::Partition(TopicPartition::new(topic, number));
+        let (a, mut pauses) = (PauseScope::Topic("a".into()), Pauses::default());
         assert!(!pauses.set(&a, None), "nothing was paused");
-        assert!(pauses.set(&Scope::Sink, Some("all".into())));
-        assert!(!pauses.set(&Scope::Sink, Some("all".into())), "the same pause again");
+        assert!(pauses.set(&PauseScope::Sink, Some("all".into())));
+        assert!(!pauses.set(&PauseScope::Sink, Some("all".into())), "the same pause again");
         assert!(pauses.set(&a, None));
         assert!(pauses.set(&partition("a", 1), Some("one".into())));
         let reasons = [partition("a", 0), partition("a", 1), partition("b", 0)];
         assert_eq!(reasons.each_ref().map(|scope| pauses.reason(scope)), [None, Some("one"), Some("all")]);
-        assert!(pauses.set(&Scope::Sink, Some("all".into())), "it pauses the resumed topic again");
+        assert!(pauses.set(&PauseScope::Sink, Some("all".into())), "it pauses the resumed topic again");
         assert_eq!(reasons.each_ref().map(|scope| pauses.reason(scope)), [Some("all"); 3]);
-        assert!(pauses.set(&Scope::Sink, None));
+        assert!(pauses.set(&PauseScope::Sink, None));
         assert_eq!(pauses, Pauses::default());
-        for scope in [Scope::Sink, a, partition("a", 0)] {
-            assert_eq!(Scope::from_stored(scope.stored()), scope);
+        for scope in [PauseScope::Sink, a, partition("a", 0)] {
+            assert_eq!(PauseScope::from_stored(scope.stored()), scope);
         }
     }
 }

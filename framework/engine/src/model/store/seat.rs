@@ -15,7 +15,7 @@ use crate::model::record::TopicPartition;
 /// The identity of the consumer group member on whose behalf offsets are committed.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct GroupMemberIdentity {
     /// The name of the consumer group.
     pub group: String,
     /// The group's generation, or the member's epoch.
@@ -29,16 +29,16 @@ pub struct Member {
 /// A group member in one generation, with the partitions that it owns in that generation.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct GroupMembership {
-    pub(crate) member: Member,
+    pub(crate) member: GroupMemberIdentity,
     pub(crate) places: BTreeSet<TopicPartition>,
 }
 
 /// A shared view of this process's current membership in its consumer group. It is empty while the process is
 /// not a member.
 #[derive(Clone, Debug, Default)]
-pub struct Seat(watch::Sender<Option<Arc<GroupMembership>>>);
+pub struct SharedGroupMembership(watch::Sender<Option<Arc<GroupMembership>>>);
 
-impl Seat {
+impl SharedGroupMembership {
     /// Returns the last known generation in which the process is a member.
     pub fn generation(&self) -> Option<i32> {
         self.now().map(|membership| membership.member.generation)

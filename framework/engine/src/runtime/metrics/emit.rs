@@ -26,7 +26,7 @@ pub(crate) enum OffsetGapCause {
 }
 
 /// The metric handles of one topic, which are looked up once and not for each record.
-pub(crate) struct TopicMeter {
+pub(crate) struct TopicMetricHandles {
     read: Counter,
     written: Counter,
     rows: Counter,
@@ -39,7 +39,7 @@ pub(crate) struct TopicMeter {
     latency: Histogram,
 }
 
-impl TopicMeter {
+impl TopicMetricHandles {
     pub(crate) fn new(group: &Arc<str>, topic: &Arc<str>, policy: OnBadRecord) -> Self {
         let count = |name| counter!(name, "group" => Arc::clone(group), "topic" => Arc::clone(topic));
         count(names::FENCED).absolute(0);

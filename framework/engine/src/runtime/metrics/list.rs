@@ -59,7 +59,7 @@ pub mod names {
 
 /// The type of a metric.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Kind {
+pub enum MetricKind {
     /// A value that only increases.
     Counter,
     /// A value that can go up and down.
@@ -74,7 +74,7 @@ pub struct Metric {
     /// The metric's name, which includes its unit.
     pub name: &'static str,
     /// Whether the metric is a counter, a gauge or a histogram.
-    pub kind: Kind,
+    pub kind: MetricKind,
     /// The names of the metric's labels.
     pub labels: &'static [&'static str],
     /// The metric's unit.
@@ -97,12 +97,12 @@ pub(super) const fn counter(
     labels: &'static [&'static str],
     help: &'static str,
 ) -> Metric {
-    Metric { name, kind: Kind::Counter, labels, unit: Unit::Count, help }
+    Metric { name, kind: MetricKind::Counter, labels, unit: Unit::Count, help }
 }
 
 pub(super) fn gauge((name, help): (&'static str, &'static str), labels: &'static [&'static str]) -> Metric {
     let unit = if name.ends_with("_seconds") { Unit::Seconds } else { Unit::Count };
-    Metric { name, kind: Kind::Gauge, labels, unit, help }
+    Metric { name, kind: MetricKind::Gauge, labels, unit, help }
 }
 
 pub(super) const fn histogram(
@@ -112,7 +112,7 @@ pub(super) const fn histogram(
     bounds: &'static [f64],
     help: &'static str,
 ) -> Metric {
-    Metric { name, kind: Kind::Histogram(bounds), labels, unit, help }
+    Metric { name, kind: MetricKind::Histogram(bounds), labels, unit, help }
 }
 
 /// The metrics that every sink emits through the `metrics` facade.
@@ -240,7 +240,7 @@ pub const LIST: &[Metric] = &[
     ),
     Metric {
         name: names::INFO,
-        kind: Kind::Gauge,
+        kind: MetricKind::Gauge,
         labels: &["group", "owner", "host", "version"],
         unit: Unit::Count,
         help: "Always 1; the labels identify this process.",
@@ -251,9 +251,9 @@ pub const LIST: &[Metric] = &[
 pub fn describe() {
     for metric in LIST.iter().chain(super::RELAY_METRICS) {
         match metric.kind {
-            Kind::Counter => describe_counter!(metric.name, metric.unit, metric.help),
-            Kind::Gauge => describe_gauge!(metric.name, metric.unit, metric.help),
-            Kind::Histogram(_) => describe_histogram!(metric.name, metric.unit, metric.help),
+            MetricKind::Counter => describe_counter!(metric.name, metric.unit, metric.help),
+            MetricKind::Gauge => describe_gauge!(metric.name, metric.unit, metric.help),
+            MetricKind::Histogram(_) => describe_histogram!(metric.name, metric.unit, metric.help),
         }
     }
 }
@@ -271,9 +271,14 @@ mod tests {
             assert!(seen.insert(metric.name), "{} twice", metric.name);
             assert!(metric.name.starts_with("oncesink_"), "{}", metric.name);
             assert!(metric.labels.contains(&"group"), "{}", metric.name);
-            assert_eq!(metric.name.ends_with("_total"), metric.kind == Kind::Counter, "{}", metric.name);
+            assert_eq!(
+                metric.name.ends_with("_total"),
+                metric.kind == MetricKind::Counter,
+                "{}",
+                metric.name
+            );
             assert_eq!(metric.name.ends_with("_seconds"), metric.unit == Unit::Seconds, "{}", metric.name);
-            if let Kind::Histogram(bounds) = metric.kind {
+            if let MetricKind::Histogram(bounds) = metric.kind {
                 assert!(bounds.is_sorted_by(|a, b| a < b), "{}", metric.name);
             }
         }

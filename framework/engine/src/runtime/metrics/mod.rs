@@ -4,20 +4,27 @@
 //! likes. The series of partitions and sinks do not, because the facade cannot remove a series. A partition
 //! that has moved to another process must disappear at once, or sums across processes would be wrong.
 //!
-//! Those series are read as a snapshot from [`Live`]. [`render`] and [`render_sinks`] format them as text, to
-//! be appended to the output of a Prometheus exporter.
+//! Those series are read as a snapshot from [`LiveMetricsSource`]. [`render`] and [`render_sinks`] format
+//! them as text, to be appended to the output of a Prometheus exporter.
 //!
 //! Invariant: every metric that is emitted is in [`LIST`] or [`RELAY_METRICS`]. A test of the command
 //! compares a scrape with them.
 
 mod list;
-pub use list::{Kind, LIST, Metric, describe, names};
+pub use list::{LIST, Metric, MetricKind, describe, names};
 mod partitions;
-pub use partitions::{Live, PARTITION_METRICS, PartitionSeries, render};
+pub use partitions::{LiveMetricsSource, PARTITION_METRICS, PartitionMetrics, render};
 pub(crate) mod relays;
 pub use relays::RELAY_METRICS;
 mod sinks;
-pub use sinks::{SINK_METRICS, SinkSeries, render_sinks};
+pub use sinks::{SINK_METRICS, SinkMetrics, render_sinks};
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    LiveMetricsSource as Live, MetricKind as Kind, PartitionMetrics as PartitionSeries,
+    SinkMetrics as SinkSeries,
+};
 
 pub(crate) mod emit;
 

@@ -7,12 +7,12 @@
 use std::fmt::Write;
 
 use super::list::{Metric, gauge};
-use super::sinks::SinkSeries;
+use super::sinks::SinkMetrics;
 
 /// A snapshot of the metric values of one partition. An unknown value is `None`, and is omitted from the
 /// output.
 #[derive(Clone, Debug, PartialEq)]
-pub struct PartitionSeries {
+pub struct PartitionMetrics {
     /// The Kafka consumer group.
     pub group: String,
     /// The topic's name.
@@ -42,9 +42,9 @@ pub struct PartitionSeries {
 }
 
 /// The current status of running sinks. Its methods can be called at any time and do not block.
-pub trait Live: Send + Sync + 'static {
+pub trait LiveMetricsSource: Send + Sync + 'static {
     /// Returns the series of the currently assigned partitions, in any order.
-    fn partition_series(&self) -> Vec<PartitionSeries>;
+    fn partition_series(&self) -> Vec<PartitionMetrics>;
 
     /// Checks that the poll loops and the writers are responsive.
     ///
@@ -67,12 +67,12 @@ pub trait Live: Send + Sync + 'static {
     }
 
     /// Returns the series that describe each sink as a whole.
-    fn sink_series(&self) -> Vec<SinkSeries> {
+    fn sink_series(&self) -> Vec<SinkMetrics> {
         Vec::new()
     }
 }
 
-type GaugeValue = fn(&PartitionSeries) -> Option<f64>;
+type GaugeValue = fn(&PartitionMetrics) -> Option<f64>;
 
 /// The name, help text and value of each per-partition gauge. They all have the labels group, topic and
 /// partition.
@@ -128,8 +128,8 @@ pub(super) fn listed() -> Vec<Metric> {
 }
 
 /// Formats the partition series as Prometheus text, to be appended to an exporter's output.
-pub fn render(series: &[PartitionSeries]) -> String {
-    let mut sorted: Vec<&PartitionSeries> = series.iter().collect();
+pub fn render(series: &[PartitionMetrics]) -> String {
+    let mut sorted: Vec<&PartitionMetrics> = series.iter().collect();
     sorted.sort_by(|a, b| (&a.group, &a.topic, a.partition).cmp(&(&b.group, &b.topic, b.partition)));
     let labels: Vec<String> = sorted.iter().map(|partition| labels(partition)).collect();
 
@@ -157,7 +157,7 @@ pub(super) fn family(text: &mut String, name: &str, help: &str, lines: &str) {
     }
 }
 
-fn labels(partition: &PartitionSeries) -> String {
+fn labels(partition: &PartitionMetrics) -> String {
     format!(
         "group=\"{}\",topic=\"{}\",partition=\"{}\"",
         escaped(&partition.group),
@@ -184,8 +184,8 @@ fn not_negative(records: i64) -> f64 {
 mod tests {
     use super::*;
 
-    fn partition(partition: i32) -> PartitionSeries {
-        PartitionSeries {
+    fn partition(partition: i32) -> PartitionMetrics {
+        PartitionMetrics {
             group: "g".into(),
             topic: "t".into(),
             partition,
@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn labels_are_escaped() {
-        let odd = PartitionSeries { group: "a\"b\\c\nd".into(), ..partition(0) };
+        let odd = PartitionMetrics { group: "a\"b\\c\nd".into(), ..partition(0) };
         assert!(render(&[odd]).contains("{group=\"a\\\"b\\\\c\\nd\",topic"));
     }
 

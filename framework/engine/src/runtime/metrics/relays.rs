@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use metrics::{Counter, Gauge, Histogram, Unit};
 
-use super::list::{Kind, Metric, SECONDS, counter, histogram};
+use super::list::{Metric, MetricKind, SECONDS, counter, histogram};
 
 const LABELS: &[&str] = &["relay"];
 
 const fn gauge(name: &'static str, unit: Unit, help: &'static str) -> Metric {
-    Metric { name, kind: Kind::Gauge, labels: LABELS, unit, help }
+    Metric { name, kind: MetricKind::Gauge, labels: LABELS, unit, help }
 }
 
 const PUBLISHED: Metric = counter(
@@ -45,7 +45,7 @@ const LOOK: Metric = histogram(
 /// The metrics of a relay.
 pub const RELAY_METRICS: &[Metric] = &[PUBLISHED, PRODUCERS, WAITING, DEAD, OLDEST, LOOK];
 
-pub(crate) struct RelayMeter {
+pub(crate) struct RelayMetricHandles {
     pub(crate) published: Counter,
     pub(crate) producers: Counter,
     pub(crate) waiting: Gauge,
@@ -54,7 +54,7 @@ pub(crate) struct RelayMeter {
     pub(crate) look: Histogram,
 }
 
-impl RelayMeter {
+impl RelayMetricHandles {
     pub(crate) fn new(relay: &Arc<str>) -> Self {
         let labels = [("relay", relay.to_string())];
         let [published, producers] =

@@ -12,7 +12,7 @@ use super::partitions::{escaped, family};
 /// A snapshot of the metric values of one sink. A sink that has stopped on request has none.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
-pub struct SinkSeries {
+pub struct SinkMetrics {
     /// The topic's name.
     pub sink: String,
     /// The Kafka consumer group.
@@ -44,7 +44,7 @@ pub(super) fn listed() -> Vec<Metric> {
 }
 
 /// Formats the sink series as Prometheus text, to be appended to an exporter's output.
-pub fn render_sinks(series: &[SinkSeries]) -> String {
+pub fn render_sinks(series: &[SinkMetrics]) -> String {
     let (mut up, mut standstills) = (String::new(), String::new());
     for sink in series {
         let labels = format!("group=\"{}\",sink=\"{}\"", escaped(&sink.group), escaped(&sink.sink));
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn a_sink_shows_every_cause() {
-        let sink = SinkSeries {
+        let sink = SinkMetrics {
             sink: "s\"".into(),
             group: "g".into(),
             up: false,

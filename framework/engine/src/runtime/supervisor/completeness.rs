@@ -29,7 +29,7 @@ const MARKS_MAX: usize = 64;
 pub(crate) struct CompletenessTracker {
     monitor: Monitor,
     cluster_id: Arc<str>,
-    waiting: Mutex<HashMap<Arc<str>, PendingMarks>>,
+    waiting: Mutex<HashMap<Arc<str>, UnreachedEndOffsets>>,
 }
 
 impl CompletenessTracker {
@@ -42,7 +42,7 @@ impl CompletenessTracker {
     pub(crate) async fn begin(&self, topics: &[Arc<str>]) -> Result<(), Failure> {
         let marks = self.with_ends(self.without_ends(topics).await?).await?;
         self.waiting()
-            .extend(marks.into_iter().map(|mark| (Arc::clone(&mark.topic), PendingMarks(vec![mark]))));
+            .extend(marks.into_iter().map(|mark| (Arc::clone(&mark.topic), UnreachedEndOffsets(vec![mark]))));
         Ok(())
     }
 
@@ -122,16 +122,16 @@ impl CompletenessTracker {
         Ok(whole.collect())
     }
 
-    fn waiting(&self) -> MutexGuard<'_, HashMap<Arc<str>, PendingMarks>> {
+    fn waiting(&self) -> MutexGuard<'_, HashMap<Arc<str>, UnreachedEndOffsets>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// The unreached marks of one topic, oldest first.
 #[derive(Default)]
-struct PendingMarks(Vec<Mark>);
+struct UnreachedEndOffsets(Vec<Mark>);
 
-impl PendingMarks {
+impl UnreachedEndOffsets {
     /// Adds a mark, and returns the newest mark that the `stored` offsets have reached. Those offsets must
     /// have been read before the new mark's ends.
     fn reached(&mut self, mark: Mark, stored: &[Option<i64>]) -> Option<Mark> {
@@ -164,14 +164,19 @@ impl PendingMarks {
 mod tests {
     use super::*;
 
-    fn round(marks: &mut PendingMarks, time: i64, ends: &[i64], stored: &[Option<i64>]) -> Option<i64> {
+    fn round(
+        marks: &mut UnreachedEndOffsets,
+        time: i64,
+        ends: &[i64],
+        stored: &[Option<i64>],
+    ) -> Option<i64> {
         let mark = Mark::new("t".into(), None, "c".into(), time, ends.to_vec());
         marks.reached(mark, stored).map(|mark| mark.time)
     }
 
     #[test]
     fn a_topic_that_never_rests_is_complete_until_the_newest_ends_that_all_partitions_reached() {
-        let marks = &mut PendingMarks::default();
+        let marks = &mut UnreachedEndOffsets::default();
         assert_eq!(round(marks, 1, &[10, 0], &[Some(10), None]), None);
         assert_eq!(round(marks, 2, &[20, 5], &[Some(15), Some(0)]), Some(1));
         assert_eq!(round(marks, 3, &[30, 5], &[Some(30), Some(4)]), None);
@@ -180,12 +185,12 @@ mod tests {
 
     #[test]
     fn a_log_that_ends_below_its_stored_offset_is_not_complete() {
-        assert_eq!(round(&mut PendingMarks::default(), 1, &[8], &[Some(10)]), None);
+        assert_eq!(round(&mut UnreachedEndOffsets::default(), 1, &[8], &[Some(10)]), None);
     }
 
     #[test]
     fn far_behind_marks_are_few_and_the_time_still_moves() {
-        let marks = &mut PendingMarks::default();
+        let marks = &mut UnreachedEndOffsets::default();
         for time in 1..5000 {
             let stored = (time - 1000).max(0);
             round(marks, time, &[time], &[Some(stored)]);

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use crate::clients::kafka::TopicState;
 use crate::model::error::{Class, Failure};
-use crate::model::inbox::{self, Dedupe};
+use crate::model::inbox::{self, DedupeOptions};
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
-use crate::runtime::supervisor::preflight::Checked;
+use crate::runtime::supervisor::preflight::StartupCheckReport;
 use crate::runtime::supervisor::starts::from_kafka;
 use crate::runtime::supervisor::watch::SharedWatchList;
 
@@ -23,12 +23,12 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct EventIdExpiry<S> {
     store: Arc<S>,
-    checked: Arc<Checked>,
+    checked: Arc<StartupCheckReport>,
     window: Duration,
 }
 
 impl<S: Store> EventIdExpiry<S> {
-    pub(super) fn new(dedupe: &Dedupe, store: &Arc<S>, checked: &Arc<Checked>) -> Self {
+    pub(super) fn new(dedupe: &DedupeOptions, store: &Arc<S>, checked: &Arc<StartupCheckReport>) -> Self {
         Self { store: Arc::clone(store), checked: Arc::clone(checked), window: dedupe.window }
     }
 
@@ -75,7 +75,7 @@ impl<S: Store> EventIdExpiry<S> {
     }
 
     async fn delete_chunk(&self, is_ours: impl Fn(&TopicPartition) -> bool) -> Result<u64, Failure> {
-        let Checked { monitor, subscription, .. } = &*self.checked;
+        let StartupCheckReport { monitor, subscription, .. } = &*self.checked;
         let facts = monitor.poll_topics(&subscription.topics()).await.map_err(from_kafka)?;
         // A topic that does not exist holds no duplicates, and would never become complete.
         let there = facts.iter().filter(|topic| !matches!(topic.state, TopicState::Unknown));

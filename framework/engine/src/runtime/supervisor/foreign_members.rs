@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::clients::kafka::{Ends, Holder, Monitor};
+use crate::clients::kafka::{MemberAssignment, Monitor, PartitionBounds};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Store};
 use crate::runtime::supervisor::subscription::Subscription;
-use crate::runtime::supervisor::watch::{Observation, SharedWatchList};
+use crate::runtime::supervisor::watch::{BackgroundTaskResult, SharedWatchList};
 
 const EVERY: Duration = Duration::from_secs(5);
 /// The timeout of one check. A check that hangs is abandoned, and the next one tries again.
@@ -29,7 +29,7 @@ pub(crate) struct ForeignPartition {
     /// The client id and host of the member, for use in messages.
     pub(crate) holder: Arc<str>,
     pub(crate) stored: i64,
-    pub(crate) ends: Ends,
+    pub(crate) ends: PartitionBounds,
 }
 
 /// The background task that looks for partitions held by foreign group members.
@@ -41,7 +41,7 @@ pub(crate) struct ForeignMemberWatcher<S> {
     pub(crate) client: String,
     pub(crate) subscription: Subscription,
     pub(crate) watch_list: SharedWatchList,
-    pub(crate) to_supervisor: UnboundedSender<Observation>,
+    pub(crate) to_supervisor: UnboundedSender<BackgroundTaskResult>,
 }
 
 /// The last seen fence and offset of each offset row, and since when they have been unchanged.
@@ -66,7 +66,7 @@ impl<S: Store> ForeignMemberWatcher<S> {
         while !self.to_supervisor.is_closed() {
             tokio::time::sleep(EVERY).await;
             if let Ok(Some(foreign)) = tokio::time::timeout(LOOK_MAX, self.look(&mut unchanged)).await {
-                let _ = self.to_supervisor.send(Observation::ForeignPartitions(foreign));
+                let _ = self.to_supervisor.send(BackgroundTaskResult::ForeignPartitions(foreign));
             }
         }
     }
@@ -75,7 +75,7 @@ impl<S: Store> ForeignMemberWatcher<S> {
     async fn look(&self, unchanged: &mut UnchangedRows) -> Option<Vec<ForeignPartition>> {
         let mut holders: HashMap<TopicPartition, Arc<str>> = HashMap::new();
         let mut first_of_sinks = None;
-        for Holder { client, host, places } in self.monitor.holders(&self.group).await.ok()? {
+        for MemberAssignment { client, host, places } in self.monitor.holders(&self.group).await.ok()? {
             if client != self.client {
                 let holder: Arc<str> = format!("{client} at {host}").into();
                 let ours = places.into_iter().filter(|place| self.subscription.contains(&place.topic));

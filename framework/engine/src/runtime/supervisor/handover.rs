@@ -17,14 +17,14 @@ use tokio::sync::mpsc::UnboundedSender;
 use self::old_group::{PredecessorGroup, TakeoverOffsets};
 pub(crate) use self::own_group::MirroredGroup;
 pub(super) use self::own_group::{note_mirrored, was_mirrored};
-use crate::clients::kafka::producer::{GroupOffset, Trouble};
+use crate::clients::kafka::producer::{GroupOffset, ProducerError};
 use crate::clients::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
 use crate::config::{SinkConfig, handover_conflict};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
-use crate::runtime::supervisor::preflight::Checked;
-use crate::runtime::supervisor::watch::Observation;
+use crate::runtime::supervisor::preflight::StartupCheckReport;
+use crate::runtime::supervisor::watch::BackgroundTaskResult;
 
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -94,9 +94,9 @@ impl HandoverGuard {
 
 /// Checks the groups periodically, until another program appears or the supervisor has ended.
 pub(super) async fn watch<S: Store>(
-    checked: Arc<Checked>,
+    checked: Arc<StartupCheckReport>,
     store: Arc<S>,
-    to_supervisor: UnboundedSender<Observation>,
+    to_supervisor: UnboundedSender<BackgroundTaskResult>,
 ) {
     while !to_supervisor.is_closed() {
         tokio::time::sleep(LOOK_EVERY).await;
@@ -104,7 +104,7 @@ pub(super) async fn watch<S: Store>(
             tokio::time::timeout(LOOK_MAX, checked.handover.check_no_other_program(&*store)).await
             && failure.class == Class::Fatal
         {
-            let _ = to_supervisor.send(Observation::OtherProgram(failure));
+            let _ = to_supervisor.send(BackgroundTaskResult::OtherProgram(failure));
             return;
         }
     }
@@ -161,7 +161,7 @@ impl WatchedGroup {
 
     /// Returns the members that have partitions. Members that use `group.protocol = consumer` are not listed,
     /// but their commits reveal them.
-    async fn holders(&self) -> Result<Vec<kafka::Holder>, Failure> {
+    async fn holders(&self) -> Result<Vec<kafka::MemberAssignment>, Failure> {
         let context = || format!("{}: cannot list the members of group {:?}", self.key, self.name);
         let holders = self.monitor.holders(&self.name).await;
         holders.map_err(|error| super::starts::from_kafka(error).context(&context()))
@@ -171,7 +171,7 @@ impl WatchedGroup {
         Failure::fatal(format!("{}: group {:?} {what}", self.key, self.name))
     }
 
-    fn trouble(&self, trouble: &Trouble) -> Failure {
+    fn trouble(&self, trouble: &ProducerError) -> Failure {
         match trouble.code {
             ErrorCode::GroupAuthorizationFailed => self.forbidden(),
             _ => {

@@ -7,11 +7,11 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
-use crate::clients::kafka::Ends;
+use crate::clients::kafka::PartitionBounds;
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
-use crate::runtime::metrics::{Live, PartitionSeries, SinkSeries};
-use crate::runtime::supervisor::sinks::Ended;
+use crate::runtime::metrics::{LiveMetricsSource, PartitionMetrics, SinkMetrics};
+use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope, StallTable};
 use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
 
@@ -27,7 +27,7 @@ pub(crate) struct PartitionView {
     pub(crate) state: &'static str,
     pub(crate) stored: Option<i64>,
     /// The log's ends, with the offset that was known to be stored before they were read.
-    pub(crate) ends: Option<(Option<i64>, Ends)>,
+    pub(crate) ends: Option<(Option<i64>, PartitionBounds)>,
 }
 
 /// The fence and stored offset of a partition that is running in this process.
@@ -227,20 +227,20 @@ impl LiveSink {
 
     /// Records that the sink has ended. A sink that was asked to stop counts as healthy and ready. One that
     /// ended by itself is reported as stalled.
-    pub(crate) fn end(&self, ended: &Ended) {
+    pub(crate) fn end(&self, ended: &SinkOutcome) {
         self.clear_heartbeat();
         self.partitions().clear();
         let mut stall_table = self.stall_table();
         *stall_table = StallTable::default();
         let why = match ended {
-            Ended::Stopped | Ended::Reached | Ended::DrainPassed => {
+            SinkOutcome::Stopped | SinkOutcome::Reached | SinkOutcome::DrainPassed => {
                 return self.ended.store(true, Ordering::Relaxed);
             }
-            Ended::Short(places) => {
+            SinkOutcome::Short(places) => {
                 let places: Vec<String> = places.iter().map(ToString::to_string).collect();
                 format!("ended before reaching the end of {}", places.join(", "))
             }
-            Ended::Refused(failure) | Ended::Fatal(failure) => format!("ended: {failure}"),
+            SinkOutcome::Refused(failure) | SinkOutcome::Fatal(failure) => format!("ended: {failure}"),
         };
         stall_table.raise_stall(StallScope::Sink, StallCause::Ended, "", &why, Instant::now());
     }
@@ -264,12 +264,13 @@ impl LiveSink {
         held
     }
 
-    fn series(&self, place: &TopicPartition, shown: &PartitionView) -> PartitionSeries {
+    fn series(&self, place: &TopicPartition, shown: &PartitionView) -> PartitionMetrics {
         let (buffered_records, first) = self.held(place, shown.stored);
         let ends = shown.ends.map(|(_, ends)| ends);
-        let before =
-            |end: fn(&Ends) -> i64| shown.ends.and_then(|(stored, ends)| Some((end(&ends) - stored?).max(0)));
-        PartitionSeries {
+        let before = |end: fn(&PartitionBounds) -> i64| {
+            shown.ends.and_then(|(stored, ends)| Some((end(&ends) - stored?).max(0)))
+        };
+        PartitionMetrics {
             group: self.group.to_string(),
             topic: place.topic.to_string(),
             partition: place.partition,
@@ -310,8 +311,8 @@ fn lag_seconds(shown: &PartitionView, first: Option<FirstRecordTime>, now: i64) 
     }
 }
 
-impl Live for LiveSink {
-    fn partition_series(&self) -> Vec<PartitionSeries> {
+impl LiveMetricsSource for LiveSink {
+    fn partition_series(&self) -> Vec<PartitionMetrics> {
         self.partitions().iter().map(|(place, shown)| self.series(place, shown)).collect()
     }
 
@@ -327,7 +328,7 @@ impl Live for LiveSink {
         self.stall_lines_at(Instant::now())
     }
 
-    fn sink_series(&self) -> Vec<SinkSeries> {
+    fn sink_series(&self) -> Vec<SinkMetrics> {
         if self.ended.load(Ordering::Relaxed) {
             return Vec::new();
         }
@@ -336,7 +337,7 @@ impl Live for LiveSink {
         let stall_table = self.stall_table();
         let count = |cause| stall_table.lasting(now).filter(|(_, found, _)| *found == cause).count();
         let standstills = StallCause::ALL.map(|cause| (cause.label(), count(cause))).to_vec();
-        vec![SinkSeries { sink: self.name.to_string(), group: self.group.to_string(), up, standstills }]
+        vec![SinkMetrics { sink: self.name.to_string(), group: self.group.to_string(), up, standstills }]
     }
 }
 

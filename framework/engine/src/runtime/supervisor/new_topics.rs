@@ -17,9 +17,9 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::preflight::{Checked, check_new_targets};
+use crate::runtime::supervisor::preflight::{StartupCheckReport, check_new_targets};
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
-use crate::runtime::supervisor::watch::Observation;
+use crate::runtime::supervisor::watch::BackgroundTaskResult;
 use crate::runtime::writer::ConfigSource;
 
 /// The maximum delay that a failed check adds before new topics are checked again.
@@ -44,9 +44,9 @@ pub(crate) struct NewTopicWatcher<S: Store, K: Sink<S>> {
     pub(crate) topics: Topics,
     pub(crate) store: Arc<S>,
     pub(crate) config: ConfigSource<K::Config>,
-    pub(crate) checked: Arc<Checked>,
+    pub(crate) checked: Arc<StartupCheckReport>,
     pub(crate) live: Arc<LiveSink>,
-    pub(crate) to_supervisor: UnboundedSender<Observation>,
+    pub(crate) to_supervisor: UnboundedSender<BackgroundTaskResult>,
 }
 
 impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
@@ -103,7 +103,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
                 );
             }
             if !arrived.is_empty() {
-                let _ = self.to_supervisor.send(Observation::NewTopics(arrived));
+                let _ = self.to_supervisor.send(BackgroundTaskResult::NewTopics(arrived));
             }
         }
     }

@@ -20,7 +20,7 @@ use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
 use self::matches::{PatternMatches, WritableTopics};
 use self::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
 use self::takeover::InheritedTables;
-use crate::clients::kafka::{Monitor, Transactions};
+use crate::clients::kafka::{Monitor, TransactionContents};
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::{Class, Failure};
 use crate::model::inbox;
@@ -32,7 +32,7 @@ use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
 use crate::runtime::supervisor::handover::{HandoverGuard, note_mirrored, was_mirrored};
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::startup_line::Promise;
+use crate::runtime::supervisor::startup_line::DeliveryGuarantee;
 use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::refuse_conflicts;
@@ -40,7 +40,7 @@ use crate::runtime::supervisor::{samples, starts};
 use crate::runtime::writer::{ConfigSource, open_on};
 
 /// The results of a sink's startup checks.
-pub struct Checked {
+pub struct StartupCheckReport {
     /// The Kafka client for metadata requests, which does not join the consumer group.
     #[doc(hidden)]
     pub monitor: Monitor,
@@ -80,7 +80,7 @@ pub async fn check<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     wait: bool,
-) -> Result<Checked, Failure> {
+) -> Result<StartupCheckReport, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
     check_for::<S, K>(&SinkConfig::from(settings.clone()), store, config, live.as_ref()).await
 }
@@ -95,7 +95,7 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     sink: &SinkSection,
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
-) -> Result<Checked, Failure> {
+) -> Result<StartupCheckReport, Failure> {
     check_for::<S, K>(&SinkConfig::from_section(kafka, sink), store, config, None).await
 }
 
@@ -106,7 +106,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
     live: Option<&LiveSink>,
-) -> Result<Checked, Failure> {
+) -> Result<StartupCheckReport, Failure> {
     let seen_ids = settings.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
     let wait = live.is_some();
     let retry = StartupRetry { live, until_end: settings.until_end };
@@ -116,8 +116,8 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         .map_err(|error| Failure::fatal(error.to_string()))?;
     let cluster_id = retry.wait(AwaitedService::Kafka, || cluster_id(&monitor, settings)).await?;
     let transactions = match (store.seat(), live) {
-        (Some(_), _) => Some(Transactions::RecordsAndOffsets),
-        (None, Some(live)) if live.is_of_relay() => Some(Transactions::Records),
+        (Some(_), _) => Some(TransactionContents::RecordsAndOffsets),
+        (None, Some(live)) if live.is_of_relay() => Some(TransactionContents::Records),
         (None, _) => None,
     };
     retry.wait(AwaitedService::Kafka, || refuse_unsupported(&monitor, settings, transactions)).await?;
@@ -179,7 +179,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     };
     if live.is_some_and(|live| !live.is_of_relay()) && !opened.tables.is_empty() {
         let names: Vec<&str> = opened.tables.iter().map(|(_, table)| table.as_str()).collect();
-        let promise = Promise {
+        let promise = DeliveryGuarantee {
             sink: &settings.name,
             group: &settings.group,
             offsets: &offsets,
@@ -259,7 +259,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     };
     let subscription = Subscription::new(targets.clone());
     note_origins(&subscription, opened.sink.as_ref(), targets.keys());
-    Ok(Checked {
+    Ok(StartupCheckReport {
         monitor,
         identity,
         targets,

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch::Receiver;
 
-use crate::clients::kafka::{self, ClaimNumber, Command, ConsumerHandle, FatalKind, TopicState};
+use crate::clients::kafka::{self, ClaimNumber, ConsumerCommand, ConsumerHandle, FatalErrorKind, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::{BadRecord, Failure};
 use crate::model::record::TopicPartition;
@@ -34,8 +34,8 @@ use crate::runtime::supervisor::claimer::{
 use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::live::{ASSIGNED_ELSEWHERE, LiveSink, PartitionView, RunningPartition};
 use crate::runtime::supervisor::new_topics::{NewTopic, NewTopicWatcher};
-use crate::runtime::supervisor::preflight::{Checked, check_for};
-use crate::runtime::supervisor::sinks::Ended;
+use crate::runtime::supervisor::preflight::{StartupCheckReport, check_for};
+use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{
     AssignedPartition, PartitionEffect, PartitionEvent, PartitionHalt, PartitionMachine, PartitionState,
@@ -43,8 +43,8 @@ use crate::runtime::supervisor::state::{
 };
 use crate::runtime::supervisor::status_logger::StatusLogger;
 use crate::runtime::supervisor::subscription::Subscription;
-use crate::runtime::supervisor::table_owners::SwapWatcher;
-use crate::runtime::supervisor::watch::{KnownRow, Observation, SharedWatchList, WatchList, watch};
+use crate::runtime::supervisor::table_owners::TableConflictWatcher;
+use crate::runtime::supervisor::watch::{BackgroundTaskResult, KnownRow, SharedWatchList, WatchList, watch};
 use crate::runtime::supervisor::watchers::credentials::{ClientCredentials, LoginFailureAction};
 use crate::runtime::supervisor::watchers::fetch_stalls::FetchStallDetector;
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
@@ -74,7 +74,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     config: ConfigSource<K::Config>,
     live: Arc<LiveSink>,
     mut shutdown: Receiver<bool>,
-) -> Ended {
+) -> SinkOutcome {
     emit::begin(&settings.group, &settings.owner);
     let checked = tokio::select! {
         checked = check_for::<S, K>(&settings, &store, &config, Some(&live)) => checked,
@@ -82,7 +82,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     };
     let checked = match checked {
         Ok(checked) => Arc::new(checked),
-        Err(failure) => return Ended::Refused(failure),
+        Err(failure) => return SinkOutcome::Refused(failure),
     };
     let mut attempts = 0;
     loop {
@@ -103,12 +103,12 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
                 );
                 SessionEnd::ClientLost
             }
-            Err(failure) => return Ended::Fatal(failure),
+            Err(failure) => return SinkOutcome::Fatal(failure),
         };
         match session_end {
-            SessionEnd::Ended(ended @ (Ended::Reached | Ended::Short(_))) => {
+            SessionEnd::Ended(ended @ (SinkOutcome::Reached | SinkOutcome::Short(_))) => {
                 shutdown::note_complete(&*store, &checked).await;
-                SwapWatcher::new(&settings, &store).finish().await;
+                TableConflictWatcher::new(&settings, &store).finish().await;
                 if let Some(dedupe) = &settings.dedupe {
                     tokio::select! {
                         () = EventIdExpiry::new(dedupe, &store, &checked).finish() => {}
@@ -122,7 +122,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
                 attempts = if began.elapsed() > Duration::from_secs(60) { 1 } else { attempts + 1 };
                 tokio::select! {
                     () = tokio::time::sleep(back_off(AGAIN_AFTER, attempts)) => {}
-                    () = shutdown_requested(&mut shutdown) => return Ended::Stopped,
+                    () = shutdown_requested(&mut shutdown) => return SinkOutcome::Stopped,
                 }
             }
         }
@@ -138,22 +138,22 @@ pub(crate) async fn shutdown_requested(shutdown: &mut Receiver<bool>) {
 
 /// Returns the result of a sink that is stopped while its startup checks are waiting. An unreachable server
 /// makes a clean stop. An unresolved table or topic problem makes an error.
-pub(crate) fn stopped_during_startup(live: &LiveSink) -> Ended {
+pub(crate) fn stopped_during_startup(live: &LiveSink) -> SinkOutcome {
     let stall_table = live.stall_table();
     let refused = [StallCause::Table, StallCause::Topic]
         .iter()
         .any(|cause| stall_table.holds(&StallScope::Sink, *cause));
     if refused {
-        return Ended::Refused(Failure::fatal(
+        return SinkOutcome::Refused(Failure::fatal(
             "stopped while waiting for a table or topic problem to be fixed",
         ));
     }
-    Ended::Stopped
+    SinkOutcome::Stopped
 }
 
 /// How the supervisor's session with one Kafka client ended.
 enum SessionEnd {
-    Ended(Ended),
+    Ended(SinkOutcome),
     ClientLost,
 }
 
@@ -166,10 +166,10 @@ enum StopPhase {
 }
 
 struct SupervisorChannels {
-    kafka: UnboundedReceiver<kafka::Event>,
+    kafka: UnboundedReceiver<kafka::ConsumerEvent>,
     writers: UnboundedReceiver<(usize, WriterMessage)>,
     claims: UnboundedReceiver<ClaimResult>,
-    observations: UnboundedReceiver<Observation>,
+    observations: UnboundedReceiver<BackgroundTaskResult>,
 }
 
 /// Supervises a sink for the lifetime of one Kafka client.
@@ -179,7 +179,7 @@ struct Supervisor<S: Store> {
     live: Arc<LiveSink>,
     shutdown: Receiver<bool>,
     channels: Option<SupervisorChannels>,
-    observations: UnboundedSender<Observation>,
+    observations: UnboundedSender<BackgroundTaskResult>,
     consumer: ConsumerHandle,
     mirror: Option<kafka::MirroredOffsets>,
     writers: Vec<WriterHandle>,
@@ -233,7 +233,7 @@ struct Supervisor<S: Store> {
     /// transaction.
     claims: BTreeMap<u32, Vec<(TopicPartition, ClaimNumber)>>,
     /// The assignments to send to the consumer once the current burst of events has been handled.
-    starts: Vec<kafka::Start>,
+    starts: Vec<kafka::FetchStart>,
     /// The tasks that are storing the state of halted partitions.
     halts: tokio::task::JoinSet<()>,
     unassigns: Vec<TopicPartition>,
@@ -345,7 +345,7 @@ impl<S: Store> Supervisor<S> {
             }
             PartitionEffect::Assign { writer, place, tenure, claim, start } => {
                 let StartPosition { offset, leader_epoch } = start;
-                self.starts.push(kafka::Start { place, tenure, claim, offset, leader_epoch, writer });
+                self.starts.push(kafka::FetchStart { place, tenure, claim, offset, leader_epoch, writer });
             }
             PartitionEffect::Unassign { place } => {
                 // If a partition is assigned and unassigned within one burst, the assignment must be sent
@@ -363,10 +363,10 @@ impl<S: Store> Supervisor<S> {
                 if let Some(lasted) = self.rebalance_stalls.answered(Instant::now()) {
                     emit::stall(&self.settings.group, "revoke", lasted);
                 }
-                self.consumer.send(Command::Unassign { places, revoke: true });
+                self.consumer.send(ConsumerCommand::Unassign { places, revoke: true });
             }
             PartitionEffect::Halted { place, halt } => self.halted(&place, &halt),
-            PartitionEffect::Drained => self.session_end = Some(SessionEnd::Ended(Ended::Stopped)),
+            PartitionEffect::Drained => self.session_end = Some(SessionEnd::Ended(SinkOutcome::Stopped)),
         }
     }
 
@@ -376,10 +376,10 @@ impl<S: Store> Supervisor<S> {
     fn flush_consumer_commands(&mut self) {
         if !self.unassigns.is_empty() {
             let places = std::mem::take(&mut self.unassigns);
-            self.consumer.send(Command::Unassign { places, revoke: false });
+            self.consumer.send(ConsumerCommand::Unassign { places, revoke: false });
         }
         if !self.starts.is_empty() {
-            self.consumer.send(Command::Assign(std::mem::take(&mut self.starts)));
+            self.consumer.send(ConsumerCommand::Assign(std::mem::take(&mut self.starts)));
         }
     }
 
@@ -390,26 +390,26 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    fn on_kafka_event(&mut self, event: kafka::Event) {
+    fn on_kafka_event(&mut self, event: kafka::ConsumerEvent) {
         let group = Arc::clone(&self.settings.group);
         match event {
-            kafka::Event::Joined => {
+            kafka::ConsumerEvent::Joined => {
                 self.dirty = true;
                 self.on_joined();
             }
-            kafka::Event::Assigned { places, tenure } => {
+            kafka::ConsumerEvent::Assigned { places, tenure } => {
                 emit::rebalance(&group, "assign");
                 self.rebalance_stalls.assigned(&places, Instant::now());
                 self.on_joined();
                 self.status_logger.assigned(places.len());
                 self.step(PartitionEvent::Assigned { places, tenure });
             }
-            kafka::Event::Revoked(places) => {
+            kafka::ConsumerEvent::Revoked(places) => {
                 emit::rebalance(&group, "revoke");
                 self.rebalance_stalls.revoked(Instant::now());
                 self.step(PartitionEvent::Revoked(places));
             }
-            kafka::Event::Lost(places) => {
+            kafka::ConsumerEvent::Lost(places) => {
                 emit::rebalance(&group, "lost");
                 tracing::warn!(
                     group = &*group,
@@ -421,11 +421,11 @@ impl<S: Store> Supervisor<S> {
                 self.awaits_group();
                 self.step(PartitionEvent::Lost(places));
             }
-            kafka::Event::Positioned { place, claim } => {
+            kafka::ConsumerEvent::Positioned { place, claim } => {
                 self.live.clear_stall(&StallScope::from(&place), StallCause::Kafka);
                 self.step(PartitionEvent::Positioned { place, claim });
             }
-            kafka::Event::Refused { place, claim, reason } => {
+            kafka::ConsumerEvent::Refused { place, claim, reason } => {
                 let why = format!("it cannot be read: {reason}");
                 self.live.stall_table().raise_delayed_stall(
                     (&place).into(),
@@ -435,12 +435,14 @@ impl<S: Store> Supervisor<S> {
                 );
                 self.step(PartitionEvent::NotPositioned { place, claim });
             }
-            kafka::Event::Unassigned { places } => self.step(PartitionEvent::Unassigned(places)),
-            kafka::Event::Stray { place, offset } => self.step(PartitionEvent::Stray { place, offset }),
-            kafka::Event::Oversized(refused) => self.refused_for_size(refused),
-            kafka::Event::Error { code, reason } => self.on_client_error(code, &reason),
-            kafka::Event::Fatal { kind, reason } => self.client_died(&kind, &reason),
-            kafka::Event::Stopped { .. } => self.replace_client("died"),
+            kafka::ConsumerEvent::Unassigned { places } => self.step(PartitionEvent::Unassigned(places)),
+            kafka::ConsumerEvent::Stray { place, offset } => {
+                self.step(PartitionEvent::Stray { place, offset })
+            }
+            kafka::ConsumerEvent::Oversized(refused) => self.refused_for_size(refused),
+            kafka::ConsumerEvent::Error { code, reason } => self.on_client_error(code, &reason),
+            kafka::ConsumerEvent::Fatal { kind, reason } => self.client_died(&kind, &reason),
+            kafka::ConsumerEvent::Stopped { .. } => self.replace_client("died"),
         }
     }
 
@@ -485,7 +487,7 @@ impl<S: Store> Supervisor<S> {
                 tracing::error!(writer, "{failure}");
                 self.remember_fences();
                 self.step(PartitionEvent::ClientLost);
-                self.session_end = Some(SessionEnd::Ended(Ended::Fatal(failure)));
+                self.session_end = Some(SessionEnd::Ended(SinkOutcome::Fatal(failure)));
             }
         }
     }
@@ -563,7 +565,7 @@ impl<S: Store> Supervisor<S> {
         match self.stopping {
             Some(StopPhase::Draining { until }) if until <= now => self.withdraw(),
             Some(StopPhase::Withdrawing { until }) if until <= now => {
-                self.session_end = Some(SessionEnd::Ended(Ended::DrainPassed));
+                self.session_end = Some(SessionEnd::Ended(SinkOutcome::DrainPassed));
             }
             _ => {}
         }
@@ -576,7 +578,7 @@ impl<S: Store> Supervisor<S> {
         if self.writers.iter().any(WriterHandle::is_finished) && self.session_end.is_none() {
             self.remember_fences();
             let failure = Failure::fatal("a writer thread ended unexpectedly; this is a bug");
-            self.session_end = Some(SessionEnd::Ended(Ended::Fatal(failure)));
+            self.session_end = Some(SessionEnd::Ended(SinkOutcome::Fatal(failure)));
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::clients::kafka::{Ends, Monitor};
+use crate::clients::kafka::{Monitor, PartitionBounds};
 use crate::config::SinkConfig;
 use crate::model::batch::Part;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
@@ -106,17 +106,17 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
 
 /// The unread part of each partition of a topic.
 struct UnreadRanges {
-    logs: Vec<(TopicPartition, Ends)>,
+    logs: Vec<(TopicPartition, PartitionBounds)>,
     /// Whether this consumer group has never read the topic.
     is_new: bool,
 }
 
 impl UnreadRanges {
     /// Returns the ranges of only the last few records of each partition.
-    fn tails(&self) -> Vec<(TopicPartition, Ends)> {
-        let tail = |(place, ends): &(TopicPartition, Ends)| {
+    fn tails(&self) -> Vec<(TopicPartition, PartitionBounds)> {
+        let tail = |(place, ends): &(TopicPartition, PartitionBounds)| {
             let log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
-            (place.clone(), Ends { log_start, ..*ends })
+            (place.clone(), PartitionBounds { log_start, ..*ends })
         };
         self.logs.iter().map(tail).collect()
     }
@@ -142,7 +142,7 @@ async fn next<S: Store>(
             None if settings.start == StartPolicy::Earliest => ends.log_start,
             None => return None,
         };
-        Some((place, Ends { log_start: begin, ..ends }))
+        Some((place, PartitionBounds { log_start: begin, ..ends }))
     });
     Ok(UnreadRanges { logs: logs.collect(), is_new: stored.is_empty() })
 }
@@ -150,7 +150,7 @@ async fn next<S: Store>(
 async fn records(
     settings: &SinkConfig,
     monitor: &Monitor,
-    logs: &[(TopicPartition, Ends)],
+    logs: &[(TopicPartition, PartitionBounds)],
 ) -> Result<Vec<Part>, Failure> {
     monitor.first_records(&settings.group, logs, SAMPLED).await.map_err(starts::from_kafka)
 }

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use crate::clients::schemas::Schemas;
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::Failure;
-use crate::model::inbox::Dedupe;
+use crate::model::inbox::DedupeOptions;
 use crate::model::record::TopicPartition;
 use crate::model::settings::{BadRecordsMax, SinkSettings};
 use crate::model::sink::Sink;
@@ -18,11 +18,11 @@ use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
 
-type SinkFuture = Pin<Box<dyn Future<Output = Ended> + Send>>;
+type SinkFuture = Pin<Box<dyn Future<Output = SinkOutcome> + Send>>;
 
 /// How a sink ended.
 #[derive(Debug)]
-pub enum Ended {
+pub enum SinkOutcome {
     /// The sink was asked to stop, and no transaction is left open.
     Stopped,
     /// With `until_end`, every stored offset has reached its end.
@@ -103,7 +103,7 @@ impl SinkTask {
     /// ids](Store::seen_ids), in a table that [`SeenIds::migrate`](crate::inbox::SeenIds::migrate) or the
     /// `migrate` command has created.
     #[must_use]
-    pub fn dedupe(mut self, dedupe: impl Into<Option<Dedupe>>) -> Self {
+    pub fn dedupe(mut self, dedupe: impl Into<Option<DedupeOptions>>) -> Self {
         self.settings.dedupe = dedupe.into();
         self
     }
@@ -137,7 +137,7 @@ impl SinkTask {
     #[must_use]
     pub fn dead_letter_ranges(
         mut self,
-        ranges: Option<Arc<dyn crate::model::store::controls::DeadLetterRanges>>,
+        ranges: Option<Arc<dyn crate::model::store::controls::DeadLetterRangeSource>>,
     ) -> Self {
         self.settings.dead_letter_ranges = ranges;
         self
@@ -145,7 +145,7 @@ impl SinkTask {
 
     /// Wraps the sink in another task. `outer` receives the sink's future, a sender that stops the sink, and
     /// the shutdown signal.
-    pub(crate) fn within<F: Future<Output = Ended> + Send + 'static>(
+    pub(crate) fn within<F: Future<Output = SinkOutcome> + Send + 'static>(
         self,
         outer: impl FnOnce(SinkFuture, watch::Sender<bool>, watch::Receiver<bool>) -> F + Send + 'static,
     ) -> Self {
@@ -169,26 +169,26 @@ impl SinkTask {
 }
 
 /// Logs at once why a sink ended without being asked to, because the other sinks may keep running for weeks.
-fn log_end(name: &str, ended: &Ended, others: usize) {
+fn log_end(name: &str, ended: &SinkOutcome, others: usize) {
     let flow = match others {
         0 => "",
         1 => "; the other sink continues",
         _ => "; the other sinks continue",
     };
     match ended {
-        Ended::Stopped | Ended::Reached | Ended::Short(_) => {}
-        Ended::DrainPassed => tracing::warn!(
+        SinkOutcome::Stopped | SinkOutcome::Reached | SinkOutcome::Short(_) => {}
+        SinkOutcome::DrainPassed => tracing::warn!(
             "{name}: the shutdown deadline passed while a COMMIT was unanswered; its outcome is determined \
              at the next start"
         ),
-        Ended::Refused(failure) => tracing::error!("{name}: {failure}{flow}"),
-        Ended::Fatal(failure) => tracing::error!("{name}: ended: {failure}{flow}"),
+        SinkOutcome::Refused(failure) => tracing::error!("{name}: {failure}{flow}"),
+        SinkOutcome::Fatal(failure) => tracing::error!("{name}: ended: {failure}{flow}"),
     }
 }
 
 /// Runs sinks until `shutdown` completes, or until each has ended by itself. It needs a multi-threaded tokio
 /// runtime, because the transactions run on it. Each writer also has a thread of its own.
-pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Vec<(Arc<str>, Ended)> {
+pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Vec<(Arc<str>, SinkOutcome)> {
     let (stop, stopped) = watch::channel(false);
     let mut running = tokio::task::JoinSet::new();
     for sink in sinks {
@@ -200,7 +200,7 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
             (name, ended)
         });
     }
-    let mut results: Vec<(Arc<str>, Ended)> = Vec::new();
+    let mut results: Vec<(Arc<str>, SinkOutcome)> = Vec::new();
     tokio::pin!(shutdown);
     let mut is_stopping = false;
     loop {
@@ -211,7 +211,7 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
                     results.push((name, ended));
                 }
                 Some(Err(error)) => {
-                    let ended = Ended::Fatal(Failure::fatal(format!("a sink's task ended: {error}")));
+                    let ended = SinkOutcome::Fatal(Failure::fatal(format!("a sink's task ended: {error}")));
                     log_end("a sink", &ended, running.len());
                     results.push(("".into(), ended));
                 }

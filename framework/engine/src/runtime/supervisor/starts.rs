@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::clients::kafka::{Ends, Monitor, MonitorError};
+use crate::clients::kafka::{Monitor, MonitorError, PartitionBounds};
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
@@ -10,7 +10,10 @@ use crate::model::store::{Starts, TopicIdentity};
 
 /// Reads the start and end offsets of all these partitions. If any cannot be read, the whole call fails and
 /// should be retried.
-pub(crate) async fn all_ends(monitor: &Monitor, places: &[TopicPartition]) -> Result<Vec<Ends>, Failure> {
+pub(crate) async fn all_ends(
+    monitor: &Monitor,
+    places: &[TopicPartition],
+) -> Result<Vec<PartitionBounds>, Failure> {
     let answers = monitor.ends(places).await.map_err(from_kafka)?;
     let mut ends = Vec::with_capacity(answers.len());
     for (place, answer) in places.iter().zip(answers) {

@@ -9,7 +9,7 @@ const RECREATED: &str = "a topic that is deleted and created again, since these 
 /// Whether the brokers report topic ids.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TopicIds {
+pub enum TopicIdSupport {
     /// The brokers report the id of every existing topic.
     Told,
     /// Some topic has no id, because the brokers or their protocol version are older than Kafka 2.8. The sink
@@ -20,7 +20,7 @@ pub enum TopicIds {
 /// The guarantee of a sink, as `check` prints it.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
-pub struct Promise<'p> {
+pub struct DeliveryGuarantee<'p> {
     /// The sink's name.
     pub sink: &'p str,
     /// The sink's consumer group.
@@ -32,17 +32,17 @@ pub struct Promise<'p> {
     /// What happens to a bad record.
     pub policy: OnBadRecord,
     /// Whether the sink can detect that a topic was deleted and created again.
-    pub ids: TopicIds,
+    pub ids: TopicIdSupport,
 }
 
-impl Promise<'_> {
+impl DeliveryGuarantee<'_> {
     /// Returns the short line that `run` logs. It mentions only what differs from the defaults.
     pub(crate) fn summary(&self) -> String {
         let mut line = format!("{}: exactly once into {}", self.sink, tables(self.targets));
         if self.policy != OnBadRecord::Stop {
             line += &format!("; {}", self.bad_records());
         }
-        if self.ids == TopicIds::Untold {
+        if self.ids == TopicIdSupport::Untold {
             line += &format!(". Not covered: {RECREATED}");
         }
         line
@@ -64,13 +64,13 @@ impl Promise<'_> {
     }
 }
 
-impl fmt::Display for Promise<'_> {
+impl fmt::Display for DeliveryGuarantee<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { sink, group, offsets, .. } = self;
         let bad = self.bad_records();
         let recreated = match self.ids {
-            TopicIds::Told => String::new(),
-            TopicIds::Untold => format!("; {RECREATED}"),
+            TopicIdSupport::Told => String::new(),
+            TopicIdSupport::Untold => format!("; {RECREATED}"),
         };
         if self.is_to_kafka() {
             return write!(
@@ -111,9 +111,10 @@ mod tests {
     fn brokers_without_topic_ids_take_something_out_of_the_promise() {
         let of = |ids| {
             let (offsets, targets) = ("public.kafka_offsets", &["public.orders"][..]);
-            Promise { sink: "s", group: "g", offsets, targets, policy: OnBadRecord::Stop, ids }.to_string()
+            DeliveryGuarantee { sink: "s", group: "g", offsets, targets, policy: OnBadRecord::Stop, ids }
+                .to_string()
         };
-        let (told, untold) = (of(TopicIds::Told), of(TopicIds::Untold));
+        let (told, untold) = (of(TopicIdSupport::Told), of(TopicIdSupport::Untold));
         assert!(!told.contains("created again"), "{told}");
         assert_eq!(
             untold,

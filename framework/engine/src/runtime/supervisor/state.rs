@@ -15,7 +15,7 @@ pub(crate) use events::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::clients::kafka::{ClaimNumber, Tenure};
+use crate::clients::kafka::{AssignmentEpoch, ClaimNumber};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
@@ -35,7 +35,7 @@ pub(crate) struct AssignedPartition {
     pub(crate) claim: ClaimNumber,
     /// The group assignment under which the partition is here. The consumer refuses to start it under an
     /// earlier one.
-    tenure: Tenure,
+    tenure: AssignmentEpoch,
     /// The number of failures since the last committed transaction, which determines the back-off.
     attempts: u32,
     /// Whether the partition has failed, and so gets transactions of its own until one commits.
@@ -296,7 +296,12 @@ impl PartitionMachine {
         self.map.get_mut(place).filter(|partition| partition.claim == claim)
     }
 
-    fn assigned(&mut self, places: Vec<TopicPartition>, tenure: Tenure, effects: &mut Vec<PartitionEffect>) {
+    fn assigned(
+        &mut self,
+        places: Vec<TopicPartition>,
+        tenure: AssignmentEpoch,
+        effects: &mut Vec<PartitionEffect>,
+    ) {
         if self.ending {
             return;
         }

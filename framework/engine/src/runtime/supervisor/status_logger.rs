@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::clients::kafka::Ends;
+use crate::clients::kafka::PartitionBounds;
 use crate::config::SinkConfig;
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::preflight::Checked;
-use crate::runtime::supervisor::sinks::Ended;
+use crate::runtime::supervisor::preflight::StartupCheckReport;
+use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{HaltCategory, PartitionHalt, PartitionMachine};
 use crate::runtime::supervisor::watchers::open_transactions::OpenTransactionTracker;
@@ -36,11 +36,11 @@ pub(crate) struct StatusLogger {
     open_transactions: OpenTransactionTracker,
     catch_up: CatchUpTracker,
     /// The result that the sink returns once it has drained.
-    pub(crate) ending: Option<Ended>,
+    pub(crate) ending: Option<SinkOutcome>,
 }
 
 impl StatusLogger {
-    pub(crate) fn new(settings: &SinkConfig, checked: &Checked, live: &Arc<LiveSink>) -> Self {
+    pub(crate) fn new(settings: &SinkConfig, checked: &StartupCheckReport, live: &Arc<LiveSink>) -> Self {
         let prefix = format!("{}: ", settings.name);
         let mut targets: Vec<&str> =
             checked.targets.values().map(|target| target.strip_prefix(&prefix).unwrap_or(target)).collect();
@@ -161,7 +161,7 @@ impl StatusLogger {
     }
 
     /// Publishes the end offsets to the metrics, and logs when all partitions of this process have caught up.
-    pub(crate) fn ends(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
+    pub(crate) fn ends(&mut self, ends: &[(TopicPartition, Option<i64>, PartitionBounds)]) {
         let live = Arc::clone(&self.live);
         let mut shown = live.partitions();
         let mut is_behind = false;
@@ -303,9 +303,9 @@ impl StatusLogger {
         tracing::info!("{}: stopped; the offsets of all written records are stored", self.name);
     }
 
-    pub(crate) fn reached(&mut self, ended: &Ended) {
+    pub(crate) fn reached(&mut self, ended: &SinkOutcome) {
         match ended {
-            Ended::Short(places) => {
+            SinkOutcome::Short(places) => {
                 let places: Vec<String> = places.iter().map(ToString::to_string).collect();
                 tracing::error!(
                     "{}: the end is not reached, because these partitions stopped: {}",
@@ -314,7 +314,7 @@ impl StatusLogger {
                 );
             }
             // A fatal error is logged when the sink ends.
-            Ended::Fatal(_) => {}
+            SinkOutcome::Fatal(_) => {}
             _ => tracing::info!("{}: the end is reached", self.name),
         }
     }

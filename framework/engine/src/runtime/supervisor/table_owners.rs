@@ -13,7 +13,7 @@ use crate::config::SinkConfig;
 use crate::model::error::{Failure, SinkError};
 use crate::model::sink::Sink;
 use crate::model::store::Store;
-use crate::model::tables::{FilledTable, TableOwners, target_tables};
+use crate::model::tables::{GroupTargetTable, TableOwners, target_tables};
 use crate::model::topics::Topics;
 
 /// The time between two checks of a running sink.
@@ -105,14 +105,14 @@ async fn would_duplicate<S: Store, K: Sink<S>>(store: &S, sink: &K, topic: &str)
 }
 
 /// Records the tables of a running sink, and warns once about each table that was swapped.
-pub(super) struct SwapWatcher<S> {
+pub(super) struct TableConflictWatcher<S> {
     store: Arc<S>,
     sink: Arc<str>,
     group: Arc<str>,
     topics: Vec<Arc<str>>,
 }
 
-impl<S: Store> SwapWatcher<S> {
+impl<S: Store> TableConflictWatcher<S> {
     pub(super) fn new(settings: &SinkConfig, store: &Arc<S>) -> Self {
         Self {
             store: Arc::clone(store),
@@ -170,7 +170,8 @@ async fn conflicts<S: Store>(
     let (conflicts, mut new) = find_conflicts(group, &owners);
     // A start that may be refused must not leave a claim on another group's table behind.
     if !targets.is_empty() {
-        let is_disputed = |filled: &FilledTable| conflicts.iter().any(|found| found.table == filled.table);
+        let is_disputed =
+            |filled: &GroupTargetTable| conflicts.iter().any(|found| found.table == filled.table);
         new.retain(|filled| filled.group != group || !is_disputed(filled));
     }
     if may_record && !new.is_empty() {
@@ -180,7 +181,7 @@ async fn conflicts<S: Store>(
 }
 
 /// Returns the conflicts of `group`, and the tables of all groups that have to be recorded.
-fn find_conflicts(group: &str, owners: &TableOwners) -> (Vec<TableConflict>, Vec<FilledTable>) {
+fn find_conflicts(group: &str, owners: &TableOwners) -> (Vec<TableConflict>, Vec<GroupTargetTable>) {
     // Later records replace earlier ones.
     let mut known: BTreeMap<(&str, &str, &str), &str> =
         owners.recorded.iter().map(|filled| (filled.key(), &*filled.table_id)).collect();
@@ -223,7 +224,7 @@ mod tests {
 
     /// Each entry has a group, the name of a table and its identity.
     fn owners(recorded: &[Entry], current: &[Entry]) -> TableOwners {
-        let filled = |(group, table, id): &Entry| FilledTable::new(group, "t", table, id);
+        let filled = |(group, table, id): &Entry| GroupTargetTable::new(group, "t", table, id);
         TableOwners {
             recorded: recorded.iter().map(filled).collect(),
             current: current.iter().map(filled).collect(),
@@ -253,7 +254,7 @@ mod tests {
         let swapped = owners(&BEFORE, &[("live", "visits", "2"), ("next", "visits", "2")]);
         assert_eq!(rivals("live", &swapped), [("next".to_owned(), true)]);
         assert_eq!(rivals("next", &swapped), []);
-        assert_eq!(find_conflicts("live", &swapped).1, [FilledTable::new("next", "t", "visits", "2")]);
+        assert_eq!(find_conflicts("live", &swapped).1, [GroupTargetTable::new("next", "t", "visits", "2")]);
 
         let recorded = [BEFORE[0], BEFORE[1], ("next", "visits", "2")];
         let renamed_back = owners(&recorded, &[("live", "visits", "1"), ("next", "visits", "1")]);

@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::clients::kafka::{ClaimNumber, Ends, Monitor, Oversized, TopicFacts, TopicState};
+use crate::clients::kafka::{
+    ClaimNumber, Monitor, OversizedResponse, PartitionBounds, TopicFacts, TopicState,
+};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Row, Store};
 use crate::runtime::supervisor::foreign_members::ForeignPartition;
@@ -25,12 +27,12 @@ const WAITING: &str = "; trying again";
 
 /// A result that a background task sends to the supervisor.
 #[derive(Debug)]
-pub(crate) enum Observation {
+pub(crate) enum BackgroundTaskResult {
     /// The current metadata of the subscribed topics.
     Topics(Vec<TopicFacts>),
     /// The ends of partitions, each with the stored offset that was known before they were read. The lag
     /// between the two is therefore never negative.
-    Ends(Vec<(TopicPartition, Option<i64>, Ends)>),
+    Ends(Vec<(TopicPartition, Option<i64>, PartitionBounds)>),
     /// The offset rows of idle partitions, each with what the supervisor knew about it before it was read.
     Rows(Vec<(Row, KnownRow)>),
     /// The idle partitions that have no offset row, each with what the supervisor knew about it before.
@@ -38,7 +40,7 @@ pub(crate) enum Observation {
     /// New topics that match a pattern and may be read.
     NewTopics(Vec<NewTopic>),
     /// The positions of record batches that exceed the client's size limit.
-    Oversized(Vec<(TopicPartition, i64, Oversized)>),
+    Oversized(Vec<(TopicPartition, i64, OversizedResponse)>),
     /// The offset rows that show whether `until_end` is reached, or `None` if they could not be read.
     Reached(Option<Vec<Row>>),
     /// All partitions that foreign group members hold and that have unread records.
@@ -87,7 +89,7 @@ pub(crate) async fn watch<S: Store>(
     store: Arc<S>,
     monitor: Monitor,
     watch_list: SharedWatchList,
-    to_supervisor: UnboundedSender<Observation>,
+    to_supervisor: UnboundedSender<BackgroundTaskResult>,
     live: Arc<LiveSink>,
 ) {
     let topics = poll_topics(&monitor, &watch_list, &to_supervisor, &live);
@@ -99,7 +101,7 @@ pub(crate) async fn watch<S: Store>(
 async fn poll_topics(
     monitor: &Monitor,
     watch_list: &SharedWatchList,
-    to_supervisor: &UnboundedSender<Observation>,
+    to_supervisor: &UnboundedSender<BackgroundTaskResult>,
     live: &LiveSink,
 ) {
     let (mut answered, mut last, mut said) = (Instant::now(), Instant::now(), false);
@@ -124,7 +126,7 @@ async fn poll_topics(
         let topics = answer.ok().and_then(Result::ok);
         let told = topics.as_deref().is_some_and(|topics| all_ids_reported(topics, &mut identified));
         if let Some(topics) = topics {
-            let _ = to_supervisor.send(Observation::Topics(topics));
+            let _ = to_supervisor.send(BackgroundTaskResult::Topics(topics));
         }
         if told {
             if std::mem::take(&mut said) {
@@ -158,7 +160,7 @@ fn all_ids_reported(topics: &[TopicFacts], identified: &mut HashSet<Arc<str>>) -
 async fn poll_ends(
     monitor: &Monitor,
     watch_list: &SharedWatchList,
-    to_supervisor: &UnboundedSender<Observation>,
+    to_supervisor: &UnboundedSender<BackgroundTaskResult>,
 ) {
     while !to_supervisor.is_closed() {
         tokio::time::sleep(EVERY).await;
@@ -172,7 +174,7 @@ async fn poll_ends(
                 let stored = look.places.get(&place).copied().flatten();
                 Some((place, stored, ends.ok()?))
             });
-            let _ = to_supervisor.send(Observation::Ends(known.collect()));
+            let _ = to_supervisor.send(BackgroundTaskResult::Ends(known.collect()));
         }
     }
 }
@@ -180,7 +182,7 @@ async fn poll_ends(
 async fn poll_rows<S: Store>(
     store: &S,
     watch_list: &SharedWatchList,
-    to_supervisor: &UnboundedSender<Observation>,
+    to_supervisor: &UnboundedSender<BackgroundTaskResult>,
 ) {
     while !to_supervisor.is_closed() {
         tokio::time::sleep(EVERY).await;
@@ -197,9 +199,10 @@ async fn poll_rows<S: Store>(
                 .map(|(place, known)| (place.clone(), *known))
                 .collect();
             let known = rows.into_iter().filter_map(|row| Some((quiet.get(&row.place).copied()?, row)));
-            let _ = to_supervisor.send(Observation::Rows(known.map(|(known, row)| (row, known)).collect()));
+            let _ = to_supervisor
+                .send(BackgroundTaskResult::Rows(known.map(|(known, row)| (row, known)).collect()));
             if !absent.is_empty() {
-                let _ = to_supervisor.send(Observation::Absent(absent));
+                let _ = to_supervisor.send(BackgroundTaskResult::Absent(absent));
             }
         }
     }

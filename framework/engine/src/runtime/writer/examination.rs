@@ -13,9 +13,9 @@ use crate::model::batch::{Batch, Part, StatementId};
 use crate::model::error::Class;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
-use crate::model::suspicion::Suspicion;
+use crate::model::suspicion::SuspectedCause;
 use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
-use crate::runtime::writer::state::{ControlEvidence, ExaminationFinding};
+use crate::runtime::writer::state::{ExaminationFinding, OtherRecordsEvidence};
 use crate::runtime::writer::transaction::{TransactionOutcome, trial};
 
 /// The number of transactions in one comparison. An error that strikes at random passes all of them with a
@@ -29,7 +29,7 @@ pub(super) type ExaminationResult<S, K> = (Option<SinkConnection<S, K>>, Vec<Exa
 
 /// The result of writing one record.
 #[derive(PartialEq, Eq)]
-enum TrialResult {
+enum SingleRecordResult {
     Written,
     /// It failed with the unexplained error that has this code.
     Failed(String),
@@ -73,17 +73,17 @@ pub(super) async fn examine<S: Store, K: Sink<S>>(
 impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
     /// Returns a finding if the record fails alone and no comparison speaks against it being the cause.
     async fn judge(&mut self, suspect: &Part) -> Result<Option<ExaminationFinding>, ExaminationAborted> {
-        let TrialResult::Failed(code) = self.write(suspect).await? else { return Ok(None) };
-        let (mut evidence, mut others_fail) = (ControlEvidence::NoComparison, false);
+        let SingleRecordResult::Failed(code) = self.write(suspect).await? else { return Ok(None) };
+        let (mut evidence, mut others_fail) = (OtherRecordsEvidence::NoComparison, false);
         for control in self.controls(suspect) {
             match self.write(&control).await? {
-                TrialResult::Written => {
+                SingleRecordResult::Written => {
                     self.compare(suspect, &control, &code).await?;
-                    (evidence, others_fail) = (ControlEvidence::OthersPass, false);
+                    (evidence, others_fail) = (OtherRecordsEvidence::OthersPass, false);
                     break;
                 }
-                TrialResult::Failed(_) => others_fail = true,
-                TrialResult::Irrelevant => {}
+                SingleRecordResult::Failed(_) => others_fail = true,
+                SingleRecordResult::Irrelevant => {}
             }
         }
         if others_fail {
@@ -103,9 +103,9 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
     ) -> Result<(), ExaminationAborted> {
         for number in 2..TRIALS {
             let (record, expected) = if number.count_ones().is_multiple_of(2) {
-                (suspect, TrialResult::Failed(code.to_owned()))
+                (suspect, SingleRecordResult::Failed(code.to_owned()))
             } else {
-                (control, TrialResult::Written)
+                (control, SingleRecordResult::Written)
             };
             if self.write(record).await? != expected {
                 return Err(ExaminationAborted);
@@ -153,7 +153,7 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
     }
 
     /// Writes one record in a transaction that is rolled back.
-    async fn write(&mut self, record: &Part) -> Result<TrialResult, ExaminationAborted> {
+    async fn write(&mut self, record: &Part) -> Result<SingleRecordResult, ExaminationAborted> {
         self.attempt.batch = batch_of(record);
         let gate = Arc::clone(&self.attempt.gate);
         let SinkConnection { session, sink } = tokio::select! {
@@ -164,21 +164,21 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
         self.attempt.sink = Some(sink.clone());
         if sink.encode::<S>(&mut self.attempt.batch).is_err() {
             self.connection = Some(SinkConnection { session, sink });
-            return Ok(TrialResult::Irrelevant);
+            return Ok(SingleRecordResult::Irrelevant);
         }
         let (result, session) = trial(&self.attempt, &*sink.sink, session).await;
         self.connection = session.map(|session| SinkConnection { session, sink });
         match result {
             Ok(topics) if topics.iter().any(|topic| topic.counts.records + topic.counts.deleted > 0) => {
-                Ok(TrialResult::Written)
+                Ok(SingleRecordResult::Written)
             }
             Ok(_) | Err(TransactionOutcome::Bad(_) | TransactionOutcome::SchemasMissing) => {
-                Ok(TrialResult::Irrelevant)
+                Ok(SingleRecordResult::Irrelevant)
             }
             Err(TransactionOutcome::RolledBack(failure)) => match failure.suspicion() {
-                Some((Suspicion::Unexplained, code)) => Ok(TrialResult::Failed(code.to_owned())),
-                Some((Suspicion::MissingObject, _)) => Ok(TrialResult::Irrelevant),
-                None if failure.class == Class::BadRecord => Ok(TrialResult::Irrelevant),
+                Some((SuspectedCause::Unexplained, code)) => Ok(SingleRecordResult::Failed(code.to_owned())),
+                Some((SuspectedCause::MissingObject, _)) => Ok(SingleRecordResult::Irrelevant),
+                None if failure.class == Class::BadRecord => Ok(SingleRecordResult::Irrelevant),
                 None => Err(ExaminationAborted),
             },
             Err(_) => Err(ExaminationAborted),

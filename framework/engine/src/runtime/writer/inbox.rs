@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::model::inbox::{self, BatchIds, Dedupe, Known};
+use crate::model::inbox::{self, BatchEventIds, DedupeOptions, StoredEventIds};
 use crate::model::sink::{Sink, Statements};
 use crate::model::store::Store;
 use crate::runtime::metrics::emit;
@@ -25,14 +25,14 @@ const ROUNDS: usize = 8;
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct DedupeState {
-    dedupe: Dedupe,
+    dedupe: DedupeOptions,
     group: Arc<str>,
     /// The number of batches that will still look up their ids first. This affects only speed.
     lookup_first_batches: AtomicU32,
 }
 
 impl DedupeState {
-    pub(crate) fn new(dedupe: &Dedupe, group: &Arc<str>) -> Arc<Self> {
+    pub(crate) fn new(dedupe: &DedupeOptions, group: &Arc<str>) -> Arc<Self> {
         Arc::new(Self {
             dedupe: dedupe.clone(),
             group: Arc::clone(group),
@@ -54,7 +54,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         sink: &OpenedSink<K>,
         mut session: S::Session,
     ) -> (TransactionOutcome, Option<S::Session>) {
-        let ids = match BatchIds::of(&self.batch, &inbox.dedupe, &inbox.group) {
+        let ids = match BatchEventIds::of(&self.batch, &inbox.dedupe, &inbox.group) {
             Ok(ids) => ids,
             Err(without) => return (TransactionOutcome::Bad(without), Some(session)),
         };
@@ -62,7 +62,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         // duplicate. So an encoding error also requires a lookup.
         let mut looks = inbox.should_look_up_first() || sink.encode::<S>(&mut self.batch).is_err();
         for _ in 0..ROUNDS {
-            let mut known = Known::new();
+            let mut known = StoredEventIds::new();
             if looks && !ids.0.is_empty() {
                 (known, session) = match self.look(session, &ids).await {
                     Ok(looked) => looked,
@@ -88,8 +88,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     async fn look(
         &self,
         session: S::Session,
-        ids: &BatchIds,
-    ) -> Result<(Known, S::Session), TransactionOutcome> {
+        ids: &BatchEventIds,
+    ) -> Result<(StoredEventIds, S::Session), TransactionOutcome> {
         let id = S::session_id(&session);
         let looking = async {
             let mut tx = self.store.begin(session, Statements::Known).await?;

@@ -20,7 +20,7 @@ use uuid::Uuid;
 
 use self::thread::SharedInstant;
 pub(crate) use self::thread::{WriterHandle, start};
-use crate::clients::kafka::{ClaimNumber, DrainQueue, Item, RawRecord};
+use crate::clients::kafka::{ClaimNumber, QueueItem, RawRecord, WriterQueueReader};
 use crate::clients::schemas::{AwaitedSchemas, POLL_EVERY, Schemas};
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
@@ -30,7 +30,7 @@ use crate::model::schemas::are_unfetched;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
 use crate::model::sink::Sink;
 use crate::model::store::{Fence, Settled, Step, Store};
-use crate::runtime::metrics::emit::{self, OffsetGapCause, TopicMeter};
+use crate::runtime::metrics::emit::{self, OffsetGapCause, TopicMetricHandles};
 use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection, WriteAttempt};
 use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
@@ -171,7 +171,7 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     is_limited: bool,
     buffered_counts: BufferedCounts,
     last_empty: SharedInstant,
-    meters: HashMap<Arc<str>, TopicMeter>,
+    meters: HashMap<Arc<str>, TopicMetricHandles>,
 }
 
 /// The event that woke the writer's loop.
@@ -187,7 +187,7 @@ enum WriterWakeup<S: Store, K: Sink<S>> {
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     async fn run(
         mut self,
-        mut queue: DrainQueue,
+        mut queue: WriterQueueReader,
         mut inbox: UnboundedReceiver<WriterInstruction>,
         turn: SharedInstant,
     ) {
@@ -321,7 +321,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     /// Polls the queue and dispatches its items. Returns whether the queue may hold more.
-    fn drain(&mut self, queue: &mut DrainQueue) -> bool {
+    fn drain(&mut self, queue: &mut WriterQueueReader) -> bool {
         let now = Instant::now();
         for _ in 0..DRAIN_MAX {
             if self.batch_builder.is_full() {
@@ -333,9 +333,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     self.last_empty.tick();
                     return false;
                 }
-                Some(Item::Record(record)) => self.record(&record, now),
-                Some(Item::End { topic, partition, offset }) => self.end(&topic, partition, offset),
-                Some(Item::Broken { topic, partition, out_of_range, truncated, intact, reason, .. }) => {
+                Some(QueueItem::Record(record)) => self.record(&record, now),
+                Some(QueueItem::End { topic, partition, offset }) => self.end(&topic, partition, offset),
+                Some(QueueItem::Broken {
+                    topic, partition, out_of_range, truncated, intact, reason, ..
+                }) => {
                     let place = self.batch_builder.place(&topic, partition);
                     let why = match (truncated, out_of_range) {
                         (true, _) => ReadInterruption::Truncated { intact },
@@ -345,7 +347,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
                     self.step(WriterEvent::Broken { place, why });
                 }
-                Some(Item::Other) => {}
+                Some(QueueItem::Other) => {}
             }
         }
         true
@@ -446,9 +448,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.buffered_counts.publish(&self.batch_builder, self.backlog.parts());
     }
 
-    fn meter(&mut self, topic: &Arc<str>) -> &TopicMeter {
+    fn meter(&mut self, topic: &Arc<str>) -> &TopicMetricHandles {
         let WriterSettings { group, policy, .. } = &self.settings;
-        self.meters.entry(Arc::clone(topic)).or_insert_with(|| TopicMeter::new(group, topic, *policy))
+        self.meters.entry(Arc::clone(topic)).or_insert_with(|| TopicMetricHandles::new(group, topic, *policy))
     }
 
     fn step(&mut self, event: WriterEvent) {

@@ -22,7 +22,7 @@ mod transactions;
 use transactions::{ClaimedPart, PendingTransaction, split};
 mod events;
 pub(crate) use events::{
-    ControlEvidence, DataErrorDescription, ExaminationFinding, GiveUpReason, ReadInterruption,
+    DataErrorDescription, ExaminationFinding, GiveUpReason, OtherRecordsEvidence, ReadInterruption,
     RecordAcceptance, SettleOutcome, SuspectError, WriterEffect, WriterEvent, WriterPhase, WriterReport,
 };
 

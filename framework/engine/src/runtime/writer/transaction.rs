@@ -69,7 +69,7 @@ impl PhaseDurations {
 }
 
 /// Why a transaction ended before COMMIT, which decides whether its session can be reused.
-enum EarlyEnd {
+enum TransactionAbortReason {
     /// A call failed, and the transaction can be rolled back.
     Outcome(TransactionOutcome),
     /// A call was cancelled while it was running, so the session is unusable.
@@ -146,22 +146,22 @@ async fn end_early<S: Store>(
     store: &Arc<S>,
     tx: S::Tx,
     id: S::SessionId,
-    stop: EarlyEnd,
+    stop: TransactionAbortReason,
 ) -> (TransactionOutcome, Option<S::Session>) {
     match stop {
-        EarlyEnd::Outcome(outcome) => {
+        TransactionAbortReason::Outcome(outcome) => {
             let session = roll_back(store, tx).await;
             // Drop the session of a server that no longer accepts writes. The next connection looks for a
             // writable one.
             let left = matches!(&outcome, TransactionOutcome::RolledBack(failure) if failure.class == Class::WrongServer);
             (outcome, session.filter(|_| !left))
         }
-        EarlyEnd::Write(outcome) => {
+        TransactionAbortReason::Write(outcome) => {
             let orderly = is_orderly(&outcome);
             let session = roll_back(store, tx).await;
             (outcome, session.filter(|_| orderly))
         }
-        EarlyEnd::Dropped(outcome) => {
+        TransactionAbortReason::Dropped(outcome) => {
             drop(tx);
             (outcome, abandon(store, id))
         }
@@ -175,10 +175,12 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         tx: &mut S::Tx,
         ids: &[EventIdEntry],
         took: &mut PhaseDurations,
-    ) -> Result<Vec<TopicCounts>, EarlyEnd> {
+    ) -> Result<Vec<TopicCounts>, TransactionAbortReason> {
         let began = Instant::now();
-        let matched =
-            self.call("advance", self.store.advance(tx, &self.steps)).await.map_err(EarlyEnd::Dropped)?;
+        let matched = self
+            .call("advance", self.store.advance(tx, &self.steps))
+            .await
+            .map_err(TransactionAbortReason::Dropped)?;
         took.advance = began.elapsed();
         let matched = match matched {
             Ok(matched) => matched,
@@ -187,14 +189,18 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             // trigger or check.
             Err(failure) if failure.class == Class::BadRecord => {
                 let failure = Failure { class: Class::SickObject, ..failure };
-                return Err(EarlyEnd::Outcome(TransactionOutcome::RolledBack(failure.context("advance"))));
+                return Err(TransactionAbortReason::Outcome(TransactionOutcome::RolledBack(
+                    failure.context("advance"),
+                )));
             }
             Err(failure) => {
-                return Err(EarlyEnd::Outcome(TransactionOutcome::RolledBack(failure.context("advance"))));
+                return Err(TransactionAbortReason::Outcome(TransactionOutcome::RolledBack(
+                    failure.context("advance"),
+                )));
             }
         };
         if matched.len() != self.steps.len() || matched.contains(&false) {
-            return Err(EarlyEnd::Outcome(TransactionOutcome::NotMine(matched)));
+            return Err(TransactionAbortReason::Outcome(TransactionOutcome::NotMine(matched)));
         }
 
         let began = Instant::now();
@@ -202,42 +208,47 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         let written = match self
             .call("write", sink.write(tx, &self.batch))
             .await
-            .map_err(EarlyEnd::Dropped)?
+            .map_err(TransactionAbortReason::Dropped)?
         {
             _ if are_unfetched(self.batch.parts()) => {
-                return Err(EarlyEnd::Write(TransactionOutcome::SchemasMissing));
+                return Err(TransactionAbortReason::Write(TransactionOutcome::SchemasMissing));
             }
             Ok(written) => written,
-            Err(SinkError::Bad(records)) => return Err(EarlyEnd::Write(TransactionOutcome::Bad(records))),
+            Err(SinkError::Bad(records)) => {
+                return Err(TransactionAbortReason::Write(TransactionOutcome::Bad(records)));
+            }
             Err(SinkError::Failed(failure)) => {
-                return Err(EarlyEnd::Write(TransactionOutcome::RolledBack(Self::during("write", failure))));
+                return Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(Self::during(
+                    "write", failure,
+                ))));
             }
         };
         self.keep_dead_letters(tx).await?;
         took.write = began.elapsed();
 
         let began = Instant::now();
-        let guarded = self.call("guard", self.store.guard(tx)).await.map_err(EarlyEnd::Dropped)?;
+        let guarded =
+            self.call("guard", self.store.guard(tx)).await.map_err(TransactionAbortReason::Dropped)?;
         took.guard = began.elapsed();
         guarded.map_err(|failure| {
-            EarlyEnd::Write(TransactionOutcome::RolledBack(Self::during("guard", failure)))
+            TransactionAbortReason::Write(TransactionOutcome::RolledBack(Self::during("guard", failure)))
         })?;
         self.balance(&written)
     }
 
     /// Stores the event ids. This precedes the rows, so that the target table never rejects a duplicate and a
     /// writer that waits for an id holds no lock on a target row.
-    async fn note_ids(&self, tx: &mut S::Tx, ids: &[EventIdEntry]) -> Result<(), EarlyEnd> {
+    async fn note_ids(&self, tx: &mut S::Tx, ids: &[EventIdEntry]) -> Result<(), TransactionAbortReason> {
         if ids.is_empty() {
             return Ok(());
         }
         let noting = async { inbox::of(&*self.store)?.note(tx, ids).await };
-        match self.call("event ids", noting).await.map_err(EarlyEnd::Dropped)? {
+        match self.call("event ids", noting).await.map_err(TransactionAbortReason::Dropped)? {
             Ok(true) => Ok(()),
-            Ok(false) => Err(EarlyEnd::Outcome(TransactionOutcome::DuplicateId)),
-            Err(failure) => {
-                Err(EarlyEnd::Write(TransactionOutcome::RolledBack(inbox::of_the_table(failure))))
-            }
+            Ok(false) => Err(TransactionAbortReason::Outcome(TransactionOutcome::DuplicateId)),
+            Err(failure) => Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(
+                inbox::of_the_table(failure),
+            ))),
         }
     }
 
@@ -265,7 +276,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
     /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
     /// do so is never blamed on a record.
-    async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), EarlyEnd> {
+    async fn keep_dead_letters(&self, tx: &mut S::Tx) -> Result<(), TransactionAbortReason> {
         let letters = self.batch.dead_letters_under(self.policy);
         if letters.is_empty() {
             return Ok(());
@@ -273,17 +284,17 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if let Some(room) = self.store.letter_room(tx) {
             let beyond: Vec<BadRecord> = letters.iter().filter_map(|letter| letter.beyond(&room)).collect();
             if !beyond.is_empty() {
-                return Err(EarlyEnd::Write(TransactionOutcome::DeadLetterTooLarge(beyond)));
+                return Err(TransactionAbortReason::Write(TransactionOutcome::DeadLetterTooLarge(beyond)));
             }
         }
         let kept = self.store.dead_letters(tx, &letters);
-        let kept = self.call("dead letters", kept).await.map_err(EarlyEnd::Dropped)?;
+        let kept = self.call("dead letters", kept).await.map_err(TransactionAbortReason::Dropped)?;
         kept.map_err(|failure| {
             let class = match failure.class {
                 Class::BadRecord | Class::StaleCatalog => Class::SickObject,
                 class => class,
             };
-            EarlyEnd::Write(TransactionOutcome::RolledBack(Failure {
+            TransactionAbortReason::Write(TransactionOutcome::RolledBack(Failure {
                 class,
                 ..failure.context("dead letters")
             }))
@@ -291,23 +302,25 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Checks that every record that was read is accounted for, and returns the counts.
-    fn balance(&self, written: &Written) -> Result<Vec<TopicCounts>, EarlyEnd> {
+    fn balance(&self, written: &Written) -> Result<Vec<TopicCounts>, TransactionAbortReason> {
         written.reconcile(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
                 "the record counts do not add up: the connector {:?} {difference}. Its write method must count each record once",
                 K::KIND
             );
-            EarlyEnd::Write(TransactionOutcome::RolledBack(Failure::fatal(message)))
+            TransactionAbortReason::Write(TransactionOutcome::RolledBack(Failure::fatal(message)))
         })
     }
 
     /// Handles a lock timeout on the offset rows. It finds the locked rows from outside the transaction, so
     /// that the other partitions can continue.
-    async fn contended(&self, failure: Failure) -> EarlyEnd {
+    async fn contended(&self, failure: Failure) -> TransactionAbortReason {
         match self.call("looking for locks", self.store.locked(&self.steps)).await {
-            Ok(Ok(locked)) => EarlyEnd::Outcome(TransactionOutcome::Contended(locked)),
-            Err(TransactionOutcome::Withdrawn) => EarlyEnd::Outcome(TransactionOutcome::Withdrawn),
-            _ => EarlyEnd::Outcome(TransactionOutcome::RolledBack(Failure {
+            Ok(Ok(locked)) => TransactionAbortReason::Outcome(TransactionOutcome::Contended(locked)),
+            Err(TransactionOutcome::Withdrawn) => {
+                TransactionAbortReason::Outcome(TransactionOutcome::Withdrawn)
+            }
+            _ => TransactionAbortReason::Outcome(TransactionOutcome::RolledBack(Failure {
                 class: Class::Transient,
                 ..failure.context("advance")
             })),

@@ -1,4 +1,4 @@
-//! Pausing partitions, topics and sinks, and the other [`Controls`].
+//! Pausing partitions, topics and sinks, and the other [`OperatorControls`].
 //!
 //! A pause raises the fence of each partition, so every transaction has either committed before it or is
 //! refused. A partition without an entry is covered by the group's list of pauses, which the change that
@@ -14,14 +14,14 @@ use super::stored::{PartitionEntry, StoredPause};
 use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
-use crate::model::store::controls::{Controls, DeadLetterRanges, Event, EventFilter};
-use crate::model::store::operator_rules::{CommandError, Moved};
-use crate::model::store::pauses::{PAUSED, Pauses, RESUMED, Scope, stored_reason};
+use crate::model::store::controls::{DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent};
+use crate::model::store::operator_rules::{CommandError, OffsetMove};
+use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 
 pub(super) fn to_pauses(stored: Vec<StoredPause>) -> Pauses {
     let mut pauses = Pauses::default();
     for StoredPause { topic, partition, reason } in stored {
-        pauses.set(&Scope::from_stored(TopicPartition::new(topic, partition)), reason);
+        pauses.set(&PauseScope::from_stored(TopicPartition::new(topic, partition)), reason);
     }
     pauses
 }
@@ -36,13 +36,13 @@ impl Change {
     /// Pauses the scopes, or resumes them if there is no reason. Returns an event for each that changed.
     pub(super) async fn set_pauses(
         &mut self,
-        scopes: &[Scope],
+        scopes: &[PauseScope],
         reason: Option<&str>,
-    ) -> Result<Vec<Moved>, Failure> {
+    ) -> Result<Vec<OffsetMove>, Failure> {
         let mut pauses = self.read_pauses().await?;
         let changed = scopes.iter().filter(|scope| pauses.set(scope, reason.map(str::to_owned)));
         let events =
-            Vec::from_iter(changed.map(|scope| Moved { place: scope.stored(), old: None, new: None }));
+            Vec::from_iter(changed.map(|scope| OffsetMove { place: scope.stored(), old: None, new: None }));
         if !events.is_empty() {
             let stored = pauses.with_exemptions().map(|(scope, reason)| {
                 let TopicPartition { topic, partition } = scope.stored();
@@ -56,14 +56,14 @@ impl Change {
 
 impl GroupEntries {
     /// Adds the scopes to the list of pauses, apart from single partitions that have an entry.
-    async fn pause_future_partitions(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure> {
+    async fn pause_future_partitions(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure> {
         let mut change = self.change();
         loop {
             let mut listed = Vec::new();
             for scope in scopes {
                 // The entry is not loaded, because a busy writer would cause needless conflicts.
                 let has_entry = match scope {
-                    Scope::Partition(place) => {
+                    PauseScope::Partition(place) => {
                         self.read::<PartitionEntry>(self.keys.partition(place)).await?.is_some()
                     }
                     _ => false,
@@ -78,7 +78,11 @@ impl GroupEntries {
         }
     }
 
-    async fn pause_stored_partitions(&self, scopes: &[Scope], reason: &str) -> Result<Vec<Moved>, Failure> {
+    async fn pause_stored_partitions(
+        &self,
+        scopes: &[PauseScope],
+        reason: &str,
+    ) -> Result<Vec<OffsetMove>, Failure> {
         let mut places = self.stored_partitions(None).await?;
         places.retain(|place| scopes.iter().any(|scope| scope.contains(place)));
         let (mut change, state_reason) = (self.change(), stored_reason(&self.who, reason));
@@ -87,7 +91,8 @@ impl GroupEntries {
             let (mut all, mut changed) = (Vec::new(), Vec::new());
             for place in &places {
                 let Some(mut entry) = change.partition(place)? else { continue };
-                let moved = Moved { place: place.clone(), old: Some(entry.offset), new: Some(entry.offset) };
+                let moved =
+                    OffsetMove { place: place.clone(), old: Some(entry.offset), new: Some(entry.offset) };
                 if !entry.has_state(PAUSED) || entry.state_reason.as_ref() != Some(&state_reason) {
                     entry.raise_fence();
                     entry.set_state(PAUSED, Some(&state_reason));
@@ -105,7 +110,7 @@ impl GroupEntries {
 }
 
 #[async_trait]
-impl DeadLetterRanges for GroupEntries {
+impl DeadLetterRangeSource for GroupEntries {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
         let entries = self.read_range::<PartitionEntry>(self.keys.all(keys::PARTITION)).await?;
         let ranges = entries.iter().filter_map(|(key, entry)| Some((key, entry.dead_letter_until?)));
@@ -114,8 +119,8 @@ impl DeadLetterRanges for GroupEntries {
 }
 
 #[async_trait]
-impl Controls for GroupEntries {
-    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<Event>, Failure> {
+impl OperatorControls for GroupEntries {
+    async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<StoredEvent>, Failure> {
         self.of_group(filter.group.as_deref().unwrap_or(&self.group)).recent_events(filter, limit).await
     }
 
@@ -125,12 +130,17 @@ impl Controls for GroupEntries {
 
     /// An entry that is created after the first step is paused from the start. The second step finds all
     /// others.
-    async fn pause(&self, scopes: &[Scope], _: &[Arc<str>], reason: &str) -> Result<Vec<Moved>, Failure> {
+    async fn pause(
+        &self,
+        scopes: &[PauseScope],
+        _: &[Arc<str>],
+        reason: &str,
+    ) -> Result<Vec<OffsetMove>, Failure> {
         self.pause_future_partitions(scopes, reason).await?;
         self.pause_stored_partitions(scopes, reason).await
     }
 
-    async fn end_pauses(&self, scopes: &[Scope], reason: &str) -> Result<(), Failure> {
+    async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure> {
         let mut change = self.change();
         loop {
             let events = change.set_pauses(scopes, None).await?;
@@ -146,7 +156,7 @@ impl Controls for GroupEntries {
         place: &TopicPartition,
         until: i64,
         reason: Option<&str>,
-    ) -> Result<Moved, CommandError> {
+    ) -> Result<OffsetMove, CommandError> {
         self.resume(place, Some(until), reason).await
     }
 }

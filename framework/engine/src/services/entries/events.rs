@@ -7,8 +7,8 @@ use super::stored::{self, EventEntry};
 use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
-use crate::model::store::controls::{ALL_PARTITIONS, Event, EventFilter};
-use crate::model::store::operator_rules::Moved;
+use crate::model::store::controls::{ALL_PARTITIONS, EventFilter, StoredEvent};
+use crate::model::store::operator_rules::OffsetMove;
 
 impl Change {
     /// Adds an event for each of the moves.
@@ -16,7 +16,7 @@ impl Change {
         &mut self,
         kind: &str,
         reason: &str,
-        moves: &[Moved],
+        moves: &[OffsetMove],
     ) -> Result<(), Failure> {
         if moves.is_empty() {
             return Ok(());
@@ -48,7 +48,7 @@ impl Change {
         reason: &str,
         place: &TopicPartition,
     ) -> Result<(), Failure> {
-        self.add_events(kind, reason, &[Moved { place: place.clone(), old: None, new: None }]).await
+        self.add_events(kind, reason, &[OffsetMove { place: place.clone(), old: None, new: None }]).await
     }
 }
 
@@ -58,12 +58,12 @@ impl GroupEntries {
         &self,
         filter: &EventFilter,
         limit: usize,
-    ) -> Result<Vec<Event>, Failure> {
+    ) -> Result<Vec<StoredEvent>, Failure> {
         let (mut range, mut events) = (self.keys.all(keys::EVENT), Vec::new());
         while !range.is_empty() && events.len() < limit {
             let page = self.next_page::<EventEntry>(&mut range).await?;
             let selected = page.into_iter().filter(|(_, event)| selects(filter, event));
-            events.extend(selected.map(|(_, event)| Event {
+            events.extend(selected.map(|(_, event)| StoredEvent {
                 id: event.id,
                 at_ms: event.at,
                 who: event.who,

@@ -14,10 +14,10 @@ use super::change::Change;
 use super::stored::{self, EventIdOrigin, PartitionEntry, TopicEntry};
 use super::{EntryTarget, EntryTx, GroupEntries, PAGE, keys};
 use crate::model::error::Failure;
-use crate::model::inbox::{EventIdEntry, IdPaths, Known, SeenIds};
+use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
 use crate::model::store::Mark;
-use crate::model::store::pauses::Scope;
+use crate::model::store::pauses::PauseScope;
 
 /// The number of ids in one expiry entry.
 const IDS_PER_LIST: usize = 100;
@@ -61,9 +61,9 @@ impl Change {
         Ok(true)
     }
 
-    async fn look_up_ids(&mut self, asked: &[EventIdEntry]) -> Result<Known, Failure> {
+    async fn look_up_ids(&mut self, asked: &[EventIdEntry]) -> Result<StoredEventIds, Failure> {
         let (keys, topic_ids) = (self.load_ids(asked).await?, self.topic_ids(asked).await?);
-        let mut known = Known::new();
+        let mut known = StoredEventIds::new();
         for (key, record) in keys.iter().zip(asked) {
             let Some((topic, partition, offset)) = self.get::<EventIdOrigin>(key)? else { continue };
             let origin = known.entry(record.id).or_insert(None);
@@ -80,7 +80,7 @@ impl GroupEntries {
     /// Stores the times until which topics are complete. Only the expiry of event ids uses them, so nothing
     /// is written for a group that has never had `dedupe`.
     pub(super) async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
-        if IdPaths::recorded(self).await?.is_none() {
+        if EventIdPathStore::recorded(self).await?.is_none() {
             return Ok(());
         }
         let mut change = self.change();
@@ -166,7 +166,7 @@ impl<T: EntryTarget> SeenIds<EntryTx<T>> for GroupEntries {
         tx.change.add_ids(new).await
     }
 
-    async fn look(&self, tx: &mut EntryTx<T>, asked: &[EventIdEntry]) -> Result<Known, Failure> {
+    async fn look(&self, tx: &mut EntryTx<T>, asked: &[EventIdEntry]) -> Result<StoredEventIds, Failure> {
         tx.change.look_up_ids(asked).await
     }
 
@@ -174,13 +174,13 @@ impl<T: EntryTarget> SeenIds<EntryTx<T>> for GroupEntries {
         self.delete_expired_ids(topics, window, most).await
     }
 
-    fn paths(&self) -> Option<&dyn IdPaths> {
+    fn paths(&self) -> Option<&dyn EventIdPathStore> {
         Some(self)
     }
 }
 
 #[async_trait]
-impl IdPaths for GroupEntries {
+impl EventIdPathStore for GroupEntries {
     async fn recorded(&self) -> Result<Option<Vec<String>>, Failure> {
         self.read(self.keys.id_paths()).await
     }
@@ -190,7 +190,7 @@ impl IdPaths for GroupEntries {
         loop {
             change.put(self.keys.id_paths(), &paths)?;
             if let Some(reason) = reason {
-                change.add_event("dedupe_changed", reason, &Scope::Sink.stored()).await?;
+                change.add_event("dedupe_changed", reason, &PauseScope::Sink.stored()).await?;
             }
             if change.commit().await? {
                 return Ok(());

@@ -18,7 +18,8 @@ use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::HaltKind;
 use crate::services::letters::{
-    Content, Count, DISCARDED, EVERY_OFFSET, History, Letter, Letters, NEW, REPLAYED, Replayable, Selection,
+    DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
+    EVERY_OFFSET, NEW, OffsetHistory, REPLAYED, ReplayOperations,
 };
 
 impl Change {
@@ -102,7 +103,7 @@ impl Change {
         Ok(closed)
     }
 
-    async fn lock_for_replay(&mut self, place: &TopicPartition) -> Result<Option<History>, Failure> {
+    async fn lock_for_replay(&mut self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         if !self.lock_exclusively(place).await? {
             return Err(Failure::new(Class::Transient, "another command is changing the partition"));
         }
@@ -127,7 +128,10 @@ impl Change {
 
 impl GroupEntries {
     /// Returns the partitions that have dead letters and that the selection may apply to, in order.
-    async fn partitions_with_letters(&self, selection: &Selection) -> Result<Vec<TopicPartition>, Failure> {
+    async fn partitions_with_letters(
+        &self,
+        selection: &DeadLetterFilter,
+    ) -> Result<Vec<TopicPartition>, Failure> {
         let counts = self.read_range::<LetterCountsEntry>(self.keys.all(keys::LETTER_COUNTS)).await?;
         let places = counts.iter().map(|(key, _)| keys::partition_of(key));
         let mut places = places.collect::<Result<Vec<_>, _>>()?;
@@ -139,10 +143,10 @@ impl GroupEntries {
     /// Returns the next selected dead letters of a partition, and removes their offsets from `within`.
     async fn next_letters(
         &self,
-        selection: &Selection,
+        selection: &DeadLetterFilter,
         place: &TopicPartition,
         within: &mut Interval,
-    ) -> Result<Vec<Letter>, Failure> {
+    ) -> Result<Vec<DeadLetterMetadata>, Failure> {
         let letters = self.list(selection, place, *within, PAGE).await?;
         within.from = letters.last().map_or(within.to, |last| after(last.offset));
         Ok(letters)
@@ -150,8 +154,8 @@ impl GroupEntries {
 }
 
 #[async_trait]
-impl Letters for GroupEntries {
-    async fn count(&self, selection: &Selection) -> Result<Vec<Count>, Failure> {
+impl DeadLetterStore for GroupEntries {
+    async fn count(&self, selection: &DeadLetterFilter) -> Result<Vec<DeadLetterTally>, Failure> {
         let mut counts = Vec::new();
         for place in self.partitions_with_letters(selection).await? {
             let (mut within, mut kinds) = (EVERY_OFFSET, BTreeMap::new());
@@ -160,7 +164,12 @@ impl Letters for GroupEntries {
                     *kinds.entry((letter.reason, letter.column)).or_insert(0) += 1;
                 }
             }
-            let count = |((reason, column), letters)| Count { place: place.clone(), reason, column, letters };
+            let count = |((reason, column), letters)| DeadLetterTally {
+                place: place.clone(),
+                reason,
+                column,
+                letters,
+            };
             counts.extend(kinds.into_iter().map(count));
         }
         Ok(counts)
@@ -168,11 +177,11 @@ impl Letters for GroupEntries {
 
     async fn list(
         &self,
-        selection: &Selection,
+        selection: &DeadLetterFilter,
         place: &TopicPartition,
         within: Interval,
         limit: usize,
-    ) -> Result<Vec<Letter>, Failure> {
+    ) -> Result<Vec<DeadLetterMetadata>, Failure> {
         let mut range = self.keys.letter(place, within.from)..self.keys.letter(place, within.to);
         let mut letters = Vec::new();
         while !range.is_empty() && letters.len() < limit {
@@ -181,7 +190,7 @@ impl Letters for GroupEntries {
                 if selects_place(selection, place, Some(offset)) && selects_letter(selection, &entry) {
                     let LetterEntry { status, reason, sql_state, table, column, attempts, last_seen, bytes } =
                         entry;
-                    letters.push(Letter {
+                    letters.push(DeadLetterMetadata {
                         offset,
                         status,
                         reason,
@@ -199,7 +208,11 @@ impl Letters for GroupEntries {
         Ok(letters)
     }
 
-    async fn contents(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Vec<Content>, Failure> {
+    async fn contents(
+        &self,
+        place: &TopicPartition,
+        offsets: &[i64],
+    ) -> Result<Vec<DeadLetterContent>, Failure> {
         let mut offsets = offsets.to_vec();
         offsets.sort_unstable();
         let keys = Vec::from_iter(offsets.iter().map(|offset| self.keys.letter_record(place, *offset)));
@@ -212,13 +225,13 @@ impl Letters for GroupEntries {
                 text.map(|text| BASE64.decode(text).map_err(damaged)).transpose()
             };
             let (key, value, headers) = (decode(key)?, decode(value)?, decode(headers)?);
-            contents.push(Content { offset, timestamp, key, value, headers });
+            contents.push(DeadLetterContent { offset, timestamp, key, value, headers });
         }
         Ok(contents)
     }
 
     /// Each page of dead letters is discarded in a change of its own, which keeps the changes small.
-    async fn discard(&self, selection: &Selection, why: &str) -> Result<u64, Failure> {
+    async fn discard(&self, selection: &DeadLetterFilter, why: &str) -> Result<u64, Failure> {
         let (mut change, mut total) = (self.change(), 0);
         for place in self.partitions_with_letters(selection).await? {
             let mut within = EVERY_OFFSET;
@@ -243,7 +256,7 @@ impl Letters for GroupEntries {
         Ok(total)
     }
 
-    async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure> {
+    async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         Ok(self.read(self.keys.partition(place)).await?.map(history))
     }
 
@@ -253,8 +266,12 @@ impl Letters for GroupEntries {
 }
 
 #[async_trait]
-impl<T: EntryTarget> Replayable<EntryTx<T>> for GroupEntries {
-    async fn lock(&self, tx: &mut EntryTx<T>, place: &TopicPartition) -> Result<Option<History>, Failure> {
+impl<T: EntryTarget> ReplayOperations<EntryTx<T>> for GroupEntries {
+    async fn lock(
+        &self,
+        tx: &mut EntryTx<T>,
+        place: &TopicPartition,
+    ) -> Result<Option<OffsetHistory>, Failure> {
         tx.change.lock_for_replay(place).await
     }
 
@@ -274,9 +291,9 @@ fn add_to_count(counts: &mut LetterCountsEntry, reason: &str, number: i64) {
     counts.retain(|_, count| *count > 0);
 }
 
-fn history(entry: PartitionEntry) -> History {
+fn history(entry: PartitionEntry) -> OffsetHistory {
     let (offset, replays) = (entry.offset, entry.replays);
-    History { offset, topic_id: entry.topic_id, sink: entry.sink, resets: entry.resets, replays }
+    OffsetHistory { offset, topic_id: entry.topic_id, sink: entry.sink, resets: entry.resets, replays }
 }
 
 /// Only an operator's pause prevents a replay. After too many bad records, a replay is part of the repair.
@@ -285,7 +302,7 @@ fn is_paused(entry: &PartitionEntry) -> bool {
 }
 
 /// Returns whether the selection includes this offset of a partition, or without an offset any of them.
-fn selects_place(selection: &Selection, place: &TopicPartition, offset: Option<i64>) -> bool {
+fn selects_place(selection: &DeadLetterFilter, place: &TopicPartition, offset: Option<i64>) -> bool {
     selection.places.is_empty()
         || selection.places.iter().any(|(topic, partition, selected)| {
             **topic == *place.topic
@@ -294,7 +311,7 @@ fn selects_place(selection: &Selection, place: &TopicPartition, offset: Option<i
         })
 }
 
-fn selects_letter(selection: &Selection, letter: &LetterEntry) -> bool {
+fn selects_letter(selection: &DeadLetterFilter, letter: &LetterEntry) -> bool {
     selection.reason.as_ref().is_none_or(|reason| *reason == letter.reason)
         && selection.status.as_ref().is_none_or(|status| *status == letter.status)
         && (selection.column.is_none() || selection.column == letter.column)

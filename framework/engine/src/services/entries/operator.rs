@@ -12,8 +12,8 @@ use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
 use crate::model::store::controls::DEAD_LETTER_RANGE;
 use crate::model::store::halts::HaltKind;
-use crate::model::store::operator_rules::{self, CommandError, Moved, Reset, ResetTo};
-use crate::model::store::pauses::{PAUSED, RESUMED, Scope};
+use crate::model::store::operator_rules::{self, CommandError, OffsetMove, ResetRequest, ResetTarget};
+use crate::model::store::pauses::{PAUSED, PauseScope, RESUMED};
 
 /// The state of a partition between an operator command and the next claim.
 const WAITING: &str = "waiting";
@@ -25,7 +25,7 @@ impl GroupEntries {
         place: &TopicPartition,
         expect: i64,
         reason: &str,
-    ) -> Result<Moved, CommandError> {
+    ) -> Result<OffsetMove, CommandError> {
         let mut change = self.change();
         loop {
             let mut entry = change.existing_partition(place).await?;
@@ -53,7 +53,7 @@ impl GroupEntries {
         place: &TopicPartition,
         dead_letter_until: Option<i64>,
         reason: Option<&str>,
-    ) -> Result<Moved, CommandError> {
+    ) -> Result<OffsetMove, CommandError> {
         let (mut change, reason) = (self.change(), reason.unwrap_or("resumed"));
         loop {
             let mut entry = change.existing_partition(place).await?;
@@ -62,10 +62,10 @@ impl GroupEntries {
             entry.set_state(WAITING, None);
             entry.dead_letter_until = dead_letter_until.or(entry.dead_letter_until);
             change.put_partition(place, &entry)?;
-            change.set_pauses(&[Scope::Partition(place.clone())], None).await?;
+            change.set_pauses(&[PauseScope::Partition(place.clone())], None).await?;
             change.add_events(RESUMED, reason, std::slice::from_ref(&moved)).await?;
             if dead_letter_until.is_some() {
-                let range = Moved { new: dead_letter_until, ..moved.clone() };
+                let range = OffsetMove { new: dead_letter_until, ..moved.clone() };
                 change.add_events(DEAD_LETTER_RANGE, reason, &[range]).await?;
             }
             if change.commit().await? {
@@ -75,19 +75,19 @@ impl GroupEntries {
     }
 
     /// Sets stored offsets, and records the current cluster, topic id and target with them.
-    pub async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    pub async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         let (mut change, key) = (self.change(), self.keys.topic(&reset.topic.name));
         loop {
             let recorded: Option<TopicEntry> = change.read(&key).await?;
             let count = recorded.as_ref().map(|topic| topic.partitions);
             let mut topic = recorded.unwrap_or_default();
             let moves = match reset.to {
-                ResetTo::One { partition, expect, to } => {
+                ResetTarget::One { partition, expect, to } => {
                     let place = TopicPartition::new(reset.topic.name.clone(), partition);
                     let row = change.read_partition(&place).await?.map(|entry| entry.for_command());
                     vec![operator_rules::reset_one(&self.group, &place, expect, to, count, row.as_ref())?]
                 }
-                ResetTo::All { to, .. } => {
+                ResetTarget::All { to, .. } => {
                     topic.partitions = i32::try_from(to.len()).unwrap_or(i32::MAX);
                     let entries = change.topic_partitions(&reset.topic.name).await?;
                     let offsets = entries.iter().map(|(place, entry)| (place.partition, entry.offset));
@@ -114,7 +114,7 @@ impl GroupEntries {
         current: &TopicIdentity,
         cluster_id: &str,
         reason: &str,
-    ) -> Result<Vec<Moved>, CommandError> {
+    ) -> Result<Vec<OffsetMove>, CommandError> {
         let differs = |stored: &Option<String>, current: &str| {
             !current.is_empty() && stored.as_deref().is_some_and(|stored| stored != current)
         };
@@ -130,7 +130,7 @@ impl GroupEntries {
                 }
                 assign(&mut entry, cluster_id, current);
                 change.put_partition(&place, &entry)?;
-                moves.push(Moved { place, old: Some(entry.offset), new: Some(entry.offset) });
+                moves.push(OffsetMove { place, old: Some(entry.offset), new: Some(entry.offset) });
             }
             if moves.is_empty() {
                 let why = format!("{} has no stored offset in group {}", current.name, self.group);
@@ -180,10 +180,10 @@ impl Change {
         Ok(entries)
     }
 
-    async fn move_offsets(&mut self, reset: &Reset<'_>, moves: &[Moved]) -> Result<(), Failure> {
+    async fn move_offsets(&mut self, reset: &ResetRequest<'_>, moves: &[OffsetMove]) -> Result<(), Failure> {
         self.load_partitions(&Vec::from_iter(moves.iter().map(|moved| moved.place.clone()))).await?;
         let pauses = self.read_pauses().await?;
-        for Moved { place, new, .. } in moves {
+        for OffsetMove { place, new, .. } in moves {
             let Some(to) = *new else {
                 self.delete(self.entries.keys.partition(place));
                 continue;

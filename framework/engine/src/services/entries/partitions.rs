@@ -13,8 +13,8 @@ use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
-use crate::model::store::operator_rules::Moved;
-use crate::model::store::pauses::{PAUSED, Pauses, Scope};
+use crate::model::store::operator_rules::OffsetMove;
+use crate::model::store::pauses::{PAUSED, PauseScope, Pauses};
 use crate::model::store::{
     Claim, EventRow, Fence, Identity, Settled, Starts, Step, UNCLAIMED, Wanted, claim_rules,
 };
@@ -24,7 +24,7 @@ pub(super) fn new_partition(place: &TopicPartition, offset: i64, pauses: &Pauses
     let mut entry = PartitionEntry::default();
     entry.offset = offset;
     entry.touch();
-    if let Some(reason) = pauses.reason(&Scope::Partition(place.clone())) {
+    if let Some(reason) = pauses.reason(&PauseScope::Partition(place.clone())) {
         entry.set_state(PAUSED, Some(reason));
     }
     entry
@@ -71,7 +71,7 @@ impl GroupEntries {
                 change.put(keys::FORMAT.to_owned(), &FORMAT_VERSION)?;
             }
             if is_first && (starts.policy != StartPolicy::Earliest || offsets.iter().any(|at| *at != 0)) {
-                let moves = new.into_iter().map(|(place, at)| Moved { place, old: None, new: Some(at) });
+                let moves = new.into_iter().map(|(place, at)| OffsetMove { place, old: None, new: Some(at) });
                 let reason = "the first start of the sink on this topic";
                 change.add_events("started", reason, &Vec::from_iter(moves)).await?;
             }
@@ -144,7 +144,12 @@ impl GroupEntries {
         }
     }
 
-    pub(super) async fn forward(&self, moved: Moved, fence: Fence, reason: &str) -> Result<bool, Failure> {
+    pub(super) async fn forward(
+        &self,
+        moved: OffsetMove,
+        fence: Fence,
+        reason: &str,
+    ) -> Result<bool, Failure> {
         let mut change = self.change();
         loop {
             let entry = change.read_partition(&moved.place).await?;
@@ -161,7 +166,7 @@ impl GroupEntries {
     }
 
     pub(super) async fn record(&self, event: &EventRow) -> Result<(), Failure> {
-        let moves = [Moved { place: event.place.clone(), old: event.old_offset, new: event.new_offset }];
+        let moves = [OffsetMove { place: event.place.clone(), old: event.old_offset, new: event.new_offset }];
         let mut change = self.change();
         loop {
             if event.kind == UNCLAIMED

@@ -13,7 +13,7 @@ use crate::model::error::{Class, CommitFailure, Failure};
 use crate::model::inbox::SeenIds;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
-use crate::model::store::operator_rules::Moved;
+use crate::model::store::operator_rules::OffsetMove;
 use crate::model::store::pauses::PAUSED;
 use crate::model::store::{
     Claim, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
@@ -175,7 +175,7 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         reason: &str,
     ) -> Result<bool, Failure> {
         self.entries
-            .forward(Moved { place: place.clone(), old: Some(from), new: Some(to) }, fence, reason)
+            .forward(OffsetMove { place: place.clone(), old: Some(from), new: Some(to) }, fence, reason)
             .await
     }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::model::error::Failure;
-use crate::model::store::claim_rules::Locked;
+use crate::model::store::claim_rules::RowLockedForClaim;
 use crate::model::store::operator_rules::LockedRow;
 use crate::model::store::pauses::PAUSED;
 use crate::model::store::{Fence, Step, TopicIdentity};
@@ -110,8 +110,8 @@ impl PartitionEntry {
     }
 
     /// Returns the fields that decide a claim.
-    pub(super) fn for_claim(&self) -> Locked {
-        Locked {
+    pub(super) fn for_claim(&self) -> RowLockedForClaim {
+        RowLockedForClaim {
             offset: self.offset,
             fence: self.fence(),
             cluster_id: self.cluster_id.clone(),

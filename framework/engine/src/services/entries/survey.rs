@@ -7,7 +7,7 @@ use super::stored::{LetterCountsEntry, PartitionEntry, TopicEntry};
 use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
-use crate::model::store::controls::{Event, EventFilter};
+use crate::model::store::controls::{EventFilter, StoredEvent};
 use crate::model::store::operator_rules::StatusRow;
 use crate::model::store::pauses::Pauses;
 
@@ -20,7 +20,7 @@ pub struct EntrySurvey {
     /// The number of new dead letters for each group, topic and reason code.
     pub dead_letters: BTreeMap<(String, String, String), i64>,
     /// The latest events, the newest first.
-    pub events: Vec<Event>,
+    pub events: Vec<StoredEvent>,
     /// The pauses of each group that apply to partitions without an entry.
     pub pauses: BTreeMap<String, Pauses>,
     /// For each group, its recorded topics and patterns with their numbers of partitions.

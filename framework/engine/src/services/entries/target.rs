@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::config::{Choice, SinkSection};
+use crate::config::{OptionalFeature, SinkSection};
 use crate::model::error::{BadRecord, Class, Failure};
 
 /// A storage system that can keep oncesink's *entries* next to the data of a sink, and can change both in one
@@ -100,7 +100,7 @@ pub trait EntryTarget: Sized + Send + Sync + 'static {
     /// Returns why the target does not support one of the options `password`, `durability` and `pooler`. If
     /// it returns `None`, [`new`](Self::new) must apply the option. The default implementation refuses them
     /// all.
-    fn refuses(choice: Choice) -> Option<&'static str> {
+    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
         let _ = choice;
         Some("its target does not support this option; remove it")
     }

@@ -9,8 +9,8 @@ mod replay;
 mod report;
 mod transaction;
 
-pub use replay::{Permissions, Reading, replay};
-pub use report::{Obstacle, Report};
+pub use replay::{AcceptedRisks, RecordReadSettings, replay};
+pub use report::{NotReplayedReason, ReplayReport};
 
 use std::sync::Arc;
 
@@ -20,6 +20,15 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::model::error::Failure;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    AcceptedRisks as Permissions, DeadLetterContent as Content, DeadLetterFilter as Selection,
+    DeadLetterMetadata as Letter, DeadLetterStore as Letters, DeadLetterTally as Count,
+    NotReplayedReason as Obstacle, OffsetHistory as History, RecordReadSettings as Reading,
+    ReplayOperations as Replayable, ReplayReport as Report,
+};
 
 /// The status of a dead letter that has been neither replayed nor discarded.
 pub const NEW: &str = "new";
@@ -34,7 +43,7 @@ pub const EVERY_OFFSET: Interval = Interval { from: 0, to: i64::MAX };
 /// A filter for the dead letters of a consumer group. A dead letter must match all fields that are set.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Selection {
+pub struct DeadLetterFilter {
     /// The positions to match, each a topic with an optional partition and an optional offset. An empty list
     /// matches all positions.
     pub places: Vec<(String, Option<i32>, Option<i64>)>,
@@ -48,7 +57,7 @@ pub struct Selection {
 
 /// The number of a partition's dead letters that have the same reason and column.
 #[derive(Clone, Debug)]
-pub struct Count {
+pub struct DeadLetterTally {
     /// The partition.
     pub place: TopicPartition,
     /// The reason code.
@@ -62,7 +71,7 @@ pub struct Count {
 /// A stored dead letter without its record's content. Times are in milliseconds since the Unix epoch, by the
 /// database's clock.
 #[derive(Clone, Debug)]
-pub struct Letter {
+pub struct DeadLetterMetadata {
     /// The record's offset.
     pub offset: i64,
     /// The status, which is [`NEW`], [`REPLAYED`] or [`DISCARDED`].
@@ -84,7 +93,7 @@ pub struct Letter {
 }
 
 /// The record of a stored dead letter. It does not implement `Debug`, because it must never be logged.
-pub struct Content {
+pub struct DeadLetterContent {
     /// The record's offset.
     pub offset: i64,
     /// The record's timestamp.
@@ -101,9 +110,9 @@ pub struct Content {
 ///
 /// # Errors
 /// Returns `Fatal` if stored headers cannot be parsed.
-pub fn records(place: &TopicPartition, contents: &[Content]) -> Result<Part, Failure> {
+pub fn records(place: &TopicPartition, contents: &[DeadLetterContent]) -> Result<Part, Failure> {
     let mut slice = SliceBuilder::new(place.clone(), contents.first().map_or(0, |first| first.offset));
-    for Content { offset, timestamp, key, value, headers } in contents {
+    for DeadLetterContent { offset, timestamp, key, value, headers } in contents {
         let headers = headers.as_deref().map_or(Some(Vec::new()), headers::read).ok_or_else(|| {
             Failure::fatal(format!(
                 "{place}@{offset}: record_headers of this dead letter was modified and cannot be read; \
@@ -117,7 +126,7 @@ pub fn records(place: &TopicPartition, contents: &[Content]) -> Result<Part, Fai
 
 /// A partition's stored offset, with its resets and replays.
 #[derive(Clone, Debug)]
-pub struct History {
+pub struct OffsetHistory {
     /// The next offset to read.
     pub offset: i64,
     /// The id of the topic that the offset belongs to.
@@ -130,10 +139,10 @@ pub struct History {
     pub replays: usize,
 }
 
-impl History {
+impl OffsetHistory {
     /// Returns whether the partition was reset to or before a dead letter after that was last saved. If its
     /// record had been bad again, it would have been saved again.
-    fn went_back_before(&self, letter: &Letter) -> bool {
+    fn went_back_before(&self, letter: &DeadLetterMetadata) -> bool {
         self.resets.iter().any(|(at, to)| *at >= letter.last_seen && *to <= letter.offset)
     }
 }
@@ -143,31 +152,35 @@ impl History {
 /// # Errors
 /// Every method returns the classified database error.
 #[async_trait]
-pub trait Letters: Send + Sync {
+pub trait DeadLetterStore: Send + Sync {
     /// Counts the selected dead letters. The result is sorted by partition.
-    async fn count(&self, selection: &Selection) -> Result<Vec<Count>, Failure>;
+    async fn count(&self, selection: &DeadLetterFilter) -> Result<Vec<DeadLetterTally>, Failure>;
 
     /// Returns the first `limit` selected dead letters of a partition within these offsets, in offset order.
     async fn list(
         &self,
-        selection: &Selection,
+        selection: &DeadLetterFilter,
         place: &TopicPartition,
         within: Interval,
         limit: usize,
-    ) -> Result<Vec<Letter>, Failure>;
+    ) -> Result<Vec<DeadLetterMetadata>, Failure>;
 
     /// Returns the records of the dead letters at these offsets, in offset order. `offsets` is never empty.
-    async fn contents(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Vec<Content>, Failure>;
+    async fn contents(
+        &self,
+        place: &TopicPartition,
+        offsets: &[i64],
+    ) -> Result<Vec<DeadLetterContent>, Failure>;
 
     /// Atomically discards the selected dead letters that are new, and records an event for each partition.
     /// Returns how many were discarded.
-    async fn discard(&self, selection: &Selection, why: &str) -> Result<u64, Failure>;
+    async fn discard(&self, selection: &DeadLetterFilter, why: &str) -> Result<u64, Failure>;
 
     /// Reads a partition's history without a lock. Returns `None` if the partition has no stored offset.
-    async fn history(&self, place: &TopicPartition) -> Result<Option<History>, Failure>;
+    async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure>;
 
-    /// Returns whether an operator has paused the partition. It takes no lock, so [`Replayable::mark`] must
-    /// fail for a paused partition too. The default is for stores that cannot be paused.
+    /// Returns whether an operator has paused the partition. It takes no lock, so [`ReplayOperations::mark`]
+    /// must fail for a paused partition too. The default is for stores that cannot be paused.
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
         let _ = place;
         Ok(false)
@@ -179,13 +192,13 @@ pub trait Letters: Send + Sync {
 /// # Errors
 /// Every method returns the classified database error.
 #[async_trait]
-pub trait Replayable<Tx>: Letters {
+pub trait ReplayOperations<Tx>: DeadLetterStore {
     /// Locks the partition's offset row and then reads its history. The lock excludes sinks, resets and other
     /// replays.
-    async fn lock(&self, tx: &mut Tx, place: &TopicPartition) -> Result<Option<History>, Failure>;
+    async fn lock(&self, tx: &mut Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure>;
 
     /// Marks the dead letters at these offsets as replayed if they are new, and increments
-    /// [`History::replays`]. Returns how many were marked.
+    /// [`OffsetHistory::replays`]. Returns how many were marked.
     async fn mark(
         &self,
         tx: &mut Tx,

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
 
-use super::Obstacle;
+use super::NotReplayedReason;
 use crate::model::answers::Touches;
 use crate::model::record::Record;
 
@@ -108,11 +108,11 @@ impl ReplayOrder {
     }
 
     /// Returns what prevents the replay of a dead letter, according to the records processed so far.
-    pub(super) fn obstacle(&self, offset: i64) -> Option<Obstacle> {
+    pub(super) fn obstacle(&self, offset: i64) -> Option<NotReplayedReason> {
         match self.letters.get(&offset)? {
             LetterOrderState::Free => None,
-            LetterOrderState::Expected(_) => Some(Obstacle::LogGone),
-            LetterOrderState::Superseded(by) => Some(Obstacle::Superseded(*by)),
+            LetterOrderState::Expected(_) => Some(NotReplayedReason::LogGone),
+            LetterOrderState::Superseded(by) => Some(NotReplayedReason::Superseded(*by)),
         }
     }
 
@@ -164,7 +164,7 @@ mod tests {
                 order.expect(&log.record(0).unwrap(), &letter);
                 order.observe(&log.record(0).unwrap(), &letter, false);
                 order.observe(&log.record(1).unwrap(), &later, was_applied);
-                let expected = (superseded && was_applied).then_some(Obstacle::Superseded(1));
+                let expected = (superseded && was_applied).then_some(NotReplayedReason::Superseded(1));
                 assert_eq!(order.obstacle(0), expected, "{letter:?} before {later:?}, {keys:?}");
             }
         }
@@ -177,6 +177,6 @@ mod tests {
         order.expect(&kept.record(1).unwrap(), &Unknown);
         assert_eq!(order.first_from(0), Some(1));
         order.observe(&log(&["k", "another"]).record(1).unwrap(), &Unknown, false);
-        assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(Obstacle::LogGone)]);
+        assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(NotReplayedReason::LogGone)]);
     }
 }

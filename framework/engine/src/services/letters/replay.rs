@@ -11,13 +11,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::order::ReplayOrder;
-use super::{EVERY_OFFSET, History, Letter, NEW, Obstacle, REPLAYED, Replayable, Report, Selection, records};
+use super::{
+    DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, OffsetHistory, REPLAYED,
+    ReplayOperations, ReplayReport, records,
+};
 use crate::clients::kafka::{LogReader, Monitor, TopicState};
 use crate::clients::schemas::Schemas;
 use crate::model::answers::Touches;
 use crate::model::batch::Part;
 use crate::model::error::{Class, Failure};
-use crate::model::inbox::{self, Dedupe};
+use crate::model::inbox::{self, DedupeOptions};
 use crate::model::position::{Interval, after};
 use crate::model::record::{Record, TopicPartition};
 use crate::model::settings::SinkSettings;
@@ -41,7 +44,7 @@ const AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// The risks that the operator has accepted for a replay.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
-pub struct Permissions {
+pub struct AcceptedRisks {
     /// Write dead letters even over newer records. The log is then not read.
     pub force: bool,
     /// Write dead letters even if a reset means that the sink will write their records, or may have written
@@ -52,9 +55,9 @@ pub struct Permissions {
 /// The settings with which the sink reads its records, as they are set on its [`SinkTask`](crate::SinkTask).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Reading {
+pub struct RecordReadSettings {
     /// Where the records have their event ids.
-    pub dedupe: Option<Dedupe>,
+    pub dedupe: Option<DedupeOptions>,
     /// The source of the records' schemas.
     pub schemas: Schemas,
     /// Receives the number of dead letters that have been written or left so far.
@@ -66,13 +69,13 @@ pub struct Reading {
 /// interrupt this at any time and to run it again.
 pub async fn replay<S: Store, K: Sink<S>>(
     settings: &SinkSettings,
-    reading: &Reading,
+    reading: &RecordReadSettings,
     store: &Arc<S>,
-    letters: &dyn Replayable<S::Tx>,
+    letters: &dyn ReplayOperations<S::Tx>,
     config: &ConfigSource<K::Config>,
-    selection: &Selection,
-    permissions: Permissions,
-) -> Report {
+    selection: &DeadLetterFilter,
+    permissions: AcceptedRisks,
+) -> ReplayReport {
     let mut replay = DeadLetterReplay::<S, K> {
         settings,
         dedupe: reading.dedupe.as_ref(),
@@ -81,31 +84,31 @@ pub async fn replay<S: Store, K: Sink<S>>(
         store,
         letters,
         config,
-        selection: Selection { status: Some(NEW.to_owned()), ..selection.clone() },
+        selection: DeadLetterFilter { status: Some(NEW.to_owned()), ..selection.clone() },
         permissions,
         session: None,
         in_doubt: Vec::new(),
-        report: Report::default(),
+        report: ReplayReport::default(),
     };
     let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
     replay.publish_progress();
-    Report { failure, ..replay.report }
+    ReplayReport { failure, ..replay.report }
 }
 
 pub(super) struct DeadLetterReplay<'r, S: Store, K: Sink<S>> {
     pub(super) settings: &'r SinkSettings,
-    pub(super) dedupe: Option<&'r Dedupe>,
+    pub(super) dedupe: Option<&'r DedupeOptions>,
     pub(super) schemas: &'r Schemas,
     handled: &'r AtomicU64,
     pub(super) store: &'r Arc<S>,
-    pub(super) letters: &'r dyn Replayable<S::Tx>,
+    pub(super) letters: &'r dyn ReplayOperations<S::Tx>,
     config: &'r ConfigSource<K::Config>,
-    selection: Selection,
-    pub(super) permissions: Permissions,
+    selection: DeadLetterFilter,
+    pub(super) permissions: AcceptedRisks,
     pub(super) session: Option<S::Session>,
     /// The offsets of the dead letters whose COMMIT got no answer.
     pub(super) in_doubt: Vec<i64>,
-    pub(super) report: Report,
+    pub(super) report: ReplayReport,
 }
 
 /// The state of one attempt to replay the dead letters of a partition.
@@ -113,7 +116,7 @@ pub(super) struct PartitionReplay<K> {
     pub(super) place: TopicPartition,
     pub(super) sink: K,
     /// The partition's history, on which the decisions of this attempt are based.
-    pub(super) history: History,
+    pub(super) history: OffsetHistory,
     pub(super) order: ReplayOrder,
     /// The log reader and the offset that it has reached, or `None` if the log is not needed or not usable.
     log: Option<(LogReader, i64)>,
@@ -154,11 +157,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         // would seem to be ahead of that offset.
         let mut letters = self.list(&self.selection, place, EVERY_OFFSET).await?;
         if self.timed(self.letters.is_paused(place)).await? {
-            letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::Paused));
+            letters.iter().for_each(|letter| self.leave(place, letter.offset, NotReplayedReason::Paused));
             return Ok(());
         }
         let Some(mut pass) = self.open(place).await? else {
-            letters.iter().for_each(|letter| self.leave(place, letter.offset, Obstacle::OtherSink));
+            letters.iter().for_each(|letter| self.leave(place, letter.offset, NotReplayedReason::OtherSink));
             return Ok(());
         };
         self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
@@ -274,7 +277,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
         let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
         let mut within = Interval { from: *from, to };
-        let mut letters = self.list(&Selection::default(), &pass.place, within).await?;
+        let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
         letters.retain(|letter| letter.status != REPLAYED && !pass.history.went_back_before(letter));
         let unapplied: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
         log.begin(within.from).map_err(log_read_failure)?;
@@ -294,7 +297,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     /// Splits the dead letters into transactions, and returns the offsets of each.
-    fn batches(&self, letters: &[Letter]) -> Vec<Vec<i64>> {
+    fn batches(&self, letters: &[DeadLetterMetadata]) -> Vec<Vec<i64>> {
         let limits = self.settings.batch;
         let (mut batches, mut bytes) = (Vec::<Vec<i64>>::new(), 0);
         for letter in letters {
@@ -314,10 +317,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     pub(super) async fn list(
         &self,
-        selection: &Selection,
+        selection: &DeadLetterFilter,
         place: &TopicPartition,
         mut within: Interval,
-    ) -> Result<Vec<Letter>, Failure> {
+    ) -> Result<Vec<DeadLetterMetadata>, Failure> {
         let mut letters = Vec::new();
         loop {
             let page = self.timed(self.letters.list(selection, place, within, PAGE)).await?;
@@ -332,7 +335,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         records(place, &self.timed(self.letters.contents(place, offsets)).await?)
     }
 
-    pub(super) fn leave(&mut self, place: &TopicPartition, offset: i64, obstacle: Obstacle) {
+    pub(super) fn leave(&mut self, place: &TopicPartition, offset: i64, obstacle: NotReplayedReason) {
         self.report.left.insert((place.clone(), offset), obstacle);
     }
 
@@ -362,11 +365,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 }
 
 /// Returns an obstacle if the sink itself will write a dead letter's record, or may have written it.
-fn duplication_risk(letter: &Letter, history: &History) -> Option<Obstacle> {
+fn duplication_risk(letter: &DeadLetterMetadata, history: &OffsetHistory) -> Option<NotReplayedReason> {
     if letter.offset >= history.offset {
-        return Some(Obstacle::Ahead(history.offset));
+        return Some(NotReplayedReason::Ahead(history.offset));
     }
-    history.went_back_before(letter).then_some(Obstacle::ReadAgain)
+    history.went_back_before(letter).then_some(NotReplayedReason::ReadAgain)
 }
 
 fn log_read_failure(why: impl std::fmt::Display) -> Failure {

@@ -10,11 +10,11 @@ use crate::util::command_hints::command;
 /// The result of a replay of dead letters.
 #[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct Report {
+pub struct ReplayReport {
     /// The number of dead letters whose rows were written.
     pub replayed: usize,
     /// The dead letters that were not replayed and stay new, by partition and offset.
-    pub left: BTreeMap<(TopicPartition, i64), Obstacle>,
+    pub left: BTreeMap<(TopicPartition, i64), NotReplayedReason>,
     /// The failure that ended the replay before it had tried all dead letters.
     pub failure: Option<Failure>,
 }
@@ -22,7 +22,7 @@ pub struct Report {
 /// Why a dead letter was not replayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Obstacle {
+pub enum NotReplayedReason {
     /// The record is still bad.
     StillBad(Box<BadRecord>),
     /// The later record at this offset has been applied to the same row.
@@ -41,7 +41,7 @@ pub enum Obstacle {
     Paused,
 }
 
-impl Obstacle {
+impl NotReplayedReason {
     /// Returns a stable code for this obstacle.
     pub fn code(&self) -> &'static str {
         match self {
@@ -57,7 +57,7 @@ impl Obstacle {
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for NotReplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const FORCE: &str = "Use --force to overwrite the current row, or discard it. Discarding loses whatever \
              the newer record lacks, such as an amount for a sum or a large value that it omitted";

@@ -7,11 +7,11 @@
 use std::collections::HashMap;
 
 use super::replay::{DeadLetterReplay, PartitionReplay};
-use super::{Content, Obstacle, REPLAYED, Selection, records};
+use super::{DeadLetterContent, DeadLetterFilter, NotReplayedReason, REPLAYED, records};
 use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
-use crate::model::inbox::{self, BatchIds, DedupePlan};
+use crate::model::inbox::{self, BatchEventIds, DedupePlan};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
@@ -25,7 +25,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     pub(super) async fn write(
         &mut self,
         pass: &mut PartitionReplay<K>,
-        letters: Vec<Content>,
+        letters: Vec<DeadLetterContent>,
     ) -> Result<(), Failure> {
         let (mut waiting, mut suspected) = (vec![letters], false);
         while let Some(mut letters) = waiting.pop() {
@@ -48,8 +48,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                     continue;
                 }
             };
-            let mut bad: HashMap<i64, Obstacle> =
-                bad.into_iter().map(|bad| (bad.offset, Obstacle::StillBad(Box::new(bad)))).collect();
+            let mut bad: HashMap<i64, NotReplayedReason> =
+                bad.into_iter().map(|bad| (bad.offset, NotReplayedReason::StillBad(Box::new(bad)))).collect();
             let before = letters.len();
             self.take_out(&pass.place, &mut letters, |offset| bad.remove(&offset));
             if letters.len() == before {
@@ -65,8 +65,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     fn take_out(
         &mut self,
         place: &TopicPartition,
-        letters: &mut Vec<Content>,
-        mut obstacle: impl FnMut(i64) -> Option<Obstacle>,
+        letters: &mut Vec<DeadLetterContent>,
+        mut obstacle: impl FnMut(i64) -> Option<NotReplayedReason>,
     ) {
         letters.retain(|letter| {
             obstacle(letter.offset).map(|found| self.leave(place, letter.offset, found)).is_none()
@@ -78,7 +78,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn transaction(
         &mut self,
         pass: &mut PartitionReplay<K>,
-        letters: &[Content],
+        letters: &[DeadLetterContent],
         suspected: bool,
     ) -> Result<bool, SinkError> {
         let mut batch = Batch::new(vec![records(&pass.place, letters)?]);
@@ -92,7 +92,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         // turn out to be bad.
         if committed {
             for offset in dedupe_plan.duplicates.values().flatten() {
-                self.leave(&pass.place, *offset, Obstacle::Duplicate);
+                self.leave(&pass.place, *offset, NotReplayedReason::Duplicate);
             }
         }
         Ok(committed)
@@ -100,7 +100,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn sift(&mut self, batch: &Batch) -> Result<DedupePlan, SinkError> {
         let Some(dedupe) = self.dedupe else { return Ok(DedupePlan::default()) };
-        let ids = BatchIds::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
+        let ids = BatchEventIds::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
         let mut tx = self.begin(Statements::Known).await?;
         let known =
             self.timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0)).await.map_err(inbox::of_the_table)?;
@@ -240,7 +240,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut tx = self.begin(Statements::Known).await?;
         self.timed(self.letters.lock(&mut tx, place)).await?;
         self.roll_back(tx).await?;
-        let mut letters = self.list(&Selection::default(), place, span(&self.in_doubt)).await?;
+        let mut letters = self.list(&DeadLetterFilter::default(), place, span(&self.in_doubt)).await?;
         letters.retain(|letter| letter.status == REPLAYED && self.in_doubt.contains(&letter.offset));
         self.report.replayed += letters.len();
         self.in_doubt.clear();

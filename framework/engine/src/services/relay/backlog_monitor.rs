@@ -6,14 +6,14 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::deletions::{DeleteCounts, ForeignDeletes};
+use super::deletions::{DeleteCounts, ForeignDeleteDetector};
 use super::floor::ScanFloor;
 use super::run::RunningRelay;
 use super::{Backlog, Outbox, OutboxConnection};
 use crate::model::store::Store;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::util::plural::counted;
-use crate::{Ended, Failure};
+use crate::{Failure, SinkOutcome};
 
 const EVERY: Duration = Duration::from_secs(1);
 /// When committed events are first checked for being readable. Each ledger record lists those that are
@@ -25,7 +25,10 @@ const EVERY_UNTIL_END: Duration = Duration::from_millis(100);
 const OVERDUE: Duration = Duration::from_secs(60);
 
 /// Monitors the outbox. It returns only if `until_end` is set.
-pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>, until_end: bool) -> Ended {
+pub(super) async fn run<S: Store, K: Outbox<S>>(
+    running: &RunningRelay<S, K>,
+    until_end: bool,
+) -> SinkOutcome {
     let mut monitor = BacklogMonitor {
         running,
         connection: None,
@@ -33,7 +36,7 @@ pub(super) async fn run<S: Store, K: Outbox<S>>(running: &RunningRelay<S, K>, un
         first: None,
         end: None,
         remarks: None,
-        deletes: ForeignDeletes::new(Instant::now()),
+        deletes: ForeignDeleteDetector::new(Instant::now()),
     };
     let scope = StallScope::Topic(running.relay.ledger.topic.clone());
     loop {
@@ -80,7 +83,7 @@ struct BacklogMonitor<'r, S: Store, K> {
     end: Option<i64>,
     /// The remarks about the table that are already in the log.
     remarks: Option<Vec<String>>,
-    deletes: ForeignDeletes,
+    deletes: ForeignDeleteDetector,
 }
 
 impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
@@ -144,14 +147,14 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
         self.running.live.set_waiting_events(backlog.events);
     }
 
-    fn ended(&mut self, backlog: &Backlog) -> Option<Ended> {
+    fn ended(&mut self, backlog: &Backlog) -> Option<SinkOutcome> {
         let RunningRelay { relay, live, .. } = self.running;
         let name = &relay.settings.name;
         let Some((first, _)) =
             backlog.positions.filter(|(first, last)| *first <= *self.end.get_or_insert(*last))
         else {
             tracing::info!("{name}: the end is reached");
-            return Some(Ended::Reached);
+            return Some(SinkOutcome::Reached);
         };
         let state = live.partitions().get(&relay.ledger).map(|shown| shown.state);
         let is_short = match state {
@@ -164,7 +167,7 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
                 "{name}: the end is not reached: the outbox still has {}",
                 counted(backlog.events, "event")
             );
-            Ended::Short(vec![relay.ledger.clone()])
+            SinkOutcome::Short(vec![relay.ledger.clone()])
         })
     }
 

@@ -20,7 +20,7 @@ pub(super) struct DeleteCounts {
 }
 
 /// Compares the two counts over time.
-pub(super) struct ForeignDeletes {
+pub(super) struct ForeignDeleteDetector {
     previous: Option<DeleteCounts>,
     /// The difference between the counts that is explained or already reported.
     accepted: Option<i64>,
@@ -30,7 +30,7 @@ pub(super) struct ForeignDeletes {
     warned: Option<Instant>,
 }
 
-impl ForeignDeletes {
+impl ForeignDeleteDetector {
     pub(super) fn new(now: Instant) -> Self {
         Self { previous: None, accepted: None, own_before: [0, 0], rotated: now, warned: None }
     }
@@ -66,7 +66,7 @@ mod tests {
     /// Each sample is the second, the epoch of the claim, the database's count and the relay's count.
     fn warnings(samples: &[(u64, i64, i64, i64)]) -> Vec<i64> {
         let start = Instant::now();
-        let mut deletes = ForeignDeletes::new(start);
+        let mut deletes = ForeignDeleteDetector::new(start);
         let observe = |&(second, epoch, all, own): &(u64, i64, i64, i64)| {
             let claim = Fence { epoch, token: uuid::Uuid::nil() };
             deletes.observe(Some(DeleteCounts { claim, all, own }), start + Duration::from_secs(second))

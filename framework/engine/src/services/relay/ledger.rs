@@ -25,17 +25,17 @@ const IS_DEAD: u8 = 2;
 
 /// One record of a relay's ledger topic. It lists the outbox rows that one Kafka transaction published.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ledger<'l> {
+pub struct LedgerRecord<'l> {
     /// The id of the database that the rows belong to.
     pub source: Uuid,
     /// The outbox rows.
-    pub entries: Vec<Entry<'l>>,
+    pub entries: Vec<LedgerEntry<'l>>,
 }
 
 /// One outbox row in a ledger record. It includes the event id, because after a failover another row may have
 /// the same position.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry<'l> {
+pub struct LedgerEntry<'l> {
     /// The row's position in the outbox.
     pub position: i64,
     /// The id of the row's event.
@@ -44,7 +44,7 @@ pub struct Entry<'l> {
     pub dead: Option<&'l str>,
 }
 
-impl<'l> Entry<'l> {
+impl<'l> LedgerEntry<'l> {
     pub(super) fn of(event: &'l Event, dead: Option<&'l str>) -> Self {
         Self { position: event.position, id: event.id.as_str().into(), dead }
     }
@@ -61,7 +61,7 @@ impl<'l> Entry<'l> {
     }
 }
 
-impl<'l> Ledger<'l> {
+impl<'l> LedgerRecord<'l> {
     /// Decodes a ledger record, and checks that it belongs to the database `source`.
     ///
     /// # Errors
@@ -121,7 +121,7 @@ impl<'l> Ledger<'l> {
                 uuid(&mut bytes)?.to_string().into()
             };
             let dead = if flags & IS_DEAD == 0 { None } else { Some(text(&mut bytes)?) };
-            ledger.entries.push(Entry { position, id, dead });
+            ledger.entries.push(LedgerEntry { position, id, dead });
         }
         Some(ledger)
     }
@@ -141,8 +141,8 @@ pub(super) fn text<'l>(bytes: &mut &'l [u8]) -> Option<&'l str> {
 mod tests {
     use super::*;
 
-    fn entry(position: i64, id: &'static str, dead: Option<&'static str>) -> Entry<'static> {
-        Entry { position, id: id.into(), dead }
+    fn entry(position: i64, id: &'static str, dead: Option<&'static str>) -> LedgerEntry<'static> {
+        LedgerEntry { position, id: id.into(), dead }
     }
 
     #[test]
@@ -150,16 +150,16 @@ mod tests {
         let stored = b"OSL\x01SSSSSSSSSSSSSSSS\0\0\0\0\0\0\0\x07\x01jjjjjjjjjjjjjjjj\xff\xff\xff\xff\xff\xff\xff\xfe\x02\0\0\0\x02e1\0\0\0\x03why";
         let entries =
             vec![entry(7, "6a6a6a6a-6a6a-6a6a-6a6a-6a6a6a6a6a6a", None), entry(-2, "e1", Some("why"))];
-        let ledger = Ledger { source: Uuid::from_bytes([b'S'; 16]), entries };
+        let ledger = LedgerRecord { source: Uuid::from_bytes([b'S'; 16]), entries };
         assert_eq!(ledger.encode(), stored);
-        assert_eq!(Ledger::decode(&stored[4..]), Some(ledger));
-        assert_eq!(Ledger::decode(&stored[4..stored.len() - 1]), None);
+        assert_eq!(LedgerRecord::decode(&stored[4..]), Some(ledger));
+        assert_eq!(LedgerRecord::decode(&stored[4..stored.len() - 1]), None);
     }
 
     #[test]
     fn an_id_comes_back_as_it_is_spelled() {
         let ids = ["6A6A6A6A-6A6A-6A6A-6A6A-6A6A6A6A6A6A", "6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a", "", "ä"];
-        let ledger = Ledger { source: Uuid::nil(), entries: ids.map(|id| entry(1, id, None)).into() };
-        assert_eq!(Ledger::decode(&ledger.encode()[4..]), Some(ledger));
+        let ledger = LedgerRecord { source: Uuid::nil(), entries: ids.map(|id| entry(1, id, None)).into() };
+        assert_eq!(LedgerRecord::decode(&ledger.encode()[4..]), Some(ledger));
     }
 }

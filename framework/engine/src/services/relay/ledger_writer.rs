@@ -8,10 +8,12 @@ use std::time::{Duration, Instant};
 use super::receipt::{HEADER, LedgerReceipt};
 use super::run::RunningRelay;
 use super::trouble::{self, transient};
-use super::{Ledger, Outbox, transactional_id};
-use crate::clients::kafka::producer::{Header, Outgoing, Producer, Transaction, Trouble, Verdict};
-use crate::clients::kafka::receipt::{RecordState, last_records};
-use crate::clients::kafka::{Ends, ErrorCode, LogReader};
+use super::{LedgerRecord, Outbox, transactional_id};
+use crate::clients::kafka::producer::{
+    CommitOutcome, Header, OutgoingRecord, Producer, ProducerError, Transaction,
+};
+use crate::clients::kafka::receipt::{RecordCommitState, last_records};
+use crate::clients::kafka::{ErrorCode, LogReader, PartitionBounds};
 use crate::model::outbox::no_ledger;
 use crate::model::position::{Interval, after};
 use crate::model::store::Store;
@@ -47,7 +49,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         if let Some(MissingRecord { value, rows, receipt }) = self.missing_record(last?.as_ref()).await? {
             let mut tx = producer.begin().map_err(|trouble| self.failure(&trouble, 0))?;
             self.append(&mut tx, &value, &receipt, ends.high_watermark).await?;
-            if let (Verdict::Aborted(trouble) | Verdict::InDoubt(trouble), _) = tx.commit().await {
+            if let (CommitOutcome::Aborted(trouble) | CommitOutcome::InDoubt(trouble), _) = tx.commit().await
+            {
                 return Err(self.failure(&trouble, 0));
             }
             // The new record is checked like any other.
@@ -83,7 +86,13 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
     async fn send(&self, tx: &mut Transaction, value: &[u8], headers: &[Header<'_>]) -> Result<i64, Failure> {
         let place = &self.running.relay.ledger;
         let (topic, partition) = (&*place.topic, Some(place.partition));
-        tx.send(&Outgoing { topic, partition, value: Some(value), headers, ..Outgoing::default() });
+        tx.send(&OutgoingRecord {
+            topic,
+            partition,
+            value: Some(value),
+            headers,
+            ..OutgoingRecord::default()
+        });
         tx.flush().await.map_err(|trouble| self.failure(&trouble, value.len()))?;
         tx.ends()
             .remove(place)
@@ -91,7 +100,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
     }
 
     /// Opens a producer. The ends of the ledger are final only after that.
-    async fn open(&self) -> Result<(Producer, Ends), Failure> {
+    async fn open(&self) -> Result<(Producer, PartitionBounds), Failure> {
         let relay = &self.running.relay;
         let properties = relay.settings.properties().map_err(transient)?;
         let opened = Producer::open(&properties, &self.id).await;
@@ -104,7 +113,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
     /// Aborts an empty ledger record. Its marker also aborts a record of ours that the brokers left without
     /// one (KAFKA-20734), which would block the ledger forever.
     async fn abort_open_records(&self, producer: Producer) -> Result<(), Failure> {
-        let empty = Ledger { source: self.running.source, entries: Vec::new() };
+        let empty = LedgerRecord { source: self.running.source, entries: Vec::new() };
         let mut tx = producer.begin().map_err(|trouble| self.failure(&trouble, 0))?;
         self.send(&mut tx, &empty.encode(), &[]).await?;
         tx.abort().await;
@@ -113,10 +122,10 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
 
     /// Returns the last record that names rows, whether or not it is committed. Every earlier record was
     /// checked before that one was written.
-    async fn last_record(&mut self, ends: &Ends) -> Result<Option<LastRecord>, Failure> {
+    async fn last_record(&mut self, ends: &PartitionBounds) -> Result<Option<LastRecord>, Failure> {
         let source = Some(self.running.source);
         let names_rows =
-            |record: &Record<'_>| Ledger::of(record, source).is_ok_and(|of| !of.entries.is_empty());
+            |record: &Record<'_>| LedgerRecord::of(record, source).is_ok_and(|of| !of.entries.is_empty());
         let (mut to, mut window) = (ends.high_watermark, FIRST_WINDOW);
         while to > ends.log_start {
             let from = ends.log_start.max(to - window);
@@ -170,14 +179,14 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
     async fn missing_record(&self, last: Option<&LastRecord>) -> Result<Option<MissingRecord>, Failure> {
         let RunningRelay { relay, verifier, source, .. } = self.running;
         let Some(record) = last.and_then(LastRecord::record) else { return Ok(None) };
-        let ledger = Ledger::of(&record, Some(*source)).ok();
+        let ledger = LedgerRecord::of(&record, Some(*source)).ok();
         let header = ledger.as_ref().zip(record.headers().last(HEADER));
         // Earlier releases wrote no receipt.
         let receipt = header.and_then(|(ledger, header)| LedgerReceipt::decode(header, ledger));
         let (Some(ledger), Some(mut receipt)) = (ledger, receipt) else { return Ok(None) };
 
         let events = verifier.verify(&receipt.events).await?;
-        let mut committed = events.with(RecordState::Committed);
+        let mut committed = events.with(RecordCommitState::Committed);
         // Trusted commits were never read back. If a marker of theirs was missing, an abort may have hit them
         // since.
         let mut recent = receipt.earlier.clone();
@@ -185,7 +194,8 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         recent.insert(relay.ledger.clone(), after(record.offset()));
         let read = relay.monitor.read_back(&relay.settings.group, &recent, Duration::ZERO).await;
         let read = read.map_err(from_kafka)?;
-        let (mut lost, mut open) = (read.with(RecordState::Aborted), read.with(RecordState::Open));
+        let (mut lost, mut open) =
+            (read.with(RecordCommitState::Aborted), read.with(RecordCommitState::Open));
         if open.contains_key(&relay.ledger) {
             return Err(transient(trouble::not_applied(after(record.offset()))));
         }
@@ -194,7 +204,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
             // The rows of this record are still in the outbox.
             lost.retain(|place, _| committed.remove(place).is_none());
         } else {
-            open.extend(events.with(RecordState::Open));
+            open.extend(events.with(RecordCommitState::Open));
         }
         if !lost.is_empty() {
             tracing::error!(
@@ -216,7 +226,7 @@ impl<'r, S: Store, K: Outbox<S>> LedgerWriter<'r, S, K> {
         Ok(Some(MissingRecord { value: ledger.encode(), rows: ledger.entries.len(), receipt }))
     }
 
-    fn failure(&self, trouble: &Trouble, bytes: usize) -> Failure {
+    fn failure(&self, trouble: &ProducerError, bytes: usize) -> Failure {
         let relay = &self.running.relay;
         let topic = &relay.ledger.topic;
         match trouble.code {

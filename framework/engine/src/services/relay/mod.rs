@@ -27,22 +27,31 @@ use std::sync::Arc;
 
 #[doc(hidden)]
 pub use self::ledger::LEDGER_SETTINGS;
-pub use self::ledger::{Entry, Ledger};
+pub use self::ledger::{LedgerEntry, LedgerRecord};
 pub use self::outbox::{Backlog, Outbox};
-pub use self::page::Page;
+pub use self::page::EventPage;
 use crate::clients::kafka::producer::Producer;
 use crate::clients::kafka::{Monitor, TopicState};
 use crate::config::{KafkaSection, RelaySection, SinkSection};
 #[doc(hidden)]
-pub use crate::model::outbox::OwnDeletes;
+pub use crate::model::outbox::RelayDeleteCounter;
 use crate::model::outbox::no_ledger;
-pub use crate::model::outbox::{Address, Columns, Event, LEDGER_PREFIX, OUTBOX, OutboxKeys, TopicRule};
+pub use crate::model::outbox::{
+    Columns, Event, EventDestination, LEDGER_PREFIX, OUTBOX, OutboxTableConfig, TopicTemplate,
+};
 use crate::model::settings::OnBadRecord;
 use crate::model::store::operator_rules::CommandError;
 use crate::model::store::{EventRow, Store};
 use crate::runtime::supervisor::{preflight, starts};
 use crate::runtime::writer::open_on;
 use crate::{Class, CommitFailure, Failure, Part, SinkError, SinkSettings, TopicPartition};
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    EventDestination as Address, EventPage as Page, LedgerEntry as Entry, LedgerRecord as Ledger,
+    OutboxSnapshot as Inspection, OutboxTableConfig as OutboxKeys, TopicTemplate as TopicRule,
+};
 
 /// A configured relay. `S` is its database and `K` is the outbox implementation for that database.
 pub struct Relay<S, K> {
@@ -57,7 +66,7 @@ pub struct Relay<S, K> {
 /// A read-only snapshot of an outbox, for display to an operator.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Inspection {
+pub struct OutboxSnapshot {
     /// The name of the outbox table.
     pub table: String,
     /// A summary of the events that wait to be published.
@@ -125,12 +134,17 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     /// # Errors
     ///
     /// Fails if the table is unsuitable or the database fails.
-    pub async fn inspect(&self, events: usize) -> Result<Inspection, Failure> {
+    pub async fn inspect(&self, events: usize) -> Result<OutboxSnapshot, Failure> {
         let (mut tx, outbox) = self.begin(&mut None).await?;
         let backlog = outbox.backlog(&mut tx).await?;
-        let mut page = Page::new(events, self.section.batch.bytes);
+        let mut page = EventPage::new(events, self.section.batch.bytes);
         outbox.look(&mut tx, i64::MIN, &mut page).await?;
-        Ok(Inspection { table: outbox.target(""), backlog, events: page.events, remarks: outbox.remarks() })
+        Ok(OutboxSnapshot {
+            table: outbox.target(""),
+            backlog,
+            events: page.events,
+            remarks: outbox.remarks(),
+        })
     }
 
     /// Reads the first record of the ledger, for [`Relay::owns`].
@@ -167,7 +181,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     /// Returns `Fatal` if the ledger belongs to another database. Otherwise it fails like [`Relay::inspect`].
     pub async fn owns(&self, head: &[Part]) -> Result<(), Failure> {
         let source = self.open().await?.1.source();
-        match head.iter().flat_map(Part::records).find_map(|record| Ledger::of(&record, source).err()) {
+        match head.iter().flat_map(Part::records).find_map(|record| LedgerRecord::of(&record, source).err()) {
             Some(SinkError::Failed(failure)) => Err(failure),
             _ => Ok(()),
         }
@@ -223,7 +237,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         opened.map(drop).map_err(|trouble| trouble::of_producer(&trouble, &id))
     }
 
-    async fn ledger_ends(&self) -> Result<crate::clients::kafka::Ends, Failure> {
+    async fn ledger_ends(&self) -> Result<crate::clients::kafka::PartitionBounds, Failure> {
         let mut ends = starts::all_ends(&self.monitor, std::slice::from_ref(&self.ledger)).await?;
         ends.pop().ok_or_else(|| {
             Failure::new(Class::Transient, "Kafka did not return the end offset of the ledger topic")

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use uuid::Uuid;
 
-use super::{OutboxKeys, Page};
+use super::{EventPage, OutboxTableConfig};
 use crate::model::store::Store;
 use crate::{Failure, Sink, TopicPartition};
 
@@ -21,13 +21,13 @@ pub struct Backlog {
 }
 
 /// An outbox table, and the sink of the relay's ledger. Its `write` deletes the rows that a
-/// [`Ledger`](super::Ledger) record lists, and fails if one of them remains.
+/// [`LedgerRecord`](super::LedgerRecord) record lists, and fails if one of them remains.
 ///
 /// # Errors
 ///
 /// The methods return classified database errors.
 #[async_trait]
-pub trait Outbox<S: Store>: Sink<S, Config = OutboxKeys> {
+pub trait Outbox<S: Store>: Sink<S, Config = OutboxTableConfig> {
     /// Returns the id that identifies this database in the ledger. It is `None` if the outbox was opened
     /// before the relay's first start.
     fn source(&self) -> Option<Uuid>;
@@ -49,7 +49,7 @@ pub trait Outbox<S: Store>: Sink<S, Config = OutboxKeys> {
 
     /// Reads the first rows above `floor` into `page`, in order of position, from one snapshot and without
     /// locks.
-    async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut Page) -> Result<(), Failure>;
+    async fn look(&self, tx: &mut S::Tx, floor: i64, page: &mut EventPage) -> Result<(), Failure>;
 
     /// Returns the open transactions that may have taken a position, or `None` if that cannot be determined
     /// now.

@@ -4,14 +4,14 @@
 //! module does no I/O.
 
 use super::Event;
-use super::ledger::Entry;
+use super::ledger::LedgerEntry;
 
 /// The maximum size of a page's entries in the ledger. It is below Kafka's default limit for a record.
 pub(super) const ENTRIES_BYTES_MAX: usize = 900_000;
 
 /// The events from one scan of an outbox, in order of position and limited in rows and bytes.
 #[derive(Debug)]
-pub struct Page {
+pub struct EventPage {
     pub(super) events: Vec<Event>,
     rows: usize,
     bytes: usize,
@@ -20,7 +20,7 @@ pub struct Page {
     seen: (usize, usize, usize),
 }
 
-impl Page {
+impl EventPage {
     pub(super) fn new(rows: usize, bytes: u64) -> Self {
         Self {
             events: Vec::new(),
@@ -40,7 +40,7 @@ impl Page {
         let (rows, bytes, names) = &mut self.seen;
         *rows += 1;
         *bytes += event.size();
-        *names += Entry::of(&event, None).size();
+        *names += LedgerEntry::of(&event, None).size();
         if *rows == 1 || (*bytes <= self.bytes && *names <= ENTRIES_BYTES_MAX) {
             self.events.push(event);
         }
@@ -69,8 +69,8 @@ impl Page {
 mod tests {
     use super::*;
 
-    fn page(sizes: &[usize]) -> Page {
-        let mut page = Page::new(10, 100);
+    fn page(sizes: &[usize]) -> EventPage {
+        let mut page = EventPage::new(10, 100);
         sizes.iter().for_each(|size| page.push(Event { payload: Some(vec![0; *size]), ..Event::default() }));
         page
     }

@@ -16,12 +16,15 @@ use super::page::ENTRIES_BYTES_MAX;
 use super::receipt::LedgerReceipt;
 use super::run::RunningRelay;
 use super::trouble::{self, transient};
-use super::{Address, Entry, Event, Ledger, Outbox, OutboxConnection, Page, transactional_id};
+use super::{
+    Event, EventDestination, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxConnection, transactional_id,
+};
 use crate::Failure;
 use crate::clients::kafka::producer::{
-    LeftoverTracker, Outgoing, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble, Verdict,
+    CommitOutcome, LeftoverRecordTracker, OutgoingRecord, Producer, ProducerError, TRANSACTION_TIMEOUT,
+    Transaction,
 };
-use crate::clients::kafka::receipt::Receipt;
+use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::model::position::after;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{Fence, Store};
@@ -71,9 +74,9 @@ struct ActiveProducer {
 }
 
 /// An event with its destination, or with the reason why it cannot be published.
-type RoutedEvent<'p> = (&'p Event, Result<Address, String>);
+type RoutedEvent<'p> = (&'p Event, Result<EventDestination, String>);
 
-enum RoundOutcome {
+enum PublishRoundOutcome {
     Empty,
     Published {
         more: bool,
@@ -86,7 +89,7 @@ enum RoundOutcome {
 enum PublishOutcome {
     Committed,
     /// The brokers refused one of its events.
-    Refused(Trouble),
+    Refused(ProducerError),
     /// It was aborted to remove leftover records of an earlier transaction.
     ClearedLeftovers,
 }
@@ -97,7 +100,7 @@ struct Publisher<'r, S: Store, K> {
     id: String,
     active: Option<ActiveProducer>,
     ledger: LedgerWriter<'r, S, K>,
-    leftovers: LeftoverTracker,
+    leftovers: LeftoverRecordTracker,
     connection: OutboxConnection<S, K>,
     /// The row limit of the next scan.
     limit: usize,
@@ -116,7 +119,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             id,
             active: None,
             ledger: LedgerWriter::new(running),
-            leftovers: LeftoverTracker::unknown(),
+            leftovers: LeftoverRecordTracker::unknown(),
             connection: None,
             limit,
             refused: None,
@@ -135,12 +138,12 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         loop {
             let began = Instant::now();
             let pause = match self.watched_round().await {
-                Ok(RoundOutcome::Aborted) => continue,
-                Ok(RoundOutcome::Empty) => {
+                Ok(PublishRoundOutcome::Aborted) => continue,
+                Ok(PublishRoundOutcome::Empty) => {
                     idle = (idle * 2).clamp(IDLE[0], IDLE[1]);
                     idle
                 }
-                Ok(RoundOutcome::Published { more }) => {
+                Ok(PublishRoundOutcome::Published { more }) => {
                     idle = Duration::ZERO;
                     if more { Duration::ZERO } else { linger.saturating_sub(began.elapsed()) }
                 }
@@ -160,7 +163,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
 
     /// Runs one round, and reports a stall if it is slow. Each call in a round has a timeout, but together
     /// they can take a minute.
-    async fn watched_round(&mut self) -> Result<RoundOutcome, Failure> {
+    async fn watched_round(&mut self) -> Result<PublishRoundOutcome, Failure> {
         let RunningRelay { relay, live, .. } = self.running;
         let mut round = std::pin::pin!(self.round());
         if let Ok(ended) = timeout(TRANSACTION_TIMEOUT, &mut round).await {
@@ -176,13 +179,13 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         round.await
     }
 
-    async fn round(&mut self) -> Result<RoundOutcome, Failure> {
+    async fn round(&mut self) -> Result<PublishRoundOutcome, Failure> {
         let relay = &self.running.relay;
         let mut active = match self.active.take() {
             Some(active) => active,
             None => self.take_over().await?,
         };
-        let mut page = Page::new(self.limit, relay.section.batch.bytes);
+        let mut page = EventPage::new(self.limit, relay.section.batch.bytes);
         let routed = match relay.timed(self.look(&mut active, &mut page)).await {
             Ok(()) => self.route(&mut active.producer, &page.events).await,
             Err(failure) => Err(failure),
@@ -194,13 +197,13 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 let is_blocked = nothing.is_err()
                     && relay.ledger_ends().await.is_ok_and(|ends| ends.last_stable < active.applied);
                 self.active = (!is_blocked).then_some(active);
-                return nothing.map(|_| RoundOutcome::Empty);
+                return nothing.map(|_| PublishRoundOutcome::Empty);
             }
         };
         // This smaller limit remains if the transaction fails, because it may have been too large for this
         // machine.
         self.limit = routed.len().div_ceil(2);
-        let mut events = Receipt::new();
+        let mut events = TransactionReceipt::new();
         let sent = self.publish(active, &routed, &mut events).await;
         match sent {
             Ok(PublishOutcome::Committed | PublishOutcome::ClearedLeftovers) => {
@@ -212,15 +215,15 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             PublishOutcome::Committed => {}
             PublishOutcome::Refused(refusal) => {
                 self.narrow(&refusal, &routed);
-                return Ok(RoundOutcome::Aborted);
+                return Ok(PublishRoundOutcome::Aborted);
             }
             PublishOutcome::ClearedLeftovers => {
                 self.limit = page.limit();
-                return Ok(RoundOutcome::Aborted);
+                return Ok(PublishRoundOutcome::Aborted);
             }
         }
         self.limit = page.next_limit(relay.section.batch.rows);
-        Ok(RoundOutcome::Published { more: page.is_full() })
+        Ok(PublishRoundOutcome::Published { more: page.is_full() })
     }
 
     async fn take_over(&mut self) -> Result<ActiveProducer, Failure> {
@@ -244,7 +247,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         Ok(())
     }
 
-    async fn look(&mut self, active: &mut ActiveProducer, page: &mut Page) -> Result<(), Failure> {
+    async fn look(&mut self, active: &mut ActiveProducer, page: &mut EventPage) -> Result<(), Failure> {
         let (running, relay) = (self.running, &self.running.relay);
         let _ = timeout(APPLY_MAX, running.applied(active.applied)).await;
         let began = Instant::now();
@@ -290,7 +293,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 Some((_, why, is_of_topic)) => (Err(why), is_of_topic),
                 None => (event.address(&section.topic), false),
             };
-            if let Ok(Address { topic, .. }) = &address {
+            if let Ok(EventDestination { topic, .. }) = &address {
                 if !missing.contains_key(topic) {
                     missing.insert(topic.clone(), self.missing(producer, topic).await?);
                 }
@@ -300,7 +303,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
             let why = address.as_ref().err();
             // A missing or forbidden topic is not the event's fault, so no policy makes the event dead.
             let stops = why.filter(|_| waits || section.on_bad_event == OnBadRecord::Stop);
-            names += Entry::of(event, why.map(String::as_str)).size();
+            names += LedgerEntry::of(event, why.map(String::as_str)).size();
             if !routed.is_empty() && (stops.is_some() || names > ENTRIES_BYTES_MAX) {
                 break;
             }
@@ -342,11 +345,11 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         &mut self,
         active: ActiveProducer,
         routed: &[RoutedEvent<'_>],
-        events: &mut Receipt,
+        events: &mut TransactionReceipt,
     ) -> Result<PublishOutcome, Failure> {
         let (running, id) = (self.running, self.id.clone());
         let mut ledger_end = running.ledger_end.lock().await;
-        let failed = |trouble: Trouble| trouble::of_producer(&trouble, &id);
+        let failed = |trouble: ProducerError| trouble::of_producer(&trouble, &id);
         let ActiveProducer { producer, applied, end } = active;
         let mut tx = producer.begin().map_err(failed)?;
         send(&mut tx, routed);
@@ -360,7 +363,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
                 Err(failed(trouble))
             };
         }
-        let earlier: Receipt =
+        let earlier: TransactionReceipt =
             running.progress().written.iter().map(|(place, (end, _))| (place.clone(), *end)).collect();
         let checking =
             self.leftovers.need_abort(&running.relay.monitor, &tx, |place| earlier.get(place).copied());
@@ -385,8 +388,10 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         *ledger_end = after(applied);
         let commit = running.verifier.committing().await;
         let producer = match tx.commit().await {
-            (Verdict::Committed, producer) => producer,
-            (Verdict::Aborted(trouble) | Verdict::InDoubt(trouble), _) => return Err(failed(trouble)),
+            (CommitOutcome::Committed, producer) => producer,
+            (CommitOutcome::Aborted(trouble) | CommitOutcome::InDoubt(trouble), _) => {
+                return Err(failed(trouble));
+            }
         };
         // The producer survives only a commit without a retry.
         if producer.is_some() {
@@ -404,12 +409,12 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         &self,
         tx: &Transaction,
         routed: &[RoutedEvent<'_>],
-        earlier: Receipt,
+        earlier: TransactionReceipt,
     ) -> (Vec<u8>, LedgerReceipt) {
         let entries = routed
             .iter()
-            .map(|(event, address)| Entry::of(event, address.as_ref().err().map(String::as_str)));
-        let ledger = Ledger { source: self.running.source, entries: entries.collect() };
+            .map(|(event, address)| LedgerEntry::of(event, address.as_ref().err().map(String::as_str)));
+        let ledger = LedgerRecord { source: self.running.source, entries: entries.collect() };
         let mut partitions = tx.partitions().into_iter();
         let rows = routed
             .iter()
@@ -419,7 +424,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
 
     /// Narrows down which event the brokers rejected. They reject whole batches, so an event is bad only if
     /// it was rejected alone.
-    fn narrow(&mut self, refusal: &Trouble, routed: &[RoutedEvent<'_>]) {
+    fn narrow(&mut self, refusal: &ProducerError, routed: &[RoutedEvent<'_>]) {
         if let [(event, Ok(address))] = routed {
             let why = trouble::refused(refusal, &address.topic, event.size());
             self.refused = Some((event.position, why, trouble::is_of_topic(refusal)));
@@ -450,6 +455,12 @@ fn send(tx: &mut Transaction, routed: &[RoutedEvent<'_>]) {
         headers.clear();
         headers.extend(event.all_headers(address));
         let (key, value) = (event.aggregate_id.as_deref(), event.payload.as_deref());
-        tx.send(&Outgoing { topic: &address.topic, key, value, headers: &headers, ..Outgoing::default() });
+        tx.send(&OutgoingRecord {
+            topic: &address.topic,
+            key,
+            value,
+            headers: &headers,
+            ..OutgoingRecord::default()
+        });
     }
 }

@@ -10,8 +10,8 @@ use std::collections::HashMap;
 use bytes::{Buf, BufMut};
 
 use super::ledger::{put_text, text};
-use super::{Entry, Ledger};
-use crate::clients::kafka::receipt::Receipt;
+use super::{LedgerEntry, LedgerRecord};
+use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::model::record::TopicPartition;
 
 /// The name of the header.
@@ -23,10 +23,10 @@ const NOT_SENT: u16 = u16::MAX;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct LedgerReceipt {
     /// Where the events of this record end.
-    pub(super) events: Receipt,
+    pub(super) events: TransactionReceipt,
     /// Where earlier committed events end that have not been seen below the last stable offset yet. A
     /// successor needs these to avoid aborting events whose commit marker is missing.
-    pub(super) earlier: Receipt,
+    pub(super) earlier: TransactionReceipt,
     /// For each row, the index of its partition in `events`.
     rows: Vec<u16>,
 }
@@ -34,8 +34,8 @@ pub(super) struct LedgerReceipt {
 impl LedgerReceipt {
     /// Creates a receipt. `rows` has the topic and partition of each row, or `None` for a dead event.
     pub(super) fn new<'t>(
-        events: Receipt,
-        earlier: Receipt,
+        events: TransactionReceipt,
+        earlier: TransactionReceipt,
         rows: impl IntoIterator<Item = Option<(&'t str, i32)>>,
     ) -> Self {
         let numbered = events.keys().zip(0..NOT_SENT);
@@ -50,17 +50,17 @@ impl LedgerReceipt {
     /// has no partition.
     pub(super) fn select<'l>(
         &self,
-        ledger: &Ledger<'l>,
+        ledger: &LedgerRecord<'l>,
         keep: impl Fn(Option<&TopicPartition>) -> bool,
-    ) -> (Ledger<'l>, Self) {
+    ) -> (LedgerRecord<'l>, Self) {
         let places: Vec<&TopicPartition> = self.events.keys().collect();
         let rows = self.rows.iter().map(|index| places.get(usize::from(*index)).copied());
-        let (entries, rows): (Vec<Entry<'l>>, Vec<Option<&TopicPartition>>) =
+        let (entries, rows): (Vec<LedgerEntry<'l>>, Vec<Option<&TopicPartition>>) =
             ledger.entries.iter().cloned().zip(rows).filter(|(_, place)| keep(*place)).unzip();
         let mut events = self.events.clone();
         events.retain(|place, _| keep(Some(place)));
         let rows = rows.into_iter().map(|row| row.map(|place| (&*place.topic, place.partition)));
-        (Ledger { source: ledger.source, entries }, Self::new(events, self.earlier.clone(), rows))
+        (LedgerRecord { source: ledger.source, entries }, Self::new(events, self.earlier.clone(), rows))
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
@@ -72,7 +72,7 @@ impl LedgerReceipt {
     }
 
     /// Returns `None` unless the header describes exactly the rows of this ledger record.
-    pub(super) fn decode(header: &[u8], ledger: &Ledger<'_>) -> Option<Self> {
+    pub(super) fn decode(header: &[u8], ledger: &LedgerRecord<'_>) -> Option<Self> {
         let mut bytes = header.strip_prefix(&[VERSION])?;
         let (events, earlier) = (receipt(&mut bytes)?, receipt(&mut bytes)?);
         let rows: Vec<u16> = std::iter::from_fn(|| bytes.try_get_u16().ok()).collect();
@@ -80,7 +80,7 @@ impl LedgerReceipt {
     }
 }
 
-fn put_receipt(bytes: &mut Vec<u8>, receipt: &Receipt) {
+fn put_receipt(bytes: &mut Vec<u8>, receipt: &TransactionReceipt) {
     let ends = Vec::from_iter(receipt);
     let topics = Vec::from_iter(ends.chunk_by(|a, b| a.0.topic == b.0.topic));
     bytes.put_uint(topics.len() as u64, 4);
@@ -94,8 +94,8 @@ fn put_receipt(bytes: &mut Vec<u8>, receipt: &Receipt) {
     }
 }
 
-fn receipt(bytes: &mut &[u8]) -> Option<Receipt> {
-    let mut receipt = Receipt::new();
+fn receipt(bytes: &mut &[u8]) -> Option<TransactionReceipt> {
+    let mut receipt = TransactionReceipt::new();
     for _ in 0..bytes.try_get_u32().ok()? {
         let topic = text(bytes)?;
         for _ in 0..bytes.try_get_u32().ok()? {
@@ -109,15 +109,15 @@ fn receipt(bytes: &mut &[u8]) -> Option<Receipt> {
 mod tests {
     use super::*;
 
-    fn ledger(positions: &[i64]) -> Ledger<'static> {
+    fn ledger(positions: &[i64]) -> LedgerRecord<'static> {
         let entries =
-            positions.iter().map(|position| Entry { position: *position, id: "e".into(), dead: None });
-        Ledger { source: uuid::Uuid::nil(), entries: entries.collect() }
+            positions.iter().map(|position| LedgerEntry { position: *position, id: "e".into(), dead: None });
+        LedgerRecord { source: uuid::Uuid::nil(), entries: entries.collect() }
     }
 
     fn example() -> LedgerReceipt {
         let events = [(0, 7), (2, 9)].map(|(partition, end)| (TopicPartition::new("t", partition), end));
-        LedgerReceipt::new(events.into(), Receipt::new(), [Some(("t", 2)), None, Some(("t", 0))])
+        LedgerReceipt::new(events.into(), TransactionReceipt::new(), [Some(("t", 2)), None, Some(("t", 0))])
     }
 
     #[test]

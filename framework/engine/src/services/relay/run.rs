@@ -13,18 +13,18 @@ use super::floor::ScanFloor;
 use super::verified::{EventVerifier, VerifiedConfig, VerifiedOutbox};
 use super::{Outbox, Relay, backlog_monitor, promise, publisher, trouble};
 use crate::model::store::Store;
-use crate::runtime::metrics::relays::RelayMeter;
+use crate::runtime::metrics::relays::RelayMetricHandles;
 use crate::runtime::supervisor::preflight::retry_own_table_error;
 use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
 use crate::runtime::supervisor::{RunningPartition, shutdown_requested};
-use crate::{Class, Ended, Failure, LiveSink, SinkTask, TopicPartition};
+use crate::{Class, Failure, LiveSink, SinkOutcome, SinkTask, TopicPartition};
 
 /// The state that a running relay's publisher and backlog monitor share.
 pub(super) struct RunningRelay<S, K> {
     pub(super) relay: Relay<S, K>,
     pub(super) live: Arc<LiveSink>,
     pub(super) held: watch::Receiver<Option<RunningPartition>>,
-    pub(super) meter: RelayMeter,
+    pub(super) meter: RelayMetricHandles,
     pub(super) source: Uuid,
     pub(super) verifier: Arc<EventVerifier>,
     /// The end of the ledger after our last transaction. It is locked while a transaction runs.
@@ -58,11 +58,11 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
             let source = tokio::select! {
                 source = self.start(StartupRetry { live: Some(&live), until_end }) => match source {
                     Ok(source) => source,
-                    Err(failure) => return Ended::Refused(failure),
+                    Err(failure) => return SinkOutcome::Refused(failure),
                 },
                 () = shutdown_requested(&mut shutdown) => return crate::runtime::supervisor::stopped_during_startup(&live),
             };
-            let (held, meter) = (live.held.subscribe(), RelayMeter::new(&self.settings.name));
+            let (held, meter) = (live.held.subscribe(), RelayMetricHandles::new(&self.settings.name));
             let running = RunningRelay {
                 relay: self,
                 live,
@@ -80,7 +80,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
             };
             stop.send_replace(true);
             match sink.await {
-                Ended::Stopped => ended,
+                SinkOutcome::Stopped => ended,
                 worse => worse,
             }
         })
@@ -135,15 +135,15 @@ impl<S: Store, K: Outbox<S>> RunningRelay<S, K> {
     }
 
     /// Waits for a shutdown or the end of the outbox, and then for the running transaction and its deletes.
-    async fn end(&self, mut shutdown: watch::Receiver<bool>, until_end: bool) -> Ended {
+    async fn end(&self, mut shutdown: watch::Receiver<bool>, until_end: bool) -> SinkOutcome {
         let ended = tokio::select! {
-            () = shutdown_requested(&mut shutdown) => Ended::Stopped,
+            () = shutdown_requested(&mut shutdown) => SinkOutcome::Stopped,
             ended = backlog_monitor::run(self, until_end) => ended,
         };
         let drained = async {
             let end = self.ledger_end.lock().await;
             self.applied(*end).await;
         };
-        timeout(self.relay.settings.drain, drained).await.map_or(Ended::DrainPassed, |()| ended)
+        timeout(self.relay.settings.drain, drained).await.map_or(SinkOutcome::DrainPassed, |()| ended)
     }
 }

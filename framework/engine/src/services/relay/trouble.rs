@@ -1,7 +1,7 @@
 //! The messages that explain why a relay does not publish, and how to fix it.
 
 use crate::clients::kafka::ErrorCode;
-use crate::clients::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
+use crate::clients::kafka::producer::{ProducerError, TRANSACTION_TIMEOUT};
 use crate::util::command_hints::command;
 use crate::{Class, Failure};
 
@@ -27,7 +27,7 @@ pub(super) fn stopped(relay: &str, position: i64, why: &str) -> String {
 }
 
 /// Whether the brokers refused a record because its topic is missing or forbidden.
-pub(super) fn is_of_topic(trouble: &Trouble) -> bool {
+pub(super) fn is_of_topic(trouble: &ProducerError) -> bool {
     use ErrorCode::{TopicAuthorizationFailed, UnknownPartition, UnknownTopic, UnknownTopicOrPartition};
     matches!(
         trouble.code,
@@ -36,7 +36,7 @@ pub(super) fn is_of_topic(trouble: &Trouble) -> bool {
 }
 
 /// Explains why a topic rejects a record of this size.
-pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
+pub(super) fn refused(trouble: &ProducerError, topic: &str, bytes: usize) -> String {
     match trouble.code {
         ErrorCode::MessageSizeTooLarge | ErrorCode::MessageBatchTooLarge => {
             format!("its {bytes} bytes are too large for topic {topic} (max.message.bytes)")
@@ -49,7 +49,7 @@ pub(super) fn refused(trouble: &Trouble, topic: &str, bytes: usize) -> String {
     }
 }
 
-pub(super) fn of_producer(trouble: &Trouble, id: &str) -> Failure {
+pub(super) fn of_producer(trouble: &ProducerError, id: &str) -> Failure {
     transient(match trouble.code {
         _ if trouble.is_fenced() => format!(
             "the producer was fenced, for example by a takeover or by a transaction that took more than {} \

@@ -15,9 +15,11 @@ use tokio::time::timeout;
 
 use super::receipt::{HEADER, LedgerReceipt};
 use super::trouble::transient;
-use super::{Ledger, Outbox, OutboxKeys};
+use super::{LedgerRecord, Outbox, OutboxTableConfig};
 use crate::clients::kafka::Monitor;
-use crate::clients::kafka::receipt::{OPEN_WAIT, ReadBack, Receipt, RecordState, last_records};
+use crate::clients::kafka::receipt::{
+    OPEN_WAIT, ReceiptCheckResult, RecordCommitState, TransactionReceipt, last_records,
+};
 use crate::model::batch::{Encoded, SliceBuilder};
 use crate::model::store::Store;
 use crate::runtime::supervisor::starts::from_kafka;
@@ -34,16 +36,16 @@ const BACKGROUND_MAX: Duration = Duration::from_secs(60);
 pub(super) struct EventVerifier {
     monitor: Monitor,
     group: Arc<str>,
-    latest: Mutex<(Receipt, ReadBack)>,
+    latest: Mutex<(TransactionReceipt, ReceiptCheckResult)>,
 }
 
 /// Makes the ledger's sink wait while the publisher commits.
-pub(super) struct CommitInProgress<'v>(MutexGuard<'v, (Receipt, ReadBack)>);
+pub(super) struct CommitInProgress<'v>(MutexGuard<'v, (TransactionReceipt, ReceiptCheckResult)>);
 
 impl CommitInProgress<'_> {
     /// Records that the commit was confirmed without a retry.
-    pub(super) fn trust(mut self, events: &Receipt) {
-        *self.0 = (events.clone(), ReadBack::all(events, RecordState::Committed));
+    pub(super) fn trust(mut self, events: &TransactionReceipt) {
+        *self.0 = (events.clone(), ReceiptCheckResult::all(events, RecordCommitState::Committed));
     }
 }
 
@@ -57,7 +59,7 @@ impl EventVerifier {
     }
 
     /// Returns whether these events are committed, aborted or still open in each partition.
-    pub(super) async fn verify(&self, events: &Receipt) -> Result<ReadBack, Failure> {
+    pub(super) async fn verify(&self, events: &TransactionReceipt) -> Result<ReceiptCheckResult, Failure> {
         let mut latest = self.latest.lock().await;
         if latest.0 != *events {
             let read = self.monitor.read_back(&self.group, events, OPEN_WAIT).await.map_err(from_kafka)?;
@@ -70,7 +72,7 @@ impl EventVerifier {
 /// The configuration of [`VerifiedOutbox`], which the relay builds itself.
 #[derive(Deserialize)]
 pub(super) struct VerifiedConfig {
-    pub(super) keys: OutboxKeys,
+    pub(super) keys: OutboxTableConfig,
     #[serde(skip)]
     pub(super) verifier: Option<Arc<EventVerifier>>,
 }
@@ -134,7 +136,8 @@ impl<K> VerifiedOutbox<K> {
         source: Option<uuid::Uuid>,
     ) -> Result<Option<Vec<u8>>, SinkError> {
         // If this is not a ledger record, the outbox reports that.
-        let (Ok(ledger), Some(header)) = (Ledger::of(record, source), record.headers().last(HEADER)) else {
+        let (Ok(ledger), Some(header)) = (LedgerRecord::of(record, source), record.headers().last(HEADER))
+        else {
             return Ok(None);
         };
         let receipt = LedgerReceipt::decode(header, &ledger)
@@ -144,7 +147,7 @@ impl<K> VerifiedOutbox<K> {
         let Ok(Ok(Ok(read))) = timeout(TRANSACTION_WAIT, reading).await else {
             return Err(transient("waiting for Kafka to show whether the last events were committed").into());
         };
-        let aborted = read?.with(RecordState::Aborted);
+        let aborted = read?.with(RecordCommitState::Aborted);
         if aborted.is_empty() {
             return Ok(None);
         }

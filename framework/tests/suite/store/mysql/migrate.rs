@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use oncesink::Class;
-use oncesink::mysql::{Mysql, MysqlConfig, Storage, storage_of};
+use oncesink::mysql::{Mysql, MysqlConfig, TableDurability, storage_of};
 use oncesink::store::Store;
 use oncesink::store::operate::OffsetMeaning;
 use oncesink_test_support::eventually_within;
@@ -266,7 +266,7 @@ async fn targets_that_do_not_roll_back_are_known() {
         ("absent", Some("no such table")),
     ] {
         let storage = storage_of(&mut tx, database, table).await.unwrap();
-        assert_eq!(storage == Storage::Permanent, expected.is_none());
+        assert_eq!(storage == TableDurability::Permanent, expected.is_none());
         match (expected, storage.problem(database, table)) {
             (None, None) => {}
             (Some(expected), Some(problem)) => assert!(problem.contains(expected), "{table}: {problem}"),

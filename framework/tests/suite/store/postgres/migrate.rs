@@ -177,7 +177,7 @@ async fn each_problem_names_the_object_and_what_helps() {
 
 #[tokio::test]
 async fn targets_that_lose_rows_in_a_crash_are_known() {
-    use oncesink::postgres::{Storage, storage_of};
+    use oncesink::postgres::{TableDurability, storage_of};
     let bench = Bench::new("migrate_storage").await;
     let store = bench.store();
     bench
@@ -216,5 +216,5 @@ async fn targets_that_lose_rows_in_a_crash_are_known() {
             .fetch_one(tx.sql())
             .await
             .unwrap();
-    assert!(matches!(storage_of(&mut tx, &temporary, "brief").await.unwrap(), Storage::Unfit { .. }));
+    assert!(matches!(storage_of(&mut tx, &temporary, "brief").await.unwrap(), TableDurability::Unfit { .. }));
 }

@@ -2,7 +2,7 @@
 
 use oncesink::TopicPartition;
 use oncesink::position::StartPolicy;
-use oncesink::store::operate::{CommandError, Reset, ResetTo};
+use oncesink::store::operate::{CommandError, ResetRequest, ResetTarget};
 use oncesink::store::{EventRow, Fence, Row, Store};
 
 use super::{Bench, claimed, names, step, topic, wanted};
@@ -151,10 +151,10 @@ async fn reset_of_one_partition_goes_back_with_an_event() {
     let store = bench.store();
     let owner = bench.claim(&store, 0).await;
     let new = oncesink::store::TopicIdentity { id: "new id".into(), ..topic("t") };
-    let reset = |partition, expect| Reset {
+    let reset = |partition, expect| ResetRequest {
         topic: &new,
         cluster_id: "cluster-2",
-        to: ResetTo::One { partition, expect, to: 3 },
+        to: ResetTarget::One { partition, expect, to: 3 },
         reason: "again",
     };
     let why = refusal(store.reset(&reset(0, Some(11))).await);
@@ -182,10 +182,10 @@ async fn reset_of_a_topic_replaces_all_its_rows() {
     let store = bench.store();
     bench.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     let new = oncesink::store::TopicIdentity { id: "new id".into(), ..topic("t") };
-    let reset = Reset {
+    let reset = ResetRequest {
         topic: &new,
         cluster_id: "cluster-1",
-        to: ResetTo::All { to: &[1, 2, 30], policy: StartPolicy::Earliest },
+        to: ResetTarget::All { to: &[1, 2, 30], policy: StartPolicy::Earliest },
         reason: "recreated",
     };
     let moves = store.reset(&reset).await.unwrap();

@@ -1,7 +1,7 @@
 //! The time until which a topic is complete: believed by the stored offsets alone, taken back by a reset, and brought by version 2 of the tables.
 
 use oncesink::TopicPartition;
-use oncesink::store::operate::{Reset, ResetTo};
+use oncesink::store::operate::{ResetRequest, ResetTarget};
 use oncesink::store::{Mark, Store};
 
 use super::{Bench, starts, topic};
@@ -15,10 +15,10 @@ async fn is_complete(bench: &Bench) -> bool {
 }
 
 async fn reset(bench: &Bench) {
-    let to = ResetTo::One { partition: 0, expect: None, to: 7 };
+    let to = ResetTarget::One { partition: 0, expect: None, to: 7 };
     bench
         .store()
-        .reset(&Reset { topic: &topic("t"), cluster_id: "cluster-1", to, reason: "again" })
+        .reset(&ResetRequest { topic: &topic("t"), cluster_id: "cluster-1", to, reason: "again" })
         .await
         .unwrap();
 }

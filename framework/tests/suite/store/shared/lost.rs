@@ -1,6 +1,6 @@
 //! Tables of ours that somebody dropped: missed by the checks before a start, made again, and no partition begins anew in silence.
 
-use oncesink::store::operate::{Reset, ResetTo};
+use oncesink::store::operate::{ResetRequest, ResetTarget};
 use oncesink::store::{Claim, Store};
 
 use super::{Bench, claimed, names, starts, topic, wanted};
@@ -33,8 +33,8 @@ async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
     let both = [wanted("t", 0), wanted("t", 1)];
     assert_eq!(store.claim(&identity, &both).await.unwrap(), [Claim::Missing, Claim::Missing]);
 
-    let to = ResetTo::One { partition: 1, expect: None, to: 7 };
-    let reset = Reset { topic: &topic("t"), cluster_id: "cluster-1", to, reason: "its rows end at 6" };
+    let to = ResetTarget::One { partition: 1, expect: None, to: 7 };
+    let reset = ResetRequest { topic: &topic("t"), cluster_id: "cluster-1", to, reason: "its rows end at 6" };
     store.reset(&reset).await.unwrap();
     let claims = store.claim(&identity, &both).await.unwrap();
     assert_eq!((&claims[0], claimed(&claims[1]).offset), (&Claim::Missing, 7));

@@ -11,10 +11,10 @@ use super::*;
 use crate::decode::arena::RecordArena;
 use crate::decode::schema::LogicalType;
 
-fn registered(text: &str, references: &[(&str, &str)]) -> Registered {
+fn registered(text: &str, references: &[(&str, &str)]) -> RegisteredSchema {
     let references = references.iter().map(|(name, text)| ((*name).to_owned(), registered(text, &[]).into()));
     let syntax = if text.starts_with("syntax") { "" } else { "syntax = 'proto3'; " };
-    Registered::new(Language::Protobuf, format!("{syntax}{text}"), references.collect())
+    RegisteredSchema::new(Language::Protobuf, format!("{syntax}{text}"), references.collect())
 }
 
 fn compiled(text: &str) -> Box<dyn CompiledSchema> {
@@ -219,9 +219,9 @@ fn a_schema_may_be_a_descriptor_in_base64() {
         &base64::prelude::BASE64_STANDARD,
         file.file_descriptor_proto().encode_to_vec(),
     );
-    let schema = compile(&Registered::new(Language::Protobuf, text, Vec::new())).unwrap();
+    let schema = compile(&RegisteredSchema::new(Language::Protobuf, text, Vec::new())).unwrap();
     assert_eq!(read(&*schema, "0a00"), json!({"m": {"0": false}}).to_string());
-    let of_an_edition = Registered::new(Language::Protobuf, "YghlZGl0aW9ucw==", Vec::new());
+    let of_an_edition = RegisteredSchema::new(Language::Protobuf, "YghlZGl0aW9ucw==", Vec::new());
     assert!(compile(&of_an_edition).err().unwrap().ends_with("has the syntax \"editions\""));
 }
 

@@ -160,7 +160,7 @@ proptest! {
             bytes
         });
         for text in [String::from_utf8(text).unwrap(), BASE64_STANDARD.encode(descriptor)] {
-            match compile(&Registered::new(Language::Protobuf, text, Vec::new())) {
+            match compile(&RegisteredSchema::new(Language::Protobuf, text, Vec::new())) {
                 Ok(schema) => drop([read(&*schema, ""), read(&*schema, "0a00 1200")]),
                 Err(message) => assert!(message.len() < 1000),
             }

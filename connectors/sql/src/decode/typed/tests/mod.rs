@@ -8,7 +8,7 @@ mod types;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use oncesink_engine::schemas::{Id, Language, Registered, Schemas};
+use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
 use oncesink_engine::{Part, Record, SinkError, SliceBuilder, TopicPartition};
 use serde::de::DeserializeOwned;
 
@@ -24,9 +24,9 @@ impl Sample {
         slice.push(0, None, None, key, value, []);
         let part = Part::whole(Arc::new(slice.build()));
         let schemas = (1..).zip(schemas);
-        Schemas::fixed(
-            schemas.map(|(id, (language, text))| (Id::Number(id), Registered::new(*language, *text, vec![]))),
-        )
+        Schemas::fixed(schemas.map(|(id, (language, text))| {
+            (SchemaId::Number(id), RegisteredSchema::new(*language, *text, vec![]))
+        }))
         .serve(std::slice::from_ref(&part));
         Self(part)
     }

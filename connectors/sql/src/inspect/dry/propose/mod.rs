@@ -21,7 +21,7 @@ use crate::decode::key::RecordKey;
 use crate::decode::schema::Encoding;
 use crate::inspect::make::sql::{NewColumn, TableLayout};
 use crate::inspect::make::types::ColumnType;
-use crate::map::convert::SourceKind;
+use crate::map::convert::ValueProducerKind;
 use crate::plan::{Table, TableName, snake_case};
 
 /// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
@@ -218,7 +218,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     /// name takes one of them.
     fn add_field_columns(&mut self, mut fields: Vec<SampledField<'b>>) {
         let RecordSample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
-        let writer = if is_debezium { SourceKind::Debezium(None) } else { SourceKind::Generic };
+        let writer = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
         let root = if is_debezium { "row" } else { "value" };
         let is_flattened = is_debezium && !self.sample.is_whole();
         let mut left = fields.len();
@@ -316,7 +316,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                     match types::choose(
                         self.table_factory,
                         &SampledField { path: Vec::new(), values },
-                        SourceKind::Generic,
+                        ValueProducerKind::Generic,
                     ) {
                         ProposedType { of, is_array: false, .. } => of,
                         _ => ColumnType::JsonText,

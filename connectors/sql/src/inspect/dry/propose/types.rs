@@ -11,9 +11,9 @@ use crate::decode::document::JsonNode;
 use crate::decode::schema::Encoding;
 use crate::inspect::dry::TableFactory;
 use crate::inspect::make::types::ColumnType;
-use crate::map::convert::{ColumnConverter, ConversionContext, SourceKind};
+use crate::map::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::plan::Table;
-use crate::value::{self, Form, Unit};
+use crate::value::{self, ColumnReadOptions, EpochUnit};
 
 /// The type that is proposed for a column.
 pub(super) struct ProposedType {
@@ -27,7 +27,7 @@ impl<T: Table> TableFactory<T> {
     /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
     /// mapping lacks.
     pub(crate) fn type_of(&self, values: &[JsonNode<'_>], is_debezium: bool) -> (ColumnType, bool) {
-        let writer = if is_debezium { SourceKind::Debezium(None) } else { SourceKind::Generic };
+        let writer = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
         let field = SampledField { path: Vec::new(), values: values.to_vec() };
         match choose(self, &field, writer) {
             ProposedType { of: ColumnType::JsonText, .. } => {
@@ -61,10 +61,10 @@ impl ColumnType {
 }
 
 /// Returns the type that `create` chooses for the field, if every value has a schema and they all agree.
-fn declared(field: &SampledField<'_>, writer: SourceKind<'_, '_>) -> Option<(ColumnType, bool)> {
+fn declared(field: &SampledField<'_>, writer: ValueProducerKind<'_, '_>) -> Option<(ColumnType, bool)> {
     let schemas = field.values.iter().filter_map(|node| node.schema);
     let mut types =
-        schemas.map(|schema| ColumnType::for_column(schema, !matches!(writer, SourceKind::Generic)));
+        schemas.map(|schema| ColumnType::for_column(schema, !matches!(writer, ValueProducerKind::Generic)));
     let first = types.next()?;
     (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
 }
@@ -72,7 +72,7 @@ fn declared(field: &SampledField<'_>, writer: SourceKind<'_, '_>) -> Option<(Col
 pub(super) fn choose<T: Table>(
     table_factory: &TableFactory<T>,
     field: &SampledField<'_>,
-    writer: SourceKind<'_, '_>,
+    writer: ValueProducerKind<'_, '_>,
 ) -> ProposedType {
     let target = table_factory.target;
     let Some((of, is_array)) = declared(field, writer) else {
@@ -93,7 +93,7 @@ pub(super) fn choose<T: Table>(
 }
 
 fn counts_nanoseconds(node: &JsonNode<'_>) -> bool {
-    use Unit::Nanoseconds;
+    use EpochUnit::Nanoseconds;
     node.schema.is_some_and(|schema| {
         matches!(
             schema.encoding,
@@ -108,7 +108,7 @@ fn counts_nanoseconds(node: &JsonNode<'_>) -> bool {
 fn widen<T: Table>(
     table_factory: &TableFactory<T>,
     field: &SampledField<'_>,
-    writer: SourceKind<'_, '_>,
+    writer: ValueProducerKind<'_, '_>,
 ) -> (ColumnType, Option<String>) {
     let target = table_factory.target;
     let told = field.values.iter().filter_map(|node| by_schema(node, writer));
@@ -143,35 +143,42 @@ fn common_type(one: ColumnType, other: ColumnType) -> ColumnType {
 
 /// Returns the type that `create` would choose for the value's schema, but wider. Returns `None` for times in
 /// strings, because only the values show their precision.
-fn by_schema(node: &JsonNode<'_>, writer: SourceKind<'_, '_>) -> Option<ColumnType> {
+fn by_schema(node: &JsonNode<'_>, writer: ValueProducerKind<'_, '_>) -> Option<ColumnType> {
     let schema = node.schema?;
-    Some(match (ColumnType::from_schema(schema, !matches!(writer, SourceKind::Generic)), &schema.encoding) {
-        // Time columns store at most microseconds, so the number itself is kept.
-        (
-            _,
-            Encoding::TimeOfDay(Unit::Nanoseconds)
-            | Encoding::LocalTimestamp(Unit::Nanoseconds)
-            | Encoding::Instant(Unit::Nanoseconds)
-            | Encoding::Bits(_),
-        ) => ColumnType::Integer,
-        (
-            ColumnType::Int16
-            | ColumnType::Int32
-            | ColumnType::Integer
-            | ColumnType::Uint32
-            | ColumnType::Year
-            | ColumnType::CountedSpan,
-            _,
-        ) => ColumnType::Integer,
-        (ColumnType::Float | ColumnType::Double, _) => ColumnType::Double,
-        (ColumnType::Uint64 | ColumnType::Seconds | ColumnType::Scaled(_, ..=9), _) => ColumnType::Decimal,
-        (ColumnType::Scaled(..) | ColumnType::AnyDecimal, _) => ColumnType::WideDecimal,
-        (ColumnType::Boolean, _) => ColumnType::Boolean,
-        (ColumnType::Text, _) => ColumnType::Text,
-        (_, Encoding::Plain) => return None,
-        (of, kind) if of > ColumnType::JsonText || matches!(kind, Encoding::Unzoned) => ColumnType::Text,
-        (of, _) => of,
-    })
+    Some(
+        match (
+            ColumnType::from_schema(schema, !matches!(writer, ValueProducerKind::Generic)),
+            &schema.encoding,
+        ) {
+            // Time columns store at most microseconds, so the number itself is kept.
+            (
+                _,
+                Encoding::TimeOfDay(EpochUnit::Nanoseconds)
+                | Encoding::LocalTimestamp(EpochUnit::Nanoseconds)
+                | Encoding::Instant(EpochUnit::Nanoseconds)
+                | Encoding::Bits(_),
+            ) => ColumnType::Integer,
+            (
+                ColumnType::Int16
+                | ColumnType::Int32
+                | ColumnType::Integer
+                | ColumnType::Uint32
+                | ColumnType::Year
+                | ColumnType::CountedSpan,
+                _,
+            ) => ColumnType::Integer,
+            (ColumnType::Float | ColumnType::Double, _) => ColumnType::Double,
+            (ColumnType::Uint64 | ColumnType::Seconds | ColumnType::Scaled(_, ..=9), _) => {
+                ColumnType::Decimal
+            }
+            (ColumnType::Scaled(..) | ColumnType::AnyDecimal, _) => ColumnType::WideDecimal,
+            (ColumnType::Boolean, _) => ColumnType::Boolean,
+            (ColumnType::Text, _) => ColumnType::Text,
+            (_, Encoding::Plain) => return None,
+            (of, kind) if of > ColumnType::JsonText || matches!(kind, Encoding::Unzoned) => ColumnType::Text,
+            (of, _) => of,
+        },
+    )
 }
 
 fn by_value(raw: &str) -> ColumnType {
@@ -186,7 +193,7 @@ fn by_value(raw: &str) -> ColumnType {
 
 /// Returns the time type of a string, if a column of that type would keep all its digits.
 fn time(raw: &str) -> Option<ColumnType> {
-    let form = Form::default();
+    let form = ColumnReadOptions::default();
     let digits = raw
         .split_once(['.', ','])
         .map_or(0, |(_, fraction)| fraction.bytes().take_while(u8::is_ascii_digit).count());
@@ -205,14 +212,16 @@ fn takes_all<T: Table>(
     table_factory: &TableFactory<T>,
     type_name: &str,
     field: &SampledField<'_>,
-    writer: SourceKind<'_, '_>,
+    writer: ValueProducerKind<'_, '_>,
 ) -> bool {
     let table = table_factory.table_with_column(type_name);
-    let converter = ColumnConverter::new(&table, 0, Form::default(), None);
+    let converter = ColumnConverter::new(&table, 0, ColumnReadOptions::default(), None);
     let arena = RecordArena::default();
     let context = match writer {
-        SourceKind::Generic => ConversionContext::generic(&arena),
-        SourceKind::Debezium(_) => ConversionContext { source: SourceKind::Debezium(None), arena: &arena },
+        ValueProducerKind::Generic => ConversionContext::generic(&arena),
+        ValueProducerKind::Debezium(_) => {
+            ConversionContext { source: ValueProducerKind::Debezium(None), arena: &arena }
+        }
     };
     field.present().all(|node| {
         let value = converter.convert(&(*node).into(), context);

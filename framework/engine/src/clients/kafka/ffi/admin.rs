@@ -13,7 +13,7 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use super::group::{may, may_read};
 use super::record::{NativeEvent, text};
-use crate::clients::kafka::{ErrorCode, Output};
+use crate::clients::kafka::{ErrorCode, TopicWritability};
 use crate::model::record::TopicPartition;
 
 /// The error of an admin request, or of one topic or partition in it.
@@ -53,7 +53,7 @@ pub(in crate::clients::kafka) struct TopicDescription {
     pub(in crate::clients::kafka) name: String,
     pub(in crate::clients::kafka) found: Result<(Option<String>, i32), AdminError>,
     /// Whether and how the topic can be written to.
-    pub(in crate::clients::kafka) output: Result<Output, AdminError>,
+    pub(in crate::clients::kafka) output: Result<TopicWritability, AdminError>,
 }
 
 /// The kind of offset that a `ListOffsets` request asks for.
@@ -103,7 +103,7 @@ impl Drop for TopicCollection {
 }
 
 /// A client context that can end the wait for an admin request before its timeout.
-pub(in crate::clients::kafka) trait ResponseWatch: ConsumerContext {
+pub(in crate::clients::kafka) trait InterruptibleContext: ConsumerContext {
     /// Returns whether a request that was sent at this time will get no response. This is polled during the
     /// wait.
     fn is_hopeless(&self, asked: Instant) -> bool;
@@ -127,7 +127,7 @@ const WAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Serves the client's log lines and errors, which would otherwise pile up. It polls a fixed number of times,
 /// because a poll returns nothing whether or not it has served an event.
-pub(in crate::clients::kafka) fn serve<C: ResponseWatch>(client: &BaseConsumer<C>) {
+pub(in crate::clients::kafka) fn serve<C: InterruptibleContext>(client: &BaseConsumer<C>) {
     for _ in 0..EVENTS_MAX {
         client.poll(Duration::ZERO);
     }
@@ -159,7 +159,7 @@ pub(super) fn queue<C: ConsumerContext>(client: &BaseConsumer<C>) -> ResponseQue
     ResponseQueue(unsafe { native::rd_kafka_queue_new(client.client().native_ptr()) })
 }
 
-impl<C: ResponseWatch> PendingRequest<'_, C> {
+impl<C: InterruptibleContext> PendingRequest<'_, C> {
     /// Waits for the response. It waits slightly longer than librdkafka does, in order to get librdkafka's
     /// error message.
     pub(super) fn answer(self) -> Result<NativeEvent, AdminError> {
@@ -190,7 +190,7 @@ impl<C: ResponseWatch> PendingRequest<'_, C> {
 
 /// Whether a description of topics includes the operations that we may perform on them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::clients::kafka) enum Permissions {
+pub(in crate::clients::kafka) enum IncludeAuthorizedOperations {
     /// The broker evaluates every operation against its ACLs, and some services audit each one that is
     /// denied.
     Check,
@@ -199,10 +199,10 @@ pub(in crate::clients::kafka) enum Permissions {
 }
 
 /// Returns the ids and partition counts of topics, using one request. Each topic has its own result.
-pub(in crate::clients::kafka) fn describe_topics<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn describe_topics<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     names: &[&str],
-    permissions: Permissions,
+    permissions: IncludeAuthorizedOperations,
     timeout: Duration,
 ) -> Result<Vec<TopicDescription>, AdminError> {
     let names: Result<Vec<CString>, _> = names.iter().map(|name| CString::new(*name)).collect();
@@ -214,7 +214,7 @@ pub(in crate::clients::kafka) fn describe_topics<C: ResponseWatch>(
     // SAFETY: the names outlive the call, which copies them. The client, collection, options and queue are
     // valid. We own the error object, and destroying a null one is allowed.
     unsafe {
-        let include = i32::from(permissions == Permissions::Check);
+        let include = i32::from(permissions == IncludeAuthorizedOperations::Check);
         let error = native::rd_kafka_AdminOptions_set_include_authorized_operations(options.0, include);
         native::rd_kafka_error_destroy(error);
         let topics = TopicCollection(native::rd_kafka_TopicCollection_of_topic_names(
@@ -271,13 +271,13 @@ unsafe fn topic_description(topic: *const native::rd_kafka_TopicDescription_t) -
 /// # Safety
 ///
 /// `topic` must be a valid pointer.
-unsafe fn output(topic: *const native::rd_kafka_TopicDescription_t) -> Output {
+unsafe fn output(topic: *const native::rd_kafka_TopicDescription_t) -> TopicWritability {
     // SAFETY: all pointers come from the description and are valid with it.
     unsafe {
         let mut count = 0;
         let operations = native::rd_kafka_TopicDescription_authorized_operations(topic, &raw mut count);
         if !may(native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_WRITE, operations, count) {
-            return Output::Refused;
+            return TopicWritability::Refused;
         }
         let first = native::rd_kafka_TopicDescription_partitions(topic, &raw mut count);
         let (mut replicas, mut in_sync, mut nodes) = (usize::MAX, usize::MAX, 0);
@@ -287,7 +287,7 @@ unsafe fn output(topic: *const native::rd_kafka_TopicDescription_t) -> Output {
             native::rd_kafka_TopicPartitionInfo_isr(partition, &raw mut nodes);
             in_sync = in_sync.min(nodes);
         }
-        Output::Writable { partitions: i32::try_from(count).unwrap_or(i32::MAX), replicas, in_sync }
+        TopicWritability::Writable { partitions: i32::try_from(count).unwrap_or(i32::MAX), replicas, in_sync }
     }
 }
 
@@ -307,7 +307,7 @@ unsafe fn topic_id(id: *const native::rd_kafka_Uuid_t) -> Option<String> {
 
 /// Returns offsets of partitions, in the order of the queries. One request is sent per query and leader, and
 /// all run concurrently.
-pub(in crate::clients::kafka) fn list_offsets<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn list_offsets<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     places: &[TopicPartition],
     queries: &[OffsetQuery],
@@ -408,7 +408,7 @@ fn listed_offsets(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<ListedO
 }
 
 /// Returns the id of the cluster and the ids of its brokers.
-pub(in crate::clients::kafka) fn describe_cluster<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn describe_cluster<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     timeout: Duration,
 ) -> Result<(String, Vec<i32>), AdminError> {

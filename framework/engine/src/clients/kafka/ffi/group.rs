@@ -11,9 +11,11 @@ use rdkafka::bindings::rd_kafka_consumer_group_state_t as State;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
 use rdkafka::types::RDKafkaRespErr;
 
-use super::admin::{AdminError, PendingRequest, Permissions, ResponseWatch, options, queue};
+use super::admin::{
+    AdminError, IncludeAuthorizedOperations, InterruptibleContext, PendingRequest, options, queue,
+};
 use super::record::text;
-use crate::clients::kafka::producer::Member;
+use crate::clients::kafka::producer::GroupMemberIdentity;
 use crate::clients::kafka::{ErrorCode, GroupMember};
 use crate::model::record::TopicPartition;
 
@@ -38,27 +40,27 @@ const COORDINATOR_LOADS: Duration = Duration::from_secs(15);
 
 /// Describes a group. A group that does not exist has no members. A coordinator that is not ready is asked
 /// again.
-pub(in crate::clients::kafka) fn describe_group<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn describe_group<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     group: &str,
     timeout: Duration,
 ) -> Result<GroupDescription, AdminError> {
-    describe(client, group, Permissions::Check, timeout)
+    describe(client, group, IncludeAuthorizedOperations::Check, timeout)
 }
 
 /// Like [`describe_group`], but does not ask which operations we may perform.
-pub(in crate::clients::kafka) fn describe_members<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn describe_members<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     group: &str,
     timeout: Duration,
 ) -> Result<GroupDescription, AdminError> {
-    describe(client, group, Permissions::Skip, timeout)
+    describe(client, group, IncludeAuthorizedOperations::Skip, timeout)
 }
 
-fn describe<C: ResponseWatch>(
+fn describe<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     group: &str,
-    permissions: Permissions,
+    permissions: IncludeAuthorizedOperations,
     timeout: Duration,
 ) -> Result<GroupDescription, AdminError> {
     use ErrorCode::{CoordinatorLoadInProgress, CoordinatorNotAvailable, NotCoordinator};
@@ -80,10 +82,10 @@ fn describe<C: ResponseWatch>(
 /// request has timed out. The request therefore gets the longest possible timeout, and only our wait ends
 /// after `timeout`. A caller that polls must replace its client after a timeout. Otherwise abandoned requests
 /// would pile up during a long outage, and expire.
-fn describe_group_once<C: ResponseWatch>(
+fn describe_group_once<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     group: &str,
-    permissions: Permissions,
+    permissions: IncludeAuthorizedOperations,
     timeout: Duration,
 ) -> Result<GroupDescription, AdminError> {
     let group =
@@ -92,7 +94,7 @@ fn describe_group_once<C: ResponseWatch>(
     let options = options(client, operation, LIBRDKAFKA_TIMEOUT_MAX);
     let request = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
     let mut groups = [group.as_ptr()];
-    let include = (permissions == Permissions::Check).into();
+    let include = (permissions == IncludeAuthorizedOperations::Check).into();
     // SAFETY: the name outlives the call, which copies it. The client, options and queue are valid. We own
     // the error object, and destroying a null one is allowed.
     unsafe {
@@ -217,7 +219,7 @@ pub(super) unsafe fn may(
 }
 
 /// Returns the values of these settings of a broker. A value is `None` if it is missing or we may not see it.
-pub(in crate::clients::kafka) fn broker_setting<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn broker_setting<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     broker: i32,
     keys: &[&CStr],
@@ -233,7 +235,7 @@ pub(in crate::clients::kafka) fn broker_setting<C: ResponseWatch>(
 }
 
 /// Like [`broker_setting`], but for a topic.
-pub(in crate::clients::kafka) fn topic_setting<C: ResponseWatch>(
+pub(in crate::clients::kafka) fn topic_setting<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     topic: &str,
     keys: &[&CStr],
@@ -242,7 +244,7 @@ pub(in crate::clients::kafka) fn topic_setting<C: ResponseWatch>(
     setting(client, native::rd_kafka_ResourceType_t::RD_KAFKA_RESOURCE_TOPIC, topic, keys, timeout)
 }
 
-fn setting<C: ResponseWatch>(
+fn setting<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     kind: native::rd_kafka_ResourceType_t,
     name: &str,
@@ -303,7 +305,9 @@ fn setting<C: ResponseWatch>(
 
 /// Returns the client's current identity in its group, or `None` while it is not a member. An empty identity
 /// must not be used, because the classic protocol accepts offsets with it from any client.
-pub(in crate::clients::kafka) fn member<C: ConsumerContext>(client: &BaseConsumer<C>) -> Option<Member> {
+pub(in crate::clients::kafka) fn member<C: ConsumerContext>(
+    client: &BaseConsumer<C>,
+) -> Option<GroupMemberIdentity> {
     // SAFETY: the client is valid. We own the metadata, copy its strings, and destroy it once.
     let member = unsafe {
         let metadata = native::rd_kafka_consumer_group_metadata(client.client().native_ptr());
@@ -311,7 +315,7 @@ pub(in crate::clients::kafka) fn member<C: ConsumerContext>(client: &BaseConsume
             return None;
         }
         let instance = native::rd_kafka_consumer_group_metadata_group_instance_id(metadata);
-        let member = Member {
+        let member = GroupMemberIdentity {
             group: text(native::rd_kafka_consumer_group_metadata_group_id(metadata)),
             generation: native::rd_kafka_consumer_group_metadata_generation_id(metadata),
             id: text(native::rd_kafka_consumer_group_metadata_member_id(metadata)),

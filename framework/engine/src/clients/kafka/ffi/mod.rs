@@ -13,11 +13,11 @@ mod wake_pipe;
 pub(super) use wake_pipe::WakePipe;
 mod queue;
 pub(super) use queue::{ConsumerQueue, SharedClient, SharedQueue};
-pub use queue::{DrainQueue, WriterWake};
+pub use queue::{WriterQueueReader, WriterWaker};
 mod record;
 #[cfg(feature = "testing")]
 pub(super) use record::through_native;
-pub use record::{Item, RawHeaders, RawRecord};
+pub use record::{QueueItem, RawHeaders, RawRecord};
 mod list;
 pub(super) use list::set_leader_epoch;
 mod conf;
@@ -33,6 +33,6 @@ pub(super) use group::{
 };
 mod admin;
 pub(super) use admin::{
-    AdminError, ListedOffset, OffsetQuery, Permissions, ResponseWatch, describe_cluster, describe_topics,
-    list_offsets, serve, wake_leaders,
+    AdminError, IncludeAuthorizedOperations, InterruptibleContext, ListedOffset, OffsetQuery,
+    describe_cluster, describe_topics, list_offsets, serve, wake_leaders,
 };

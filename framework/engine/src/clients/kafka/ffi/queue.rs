@@ -18,7 +18,7 @@ use rdkafka::error::{IsError, KafkaError, KafkaResult};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::record::{Item, NativeEvent};
+use super::record::{NativeEvent, QueueItem};
 use super::wake_pipe::{WAKE_UP, WakePipe};
 use crate::clients::kafka::context::CallbackContext;
 use crate::clients::kafka::login::AuthenticatedClient;
@@ -144,7 +144,7 @@ impl ConsumerQueue {
 /// thread, which closes its client only after all these queues are gone.
 #[doc(hidden)]
 #[derive(Debug)]
-pub struct DrainQueue {
+pub struct WriterQueueReader {
     // The drop order matters: first the event, then the queue, and the consumer thread is notified last.
     current: Option<NativeEvent>,
     queue: Arc<SharedQueue>,
@@ -160,14 +160,14 @@ impl Drop for NotifyOnDrop {
     }
 }
 
-impl DrainQueue {
+impl WriterQueueReader {
     /// Creates the reading end of a queue. It writes to `gone` when it is dropped.
     pub(in crate::clients::kafka) fn new(queue: Arc<SharedQueue>, gone: Arc<WakePipe>) -> Self {
         Self { current: None, queue, _gone: NotifyOnDrop(gone) }
     }
 
     /// Returns a descriptor that becomes readable **only** when the queue changes from empty to non-empty, or
-    /// when a [`WriterWake`] is used. After a wake-up, call [`clear_wake`](Self::clear_wake) and then
+    /// when a [`WriterWaker`] is used. After a wake-up, call [`clear_wake`](Self::clear_wake) and then
     /// [`poll`](Self::poll) until it returns `None`. If you stop earlier, poll again without waiting for a
     /// wake-up.
     pub fn wake_fd(&self) -> BorrowedFd<'_> {
@@ -198,8 +198,8 @@ impl DrainQueue {
     }
 
     /// Returns a handle with which other threads can wake this writer.
-    pub fn waker(&self) -> WriterWake {
-        WriterWake(Arc::clone(&self.queue.0.wake))
+    pub fn waker(&self) -> WriterWaker {
+        WriterWaker(Arc::clone(&self.queue.0.wake))
     }
 
     /// Returns the number of queued items, including stale ones from earlier assignments.
@@ -209,7 +209,7 @@ impl DrainQueue {
     }
 
     /// Returns the next item without waiting. The item is valid until the next call.
-    pub fn poll(&mut self) -> Option<Item<'_>> {
+    pub fn poll(&mut self) -> Option<QueueItem<'_>> {
         self.current = None;
         // SAFETY: the queue is valid, and we own the returned event.
         let event = unsafe { native::rd_kafka_queue_poll(self.queue.0.queue.as_ptr(), 0) };
@@ -218,26 +218,26 @@ impl DrainQueue {
     }
 }
 
-/// Wakes the writer that owns a [`DrainQueue`]. It keeps the descriptor open, so that the descriptor stays
-/// valid while it is registered with a reactor.
+/// Wakes the writer that owns a [`WriterQueueReader`]. It keeps the descriptor open, so that the descriptor
+/// stays valid while it is registered with a reactor.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
-pub struct WriterWake(Arc<WakePipe>);
+pub struct WriterWaker(Arc<WakePipe>);
 
-impl WriterWake {
+impl WriterWaker {
     /// Makes the queue's descriptor readable.
     pub fn wake(&self) {
         self.0.notify();
     }
 }
 
-impl AsFd for WriterWake {
+impl AsFd for WriterWaker {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.0.as_fd()
     }
 }
 
-impl AsRawFd for WriterWake {
+impl AsRawFd for WriterWaker {
     fn as_raw_fd(&self) -> RawFd {
         self.0.as_fd().as_raw_fd()
     }

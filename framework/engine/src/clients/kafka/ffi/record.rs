@@ -17,7 +17,7 @@ use crate::clients::kafka::ErrorCode;
 /// One item from a writer's queue.
 #[doc(hidden)]
 #[derive(Debug)]
-pub enum Item<'q> {
+pub enum QueueItem<'q> {
     /// A record.
     Record(RawRecord<'q>),
     /// The partition has been read to its current end. Control records and compacted records before the end
@@ -82,16 +82,16 @@ impl NativeEvent {
     }
 
     /// Converts the event to an item. Call this only once, because taking the message marks it as delivered.
-    pub(super) fn item(&mut self) -> Item<'_> {
+    pub(super) fn item(&mut self) -> QueueItem<'_> {
         // SAFETY: the event is valid.
         match unsafe { native::rd_kafka_event_type(self.as_ptr()) } {
             native::RD_KAFKA_EVENT_FETCH => self.record(),
             native::RD_KAFKA_EVENT_ERROR => self.error(),
-            _ => Item::Other,
+            _ => QueueItem::Other,
         }
     }
 
-    fn record(&mut self) -> Item<'_> {
+    fn record(&mut self) -> QueueItem<'_> {
         // SAFETY: the event is valid and owns the message, so the reference lives as long as the borrow of
         // the event.
         let message = unsafe { native::rd_kafka_event_message_next(self.as_ptr()).as_ref() };
@@ -99,27 +99,27 @@ impl NativeEvent {
             Some(message)
                 if message.err == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR && !message.rkt.is_null() =>
             {
-                Item::Record(RawRecord { message })
+                QueueItem::Record(RawRecord { message })
             }
             _ => self.error(),
         }
     }
 
-    fn error(&mut self) -> Item<'_> {
+    fn error(&mut self) -> QueueItem<'_> {
         // SAFETY: the event is valid. We own the returned copy of the partition, and destroy it once, after
         // copying its name.
         let (topic, partition, offset, code) = unsafe {
             let place = native::rd_kafka_event_topic_partition(self.as_ptr());
             if place.is_null() {
-                return Item::Other;
+                return QueueItem::Other;
             }
             let found = (text((*place).topic), (*place).partition, (*place).offset, (*place).err);
             native::rd_kafka_topic_partition_destroy(place);
             found
         };
         match ErrorCode::from(code) {
-            ErrorCode::NoError => Item::Other,
-            ErrorCode::PartitionEOF => Item::End { topic, partition, offset },
+            ErrorCode::NoError => QueueItem::Other,
+            ErrorCode::PartitionEOF => QueueItem::End { topic, partition, offset },
             code => {
                 // SAFETY: the event is valid, and its message is copied while the event lives.
                 let reason = unsafe { text(native::rd_kafka_event_error_string(self.as_ptr())) };
@@ -127,7 +127,7 @@ impl NativeEvent {
                 let truncated = reset && reason.to_ascii_lowercase().contains("log truncation detected");
                 let intact = if truncated { broker_end(&reason) } else { None };
                 let out_of_range = reset && !truncated;
-                Item::Broken { topic, partition, code, truncated, intact, out_of_range, reason }
+                QueueItem::Broken { topic, partition, code, truncated, intact, out_of_range, reason }
             }
         }
     }

@@ -14,12 +14,12 @@ use rdkafka::types::RDKafkaRespErr;
 
 use super::record::text;
 use crate::clients::kafka::ErrorCode;
-use crate::clients::kafka::producer::{Member, Outgoing, Trouble};
+use crate::clients::kafka::producer::{GroupMemberIdentity, OutgoingRecord, ProducerError};
 
 /// Queues a copy of a record. `number` is returned in its delivery report.
 pub(in crate::clients::kafka) fn produce<C: ClientContext>(
     client: &Client<C>,
-    record: &Outgoing<'_>,
+    record: &OutgoingRecord<'_>,
     number: usize,
 ) -> Result<(), ErrorCode> {
     use native::rd_kafka_vtype_t::*;
@@ -73,7 +73,7 @@ pub(in crate::clients::kafka) fn flush<C: ClientContext>(
 pub(in crate::clients::kafka) fn commit<C: ClientContext>(
     client: &Client<C>,
     timeout: Duration,
-) -> Result<(), Trouble> {
+) -> Result<(), ProducerError> {
     // SAFETY: the client is valid, and we own the returned error.
     unsafe { of_error(native::rd_kafka_commit_transaction(client.native_ptr(), milliseconds(timeout))) }
 }
@@ -81,10 +81,10 @@ pub(in crate::clients::kafka) fn commit<C: ClientContext>(
 pub(in crate::clients::kafka) fn send_offsets<C: ClientContext>(
     client: &Client<C>,
     offsets: &TopicPartitionList,
-    member: &Member,
+    member: &GroupMemberIdentity,
     timeout: Duration,
-) -> Result<(), Trouble> {
-    let name = |text: &str| CString::new(text).map_err(|_| Trouble::from(ErrorCode::InvalidArgument));
+) -> Result<(), ProducerError> {
+    let name = |text: &str| CString::new(text).map_err(|_| ProducerError::from(ErrorCode::InvalidArgument));
     let (group, id) = (name(&member.group)?, name(&member.id)?);
     let instance = member.instance.as_deref().map(name).transpose()?;
     // SAFETY: the client and list are valid, and the names outlive the call that copies them. We own the
@@ -118,7 +118,7 @@ fn of_code(code: RDKafkaRespErr) -> Result<(), ErrorCode> {
 /// # Safety
 ///
 /// `error` must be null, or a valid error that the caller owns. This function destroys it.
-unsafe fn of_error(error: *mut native::rd_kafka_error_t) -> Result<(), Trouble> {
+unsafe fn of_error(error: *mut native::rd_kafka_error_t) -> Result<(), ProducerError> {
     if error.is_null() {
         return Ok(());
     }
@@ -127,6 +127,6 @@ unsafe fn of_error(error: *mut native::rd_kafka_error_t) -> Result<(), Trouble> 
         let code = native::rd_kafka_error_code(error).into();
         let reason = text(native::rd_kafka_error_string(error));
         native::rd_kafka_error_destroy(error);
-        Err(Trouble { code, reason, record: None })
+        Err(ProducerError { code, reason, record: None })
     }
 }

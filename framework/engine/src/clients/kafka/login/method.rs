@@ -51,7 +51,7 @@ fn mistake(key: &'static str, what: impl Into<String>) -> LoginOptionError {
 }
 
 #[derive(PartialEq)]
-pub(crate) struct Login {
+pub(crate) struct TokenLogin {
     source: TokenSource,
     /// The SASL extensions, alternating between names and values.
     pub(super) extensions: Vec<CString>,
@@ -64,7 +64,7 @@ enum TokenSource {
     Msk(MskLogin),
 }
 
-impl Login {
+impl TokenLogin {
     /// Reads the login from the options. Returns `None` if we do not have to supply tokens.
     pub(crate) fn read(get: &OptionLookup<'_>) -> Result<Option<Self>, LoginOptionError> {
         let Some(method) = method(get)? else {

@@ -18,7 +18,7 @@ use rdkafka::config::FromClientConfigAndContext;
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::{ClientConfig, ClientContext};
 
-pub(crate) use self::method::{KEYS, Login, METHOD, MSK};
+pub(crate) use self::method::{KEYS, METHOD, MSK, TokenLogin};
 use self::refresher::TokenRefresher;
 pub(super) use self::refresher::renew_all;
 pub(super) use self::token::TokenError;
@@ -43,7 +43,7 @@ pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Native
     config: &ClientConfig,
     context: C,
 ) -> KafkaResult<AuthenticatedClient<T>> {
-    let login = Login::read(&|key| config.get(key));
+    let login = TokenLogin::read(&|key| config.get(key));
     let login = login.map_err(|mistake| KafkaError::ClientCreation(mistake.to_string()))?;
     let (client, handle) = WithTokenHandle::new(for_librdkafka(config).create_with_context(context)?);
     let refresher = login.map(TokenRefresher::shared).transpose();

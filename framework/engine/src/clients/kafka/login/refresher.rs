@@ -8,7 +8,7 @@ use std::sync::{Arc, Condvar, Mutex, Weak};
 use std::time::Duration;
 
 use super::http;
-use super::method::Login;
+use super::method::TokenLogin;
 use super::token::{Token, TokenError};
 use crate::clients::kafka::ffi::TokenHandle;
 use crate::clients::kafka::monitor::locked;
@@ -23,7 +23,7 @@ const AFTER_REFUSAL: Duration = Duration::from_secs(20);
 static REFRESHERS: Mutex<Vec<Weak<TokenRefresher>>> = Mutex::new(Vec::new());
 
 pub(super) struct TokenRefresher {
-    login: Login,
+    login: TokenLogin,
     wake: SyncSender<()>,
     state: Mutex<RefresherState>,
     tried: Condvar,
@@ -47,7 +47,7 @@ pub(in crate::clients::kafka) fn renew_all() {
 }
 
 impl TokenRefresher {
-    pub(super) fn shared(login: Login) -> std::io::Result<Arc<Self>> {
+    pub(super) fn shared(login: TokenLogin) -> std::io::Result<Arc<Self>> {
         let mut all = locked(&REFRESHERS);
         all.retain(|refresher| refresher.strong_count() > 0);
         if let Some(refresher) =

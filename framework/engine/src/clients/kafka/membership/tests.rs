@@ -13,14 +13,21 @@ fn places(partitions: impl IntoIterator<Item = i32>) -> Vec<TopicPartition> {
     partitions.into_iter().map(|partition| TopicPartition::new("t", partition)).collect()
 }
 
-fn start(partition: i32, tenure: u64) -> Start {
+fn start(partition: i32, tenure: u64) -> FetchStart {
     let place = TopicPartition::new("t", partition);
-    Start { place, tenure: Tenure(tenure), claim: ClaimNumber(0), offset: 0, leader_epoch: None, writer: 0 }
+    FetchStart {
+        place,
+        tenure: AssignmentEpoch(tenure),
+        claim: ClaimNumber(0),
+        offset: 0,
+        leader_epoch: None,
+        writer: 0,
+    }
 }
 
 fn refusals(actions: &[MembershipAction]) -> Vec<i32> {
     let refused = |action: &MembershipAction| match action {
-        MembershipAction::Send(Event::Refused { place, .. }) => Some(place.partition),
+        MembershipAction::Send(ConsumerEvent::Refused { place, .. }) => Some(place.partition),
         _ => None,
     };
     actions.iter().filter_map(refused).collect()
@@ -30,7 +37,7 @@ fn refusals(actions: &[MembershipAction]) -> Vec<i32> {
 fn member(now: Instant) -> RebalanceState {
     let mut member = RebalanceState::new(PATIENCE);
     let actions = member.step(MembershipInput::Assigned(places(0..2)), now);
-    let event = Event::Assigned { places: places(0..2), tenure: Tenure(1) };
+    let event = ConsumerEvent::Assigned { places: places(0..2), tenure: AssignmentEpoch(1) };
     assert_eq!(actions, [MembershipAction::AnswerAssign, MembershipAction::Send(event)]);
     member
 }
@@ -38,7 +45,7 @@ fn member(now: Instant) -> RebalanceState {
 fn waiting(now: Instant) -> RebalanceState {
     let mut member = member(now);
     let actions = member.step(MembershipInput::Revoked(places([1])), now);
-    assert_eq!(actions, [MembershipAction::Send(Event::Revoked(places([1])))]);
+    assert_eq!(actions, [MembershipAction::Send(ConsumerEvent::Revoked(places([1])))]);
     member
 }
 
@@ -46,7 +53,7 @@ fn waiting(now: Instant) -> RebalanceState {
 fn an_assignment_of_nothing_is_answered_and_says_that_we_are_a_member() {
     let mut member = RebalanceState::new(PATIENCE);
     let actions = member.step(MembershipInput::Assigned(Vec::new()), Instant::now());
-    assert_eq!(actions, [MembershipAction::AnswerAssign, MembershipAction::Send(Event::Joined)]);
+    assert_eq!(actions, [MembershipAction::AnswerAssign, MembershipAction::Send(ConsumerEvent::Joined)]);
 }
 
 fn subscribe(member: &mut RebalanceState, topic: &str, now: Instant) -> Vec<MembershipAction> {
@@ -108,7 +115,7 @@ fn commands_are_held_back_while_a_revoke_waits_and_keep_their_order() {
     assert_eq!(member.step(MembershipInput::Unassign { places: places([0]), revoke: false }, now), []);
     let actions = member.step(MembershipInput::Unassign { places: places([1]), revoke: true }, now);
     assert_eq!(actions[0], MembershipAction::AnswerRevoke(places([1])));
-    assert_eq!(actions[1], MembershipAction::Send(Event::Unassigned { places: places([1]) }));
+    assert_eq!(actions[1], MembershipAction::Send(ConsumerEvent::Unassigned { places: places([1]) }));
     assert_eq!(refusals(&actions[2..3]), [1]);
     assert_eq!(actions[3], MembershipAction::Assign(vec![start(0, 1)]));
     assert_eq!(actions[4], MembershipAction::Unassign(places([0])));
@@ -121,7 +128,10 @@ fn a_late_answer_to_one_revoke_does_not_answer_the_next() {
     let late = member.step(MembershipInput::Tick, now + PATIENCE);
     assert_eq!(
         late,
-        [MembershipAction::AnswerRevoke(places([1])), MembershipAction::Send(Event::Lost(places([1])))]
+        [
+            MembershipAction::AnswerRevoke(places([1])),
+            MembershipAction::Send(ConsumerEvent::Lost(places([1])))
+        ]
     );
     member.step(MembershipInput::Revoked(places([0])), now);
     assert_eq!(member.step(MembershipInput::Unassign { places: places([1]), revoke: true }, now), []);
@@ -146,7 +156,10 @@ fn a_start_from_before_a_loss_is_refused_after_a_new_assignment() {
     let actions = member.step(MembershipInput::Lost(places(0..2)), now);
     assert_eq!(
         actions,
-        [MembershipAction::AnswerRevoke(places(0..2)), MembershipAction::Send(Event::Lost(places(0..2)))]
+        [
+            MembershipAction::AnswerRevoke(places(0..2)),
+            MembershipAction::Send(ConsumerEvent::Lost(places(0..2)))
+        ]
     );
     member.step(MembershipInput::Assigned(places(0..2)), now);
     let actions = member.step(MembershipInput::Assign(vec![start(0, 1), start(1, 2)]), now);
@@ -206,7 +219,9 @@ impl SimulatedGroup {
                 MembershipAction::Unassign(_) => {
                     assert!(self.revoking.is_none(), "unassigned while a revoke waits")
                 }
-                MembershipAction::Send(Event::Refused { .. } | Event::Unassigned { .. }) => *commands -= 1,
+                MembershipAction::Send(ConsumerEvent::Refused { .. } | ConsumerEvent::Unassigned { .. }) => {
+                    *commands -= 1
+                }
                 MembershipAction::AnswerAssign
                 | MembershipAction::Send(_)
                 | MembershipAction::Subscribe(_) => {}

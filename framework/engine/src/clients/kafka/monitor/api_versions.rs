@@ -33,7 +33,7 @@ const FOR_OFFSETS: [(i16, &str); 2] = [(25, "AddOffsetsToTxn"), (28, "TxnOffsetC
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Transactions {
+pub enum TransactionContents {
     /// Only records, as a relay does.
     Records,
     /// Records and the offsets of a consumer group, as a sink to Kafka does.
@@ -64,9 +64,12 @@ impl Monitor {
     /// # Errors
     /// These methods fail if the brokers do not answer or deny access.
     #[doc(hidden)]
-    pub async fn unsupported_transactions(&self, kind: Transactions) -> Result<Option<String>, MonitorError> {
+    pub async fn unsupported_transactions(
+        &self,
+        kind: TransactionContents,
+    ) -> Result<Option<String>, MonitorError> {
         let apis = self.api_versions().await?;
-        let for_offsets = FOR_OFFSETS.iter().filter(|_| kind == Transactions::RecordsAndOffsets);
+        let for_offsets = FOR_OFFSETS.iter().filter(|_| kind == TransactionContents::RecordsAndOffsets);
         let missing = FOR_RECORDS.iter().chain(for_offsets).filter(|(key, _)| !apis.contains_key(key));
         let missing: Vec<&str> = missing.map(|(_, name)| *name).collect();
         Ok((!missing.is_empty()).then(|| {
@@ -88,8 +91,8 @@ impl Monitor {
 
 /// Connects to one broker and returns what it implements.
 fn read_api_versions(config: &ClientConfig) -> Result<ApiVersions, AdminError> {
-    let client: AuthenticatedClient<BaseConsumer<ApiLog>> = login::create(config, ApiLog::default())
-        .map_err(|error| AdminError {
+    let client: AuthenticatedClient<BaseConsumer<ApiVersionCollector>> =
+        login::create(config, ApiVersionCollector::default()).map_err(|error| AdminError {
             code: ErrorCode::Fail,
             reason: crate::clients::kafka::ClientError::new(&error).to_string(),
         })?;
@@ -109,7 +112,7 @@ fn read_api_versions(config: &ClientConfig) -> Result<ApiVersions, AdminError> {
 }
 
 #[derive(Default)]
-struct ApiLog(Mutex<ApiVersionLists>);
+struct ApiVersionCollector(Mutex<ApiVersionLists>);
 
 #[derive(Default)]
 struct ApiVersionLists {
@@ -140,7 +143,7 @@ fn parse_api(text: &str) -> Option<(i16, RangeInclusive<i16>)> {
     Some((key.parse().ok()?, lowest.parse().ok()?..=highest.parse().ok()?))
 }
 
-impl ClientContext for ApiLog {
+impl ClientContext for ApiVersionCollector {
     fn log(&self, _: RDKafkaLogLevel, facility: &str, message: &str) {
         if facility == "APIVERSION" {
             locked(&self.0).read(message);
@@ -151,7 +154,7 @@ impl ClientContext for ApiLog {
     fn error(&self, _: KafkaError, _: &str) {}
 }
 
-impl ConsumerContext for ApiLog {}
+impl ConsumerContext for ApiVersionCollector {}
 
 #[cfg(test)]
 mod tests {

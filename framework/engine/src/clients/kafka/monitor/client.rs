@@ -15,7 +15,7 @@ use super::offsets::UnknownPartitions;
 use super::{MonitorError, PropertySource, locked};
 use crate::clients::diagnose::brokers::{self, LastConnectionError};
 use crate::clients::kafka::consumer::ClientError;
-use crate::clients::kafka::ffi::{self, AdminError, ResponseWatch};
+use crate::clients::kafka::ffi::{self, AdminError, InterruptibleContext};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
@@ -56,7 +56,7 @@ impl ClientContext for MonitorContext {
 
 impl ConsumerContext for MonitorContext {}
 
-impl ResponseWatch for MonitorContext {
+impl InterruptibleContext for MonitorContext {
     fn is_hopeless(&self, asked: Instant) -> bool {
         !self.answered.load(Ordering::Relaxed) && self.words.is_hopeless(asked)
     }

@@ -18,7 +18,7 @@ const ASSIGNOR: &str = "cooperative-sticky";
 /// A member of a consumer group, with its assigned partitions.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Holder {
+pub struct MemberAssignment {
     /// The member's `client.id`.
     pub client: String,
     /// The host that the member connected from.
@@ -115,7 +115,7 @@ impl Monitor {
     ///
     /// # Errors
     /// Fails if the brokers do not answer or deny access.
-    pub async fn holders(&self, group: &str) -> Result<Vec<Holder>, MonitorError> {
+    pub async fn holders(&self, group: &str) -> Result<Vec<MemberAssignment>, MonitorError> {
         let asked = group.to_owned();
         self.ask(move |client| {
             // librdkafka asks every broker and keeps the error of the last reply only. If the coordinator's
@@ -134,13 +134,13 @@ impl Monitor {
 }
 
 /// Returns `None` if no broker lists the group.
-fn listed_holders(client: &MonitorClient, group: &str) -> Result<Option<Vec<Holder>>, AdminError> {
+fn listed_holders(client: &MonitorClient, group: &str) -> Result<Option<Vec<MemberAssignment>>, AdminError> {
     let list = client.client().fetch_group_list(Some(group), TIMEOUT).map_err(|error| {
         let code = error.rdkafka_error_code().unwrap_or(ErrorCode::Fail);
         AdminError { code, reason: error.to_string() }
     })?;
     let found: Vec<&GroupInfo> = list.groups().iter().filter(|found| found.name() == group).collect();
-    let holders = found.iter().flat_map(|found| found.members()).map(|member| Holder {
+    let holders = found.iter().flat_map(|found| found.members()).map(|member| MemberAssignment {
         client: member.client_id().to_owned(),
         host: member.client_host().trim_start_matches('/').to_owned(),
         places: member.assignment().and_then(assigned).unwrap_or_default(),

@@ -12,7 +12,7 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use super::{MonitorClient, PropertySource, client_of, config, locked};
 use crate::clients::kafka::last_timeout::LastTimeout;
-use crate::clients::kafka::producer::{GroupOffset, Trouble};
+use crate::clients::kafka::producer::{GroupOffset, ProducerError};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint};
 use crate::model::record::TopicPartition;
 
@@ -80,7 +80,7 @@ impl GroupClient {
         self: &Arc<Self>,
         places: &[TopicPartition],
         timeout: Duration,
-    ) -> Result<Vec<GroupOffset>, Trouble> {
+    ) -> Result<Vec<GroupOffset>, ProducerError> {
         if places.is_empty() {
             return Ok(Vec::new());
         }
@@ -102,7 +102,7 @@ impl GroupClient {
         .await
     }
 
-    pub(crate) async fn commit(self: &Arc<Self>, offsets: Vec<GroupOffset>) -> Result<(), Trouble> {
+    pub(crate) async fn commit(self: &Arc<Self>, offsets: Vec<GroupOffset>) -> Result<(), ProducerError> {
         self.ask(move |client| {
             let mut list = TopicPartitionList::new();
             for GroupOffset { place, offset, metadata } in offsets {
@@ -117,11 +117,11 @@ impl GroupClient {
 
     async fn ask<T: Send + 'static>(
         self: &Arc<Self>,
-        question: impl FnOnce(&MonitorClient) -> Result<T, Trouble> + Send + 'static,
-    ) -> Result<T, Trouble> {
+        question: impl FnOnce(&MonitorClient) -> Result<T, ProducerError> + Send + 'static,
+    ) -> Result<T, ProducerError> {
         let this = Arc::clone(self);
         let asked = tokio::task::spawn_blocking(move || {
-            let unmade = |reason| Trouble { reason, ..ErrorCode::InvalidArgument.into() };
+            let unmade = |reason| ProducerError { reason, ..ErrorCode::InvalidArgument.into() };
             let client = this.client().map_err(unmade)?;
             let began = Instant::now();
             let answer =
@@ -137,7 +137,11 @@ impl GroupClient {
 
     /// Replaces a timeout with an authorization error if access to the group was denied. The client reports
     /// that only once, as an event, and the requests just time out.
-    fn explained<T>(&self, client: &MonitorClient, answer: Result<T, Trouble>) -> Result<T, Trouble> {
+    fn explained<T>(
+        &self,
+        client: &MonitorClient,
+        answer: Result<T, ProducerError>,
+    ) -> Result<T, ProducerError> {
         let refusal = ErrorCode::GroupAuthorizationFailed;
         let mut said =
             (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());

@@ -14,7 +14,7 @@ const UNKNOWN_LASTS: Duration = Duration::from_secs(10);
 /// The start and end offsets of a partition.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ends {
+pub struct PartitionBounds {
     /// The first offset that the broker still has.
     pub log_start: i64,
     /// The offset that the next record will get. It counts the records of open transactions.
@@ -54,7 +54,10 @@ impl Monitor {
     /// # Errors
     /// Fails if the brokers do not answer at all. A failure for a single partition is returned as its
     /// element.
-    pub async fn ends(&self, places: &[TopicPartition]) -> Result<Vec<Result<Ends, String>>, MonitorError> {
+    pub async fn ends(
+        &self,
+        places: &[TopicPartition],
+    ) -> Result<Vec<Result<PartitionBounds, String>>, MonitorError> {
         let queries = [OffsetQuery::LogStart, OffsetQuery::HighWatermark, OffsetQuery::LastStable];
         let answers = self.offsets(places, queries.to_vec()).await?;
         Ok(places.iter().map(|place| ends_of(place, &answers)).collect())
@@ -117,13 +120,13 @@ fn is_unknown(answer: &ListedOffset) -> bool {
     matches!(code, Some(UnknownPartition | UnknownTopic | UnknownTopicOrPartition))
 }
 
-fn ends_of(place: &TopicPartition, answers: &[ListedOffsets]) -> Result<Ends, String> {
+fn ends_of(place: &TopicPartition, answers: &[ListedOffsets]) -> Result<PartitionBounds, String> {
     let of = |index: usize| {
         let found = answers.get(index).and_then(|found| found.get(place)).cloned();
         found.unwrap_or_else(missing).map_err(|error| error.reason)
     };
     let ((log_start, _), (high_watermark, leader_epoch), (last_stable, _)) = (of(0)?, of(1)?, of(2)?);
-    Ok(Ends { log_start, high_watermark, last_stable, leader_epoch })
+    Ok(PartitionBounds { log_start, high_watermark, last_stable, leader_epoch })
 }
 
 #[cfg(test)]

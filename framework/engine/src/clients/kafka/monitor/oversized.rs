@@ -19,14 +19,14 @@ const LOOK_MAX: Duration = Duration::from_secs(5);
 /// The size of a fetch response that the client rejected, and the limit that it exceeded.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Oversized {
+pub struct OversizedResponse {
     /// The size of the response in bytes.
     pub size: u64,
     /// The client's `receive.message.max.bytes`.
     pub limit: u64,
 }
 
-impl Oversized {
+impl OversizedResponse {
     /// Parses an error such as `Invalid response size 24000150 (0..20000000): increase
     /// receive.message.max.bytes`.
     pub(in crate::clients::kafka) fn in_words(words: &str) -> Option<Self> {
@@ -45,7 +45,7 @@ impl Monitor {
         group: &str,
         limit: u64,
         positions: Vec<(TopicPartition, i64)>,
-    ) -> Vec<(TopicPartition, i64, Oversized)> {
+    ) -> Vec<(TopicPartition, i64, OversizedResponse)> {
         let mut config = config(&locked(&self.0.properties));
         config.set("group.id", group);
         for (key, value) in READING {
@@ -66,7 +66,7 @@ impl Monitor {
 
 /// Probes one position. It uses a new client, because a client whose connection was closed waits before it
 /// reconnects.
-fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option<Oversized> {
+fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option<OversizedResponse> {
     let client = client_of(config).ok()?;
     let mut list = TopicPartitionList::new();
     list.add_partition_offset(&place.topic, place.partition, Offset::Offset(offset)).ok()?;
@@ -78,7 +78,7 @@ fn refused(config: &ClientConfig, place: &TopicPartition, offset: i64) -> Option
             Some(Ok(_)) | Some(Err(rdkafka::error::KafkaError::PartitionEOF(_))) => return None,
             _ => {
                 let words = client.context().words.get();
-                if let Some(refused) = words.as_deref().and_then(Oversized::in_words) {
+                if let Some(refused) = words.as_deref().and_then(OversizedResponse::in_words) {
                     return Some(refused);
                 }
             }
@@ -94,7 +94,10 @@ mod tests {
     #[test]
     fn size_and_limit_are_read_from_librdkafkas_words() {
         let words = "127.0.0.1:9092/1: Receive failed: Invalid response size 24000150 (0..20000000): increase receive.message.max.bytes (after 12ms in state UP)";
-        assert_eq!(Oversized::in_words(words), Some(Oversized { size: 24_000_150, limit: 20_000_000 }));
-        assert_eq!(Oversized::in_words("127.0.0.1:9092/1: Receive failed: Disconnected"), None);
+        assert_eq!(
+            OversizedResponse::in_words(words),
+            Some(OversizedResponse { size: 24_000_150, limit: 20_000_000 })
+        );
+        assert_eq!(OversizedResponse::in_words("127.0.0.1:9092/1: Receive failed: Disconnected"), None);
     }
 }

@@ -13,9 +13,11 @@ use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
 use super::log_reader::is_of_a_connection;
 use super::sample::READING;
-use super::{Ends, Monitor, MonitorClient, MonitorError, Output, client_of, config, locked};
+use super::{
+    Monitor, MonitorClient, MonitorError, PartitionBounds, TopicWritability, client_of, config, locked,
+};
 use crate::clients::kafka::ErrorCode;
-use crate::clients::kafka::receipt::{ReadBack, Receipt, RecordState};
+use crate::clients::kafka::receipt::{ReceiptCheckResult, RecordCommitState, TransactionReceipt};
 use crate::model::position::after;
 use crate::model::record::TopicPartition;
 
@@ -30,14 +32,14 @@ impl Monitor {
     pub(crate) async fn read_back(
         &self,
         group: &str,
-        receipt: &Receipt,
+        receipt: &TransactionReceipt,
         wait: Duration,
-    ) -> Result<ReadBack, MonitorError> {
-        let mut states = ReadBack::all(receipt, RecordState::Open);
-        let mut decided = Receipt::new();
+    ) -> Result<ReceiptCheckResult, MonitorError> {
+        let mut states = ReceiptCheckResult::all(receipt, RecordCommitState::Open);
+        let mut decided = TransactionReceipt::new();
         let deadline = Instant::now() + wait;
         loop {
-            let mut open = states.with(RecordState::Open);
+            let mut open = states.with(RecordCommitState::Open);
             let places: Vec<TopicPartition> = open.keys().cloned().collect();
             let all_ends = self.ends(&places).await?;
             for (place, ends) in places.into_iter().zip(all_ends) {
@@ -50,7 +52,7 @@ impl Monitor {
                     _ => {}
                 }
                 open.remove(&place);
-                states.0.insert(place, (end, RecordState::Unknown));
+                states.0.insert(place, (end, RecordCommitState::Unknown));
             }
             if open.is_empty() || Instant::now() >= deadline {
                 break;
@@ -72,7 +74,8 @@ impl Monitor {
         let place = TopicPartition::new(topic, 0);
         let ends = self.ends(std::slice::from_ref(&place)).await?.pop();
         let ends = ends.unwrap_or_else(|| Err(format!("{place} is missing from the answer")));
-        let next = Receipt::from([(place, after(ends.map_err(MonitorError::Transient)?.high_watermark))]);
+        let next =
+            TransactionReceipt::from([(place, after(ends.map_err(MonitorError::Transient)?.high_watermark))]);
         self.reading(group, move |config| {
             let client = consumer(config, "read_uncommitted")?;
             Ok(fetch_topic(&client, &next)?.is_some())
@@ -84,14 +87,14 @@ impl Monitor {
     async fn existing(
         &self,
         place: &TopicPartition,
-        ends: Result<Ends, String>,
-    ) -> Result<Option<Ends>, MonitorError> {
+        ends: Result<PartitionBounds, String>,
+    ) -> Result<Option<PartitionBounds>, MonitorError> {
         let why = match ends {
             Ok(ends) => return Ok(Some(ends)),
             Err(why) => why,
         };
         match self.output(&place.topic).await? {
-            Output::Writable { partitions, .. } if place.partition < partitions => {
+            TopicWritability::Writable { partitions, .. } if place.partition < partitions => {
                 Err(MonitorError::Transient(format!("{place}: {why}")))
             }
             _ => Ok(None),
@@ -114,14 +117,14 @@ impl Monitor {
 }
 
 /// Reads records that are below the last stable offset. Those of unknown state are left out of the result.
-fn judge(config: &ClientConfig, decided: &Receipt) -> Result<ReadBack, MonitorError> {
+fn judge(config: &ClientConfig, decided: &TransactionReceipt) -> Result<ReceiptCheckResult, MonitorError> {
     let mut committed = fetch(config, "read_committed", decided)?;
     let mut missing = decided.clone();
     missing.retain(|place, _| !committed.contains_key(place));
     let present = fetch(config, "read_uncommitted", &missing)?;
     committed.extend(fetch(config, "read_committed", &present)?);
-    let mut states = ReadBack::all(&present, RecordState::Aborted);
-    states.0.extend(ReadBack::all(&committed, RecordState::Committed).0);
+    let mut states = ReceiptCheckResult::all(&present, RecordCommitState::Aborted);
+    states.0.extend(ReceiptCheckResult::all(&committed, RecordCommitState::Committed).0);
     Ok(states)
 }
 
@@ -130,13 +133,17 @@ fn consumer(config: &ClientConfig, isolation: &str) -> Result<MonitorClient, Mon
 }
 
 /// Returns the partitions whose last record a consumer with this isolation level receives.
-fn fetch(config: &ClientConfig, isolation: &str, wanted: &Receipt) -> Result<Receipt, MonitorError> {
+fn fetch(
+    config: &ClientConfig,
+    isolation: &str,
+    wanted: &TransactionReceipt,
+) -> Result<TransactionReceipt, MonitorError> {
     // Topics are read one after the other, because an end-of-partition event does not name its topic.
-    let mut topics: BTreeMap<&str, Receipt> = BTreeMap::new();
+    let mut topics: BTreeMap<&str, TransactionReceipt> = BTreeMap::new();
     for (place, end) in wanted {
         topics.entry(&place.topic).or_default().insert(place.clone(), *end);
     }
-    let mut found = Receipt::new();
+    let mut found = TransactionReceipt::new();
     if !topics.is_empty() {
         let client = consumer(config, isolation)?;
         for partitions in topics.values() {
@@ -148,14 +155,17 @@ fn fetch(config: &ClientConfig, isolation: &str, wanted: &Receipt) -> Result<Rec
 
 /// Returns the partitions of one topic whose last record the client receives, or `None` if we may not read
 /// the topic.
-fn fetch_topic(client: &MonitorClient, wanted: &Receipt) -> Result<Option<Receipt>, MonitorError> {
+fn fetch_topic(
+    client: &MonitorClient,
+    wanted: &TransactionReceipt,
+) -> Result<Option<TransactionReceipt>, MonitorError> {
     let mut list = TopicPartitionList::new();
     for (place, end) in wanted {
         list.add_partition_offset(&place.topic, place.partition, Offset::Offset(end - 1)).map_err(failed)?;
     }
     client.assign(&list).map_err(failed)?;
     let mut waiting: BTreeMap<i32, _> = wanted.iter().map(|entry| (entry.0.partition, entry)).collect();
-    let (mut found, mut deadline) = (Receipt::new(), Instant::now() + FETCH_MAX);
+    let (mut found, mut deadline) = (TransactionReceipt::new(), Instant::now() + FETCH_MAX);
     while let Some((_, (late, _))) = waiting.first_key_value() {
         if Instant::now() >= deadline {
             return Err(failed(format!("{late} could not be read within {} s", FETCH_MAX.as_secs())));

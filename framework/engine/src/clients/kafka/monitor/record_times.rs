@@ -45,7 +45,7 @@ pub enum NextRecord {
 
 /// A consumer that looks up the next record of partitions. It is meant to be kept between lookups.
 #[doc(hidden)]
-pub struct RecordTimes {
+pub struct RecordTimeReader {
     client: MonitorClient,
     /// When each topic was last read.
     visited: HashMap<Arc<str>, Instant>,
@@ -59,17 +59,17 @@ impl Monitor {
     /// # Errors
     /// Fails if librdkafka rejects the properties.
     #[doc(hidden)]
-    pub fn record_times(&self, group: &str) -> Result<RecordTimes, ClientError> {
+    pub fn record_times(&self, group: &str) -> Result<RecordTimeReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
         config.set("group.id", group);
         for (key, value) in READING.into_iter().chain(SMALL_FETCHES) {
             config.set(key, value);
         }
-        Ok(RecordTimes { client: client_of(&config)?, visited: HashMap::new(), denied: HashMap::new() })
+        Ok(RecordTimeReader { client: client_of(&config)?, visited: HashMap::new(), denied: HashMap::new() })
     }
 }
 
-impl RecordTimes {
+impl RecordTimeReader {
     /// Returns the first record at or after each offset, and blocks for at most about `limit`. A partition
     /// is missing from the result if it could not be read in time or may not be read.
     pub fn read(

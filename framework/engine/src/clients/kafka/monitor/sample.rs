@@ -12,7 +12,7 @@ use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
-use super::{Ends, Monitor, MonitorClient, MonitorError, client_of, config, locked};
+use super::{Monitor, MonitorClient, MonitorError, PartitionBounds, client_of, config, locked};
 use crate::clients::kafka::ffi::RawRecord;
 use crate::model::batch::{Part, SliceBuilder};
 use crate::model::position::after;
@@ -42,7 +42,7 @@ impl Monitor {
     pub async fn first_records(
         &self,
         group: &str,
-        partitions: &[(TopicPartition, Ends)],
+        partitions: &[(TopicPartition, PartitionBounds)],
         each: usize,
     ) -> Result<Vec<Part>, MonitorError> {
         let mut config = config(&locked(&self.0.properties));
@@ -50,7 +50,7 @@ impl Monitor {
         for (key, value) in READING {
             config.set(key, value);
         }
-        let wanted: Vec<(TopicPartition, Ends)> =
+        let wanted: Vec<(TopicPartition, PartitionBounds)> =
             partitions.iter().filter(|(_, ends)| ends.log_start < ends.last_stable).cloned().collect();
         if wanted.is_empty() || each == 0 {
             return Ok(Vec::new());
@@ -62,13 +62,13 @@ impl Monitor {
 
 fn read(
     config: &ClientConfig,
-    wanted: &[(TopicPartition, Ends)],
+    wanted: &[(TopicPartition, PartitionBounds)],
     each: usize,
 ) -> Result<Vec<Part>, MonitorError> {
     let failed = |error: &dyn std::fmt::Display| MonitorError::Transient(error.to_string());
     let client = client_of(config).map_err(|error| failed(&error))?;
     let mut parts = Vec::new();
-    let mut topics: BTreeMap<&str, Vec<&(TopicPartition, Ends)>> = BTreeMap::new();
+    let mut topics: BTreeMap<&str, Vec<&(TopicPartition, PartitionBounds)>> = BTreeMap::new();
     for partition in wanted {
         topics.entry(&partition.0.topic).or_default().push(partition);
     }
@@ -88,7 +88,7 @@ fn read(
 
 fn records(
     client: &MonitorClient,
-    partitions: &[&(TopicPartition, Ends)],
+    partitions: &[&(TopicPartition, PartitionBounds)],
     each: usize,
 ) -> Result<Vec<Part>, MonitorError> {
     let mut open: BTreeSet<i32> = partitions.iter().map(|(place, _)| place.partition).collect();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rdkafka::consumer::Consumer as _;
 
 use super::{Monitor, MonitorClient, MonitorError, TIMEOUT, locked, missing};
-use crate::clients::kafka::ffi::{self, AdminError, Permissions};
+use crate::clients::kafka::ffi::{self, AdminError, IncludeAuthorizedOperations};
 use crate::clients::kafka::{ErrorCode, refusal};
 use crate::model::topics::Topics;
 
@@ -46,7 +46,7 @@ impl Monitor {
     /// # Errors
     /// Fails if the brokers do not answer.
     pub async fn topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
-        self.describe_topics(names, Permissions::Check).await
+        self.describe_topics(names, IncludeAuthorizedOperations::Check).await
     }
 
     /// Like [`topics`](Self::topics), but does not require the permission to read them.
@@ -55,7 +55,7 @@ impl Monitor {
     /// Fails if the brokers do not answer.
     #[doc(hidden)]
     pub async fn visible_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
-        self.describe_topics(names, Permissions::Skip).await
+        self.describe_topics(names, IncludeAuthorizedOperations::Skip).await
     }
 
     /// Like [`topics`](Self::topics), for callers that poll. Permissions are checked only while one of the
@@ -66,13 +66,21 @@ impl Monitor {
             let forbidden = locked(&self.0.forbidden);
             names.iter().any(|name| forbidden.contains(&**name))
         };
-        self.describe_topics(names, if any_forbidden { Permissions::Check } else { Permissions::Skip }).await
+        self.describe_topics(
+            names,
+            if any_forbidden {
+                IncludeAuthorizedOperations::Check
+            } else {
+                IncludeAuthorizedOperations::Skip
+            },
+        )
+        .await
     }
 
     async fn describe_topics(
         &self,
         names: &[Arc<str>],
-        permissions: Permissions,
+        permissions: IncludeAuthorizedOperations,
     ) -> Result<Vec<TopicFacts>, MonitorError> {
         if names.is_empty() {
             return Ok(Vec::new());
@@ -90,7 +98,7 @@ impl Monitor {
                 Err(error) if error.code == ErrorCode::TopicAuthorizationFailed => {
                     forbidden.insert(answer.name.clone());
                 }
-                _ if permissions == Permissions::Check => {
+                _ if permissions == IncludeAuthorizedOperations::Check => {
                     forbidden.remove(&answer.name);
                 }
                 _ => {}

@@ -16,7 +16,7 @@ use crate::clients::kafka::producer::TRANSACTION_TIMEOUT;
 /// Whether a topic can be written to.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Output {
+pub enum TopicWritability {
     /// The topic exists, and we may write to it.
     Writable {
         /// The number of partitions.
@@ -35,7 +35,7 @@ pub enum Output {
 /// The brokers' response to a producer that initializes a `transactional.id`.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum IdAnswer {
+pub enum TransactionalIdResponse {
     /// The producer got the id.
     Given,
     /// The producer is not allowed to use the id.
@@ -50,16 +50,18 @@ pub enum IdAnswer {
 /// As [`MonitorError`] says.
 impl Monitor {
     /// Returns whether records can be written to this topic.
-    pub async fn output(&self, topic: &str) -> Result<Output, MonitorError> {
+    pub async fn output(&self, topic: &str) -> Result<TopicWritability, MonitorError> {
         let name = topic.to_owned();
         self.ask(move |client| {
-            let answer = ffi::describe_topics(client, &[&name], ffi::Permissions::Check, TIMEOUT)?.pop();
+            let answer = ffi::describe_topics(client, &[&name], ffi::IncludeAuthorizedOperations::Check, TIMEOUT)?.pop();
             match answer.map_or_else(super::missing, |answer| answer.output) {
                 Err(AdminError {
                     code: ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopic,
                     ..
-                }) => Ok(Output::Missing),
-                Err(AdminError { code: ErrorCode::TopicAuthorizationFailed, .. }) => Ok(Output::Refused),
+                }) => Ok(TopicWritability::Missing),
+                Err(AdminError { code: ErrorCode::TopicAuthorizationFailed, .. }) => {
+                    Ok(TopicWritability::Refused)
+                }
                 output => output,
             }
         })
@@ -107,7 +109,7 @@ impl Monitor {
     }
 
     /// Initializes a producer with this id followed by `check`, which none of our real producers uses.
-    pub async fn try_id_beside(&self, id: &str) -> IdAnswer {
+    pub async fn try_id_beside(&self, id: &str) -> TransactionalIdResponse {
         self.ask_for_id(beside(id), TRANSACTION_TIMEOUT.as_millis().to_string()).await
     }
 
@@ -128,17 +130,17 @@ impl Monitor {
         // first.
         if !matches!(
             self.ask_for_id(beside(id), too_long.to_string()).await,
-            IdAnswer::TooLong | IdAnswer::Refused
+            TransactionalIdResponse::TooLong | TransactionalIdResponse::Refused
         ) {
             return Ok(None);
         }
         match self.ask_for_id(id.to_owned(), too_long.to_string()).await {
-            IdAnswer::Failed(why) => Err(MonitorError::Transient(why)),
-            answer => Ok(Some(answer != IdAnswer::Refused)),
+            TransactionalIdResponse::Failed(why) => Err(MonitorError::Transient(why)),
+            answer => Ok(Some(answer != TransactionalIdResponse::Refused)),
         }
     }
 
-    async fn ask_for_id(&self, id: String, timeout_ms: String) -> IdAnswer {
+    async fn ask_for_id(&self, id: String, timeout_ms: String) -> TransactionalIdResponse {
         let mut config = config(&locked(&self.0.properties));
         config.remove("message.timeout.ms");
         config.set("transactional.id", id).set("transaction.timeout.ms", timeout_ms);
@@ -151,11 +153,11 @@ impl Monitor {
             producer.init_transactions(TRANSACTION_TIMEOUT)
         });
         match asked.await.unwrap_or(Err(KafkaError::Canceled)) {
-            Ok(()) => IdAnswer::Given,
+            Ok(()) => TransactionalIdResponse::Given,
             Err(error) => match error.rdkafka_error_code() {
-                Some(ErrorCode::TransactionalIdAuthorizationFailed) => IdAnswer::Refused,
-                Some(ErrorCode::InvalidTransactionTimeout) => IdAnswer::TooLong,
-                _ => IdAnswer::Failed(error.to_string()),
+                Some(ErrorCode::TransactionalIdAuthorizationFailed) => TransactionalIdResponse::Refused,
+                Some(ErrorCode::InvalidTransactionTimeout) => TransactionalIdResponse::TooLong,
+                _ => TransactionalIdResponse::Failed(error.to_string()),
             },
         }
     }

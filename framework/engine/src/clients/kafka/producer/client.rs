@@ -10,7 +10,7 @@ use rdkafka::producer::{DeliveryResult, Producer, ProducerContext, ThreadedProdu
 use rdkafka::{ClientConfig, ClientContext, Message};
 use tokio::sync::oneshot;
 
-use super::{RETRY_AFTER, TRANSACTION_TIMEOUT, Trouble};
+use super::{ProducerError, RETRY_AFTER, TRANSACTION_TIMEOUT};
 use crate::clients::kafka::ffi::transaction;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
@@ -69,14 +69,14 @@ pub(super) struct DeliveryReports {
     pub(super) starts: Vec<i64>,
     /// The partition of each record, by its number in the transaction.
     pub(super) partitions: Vec<i32>,
-    pub(super) trouble: Option<Trouble>,
+    pub(super) trouble: Option<ProducerError>,
 }
 
 impl DeliveryReports {
     /// Records a failure, and keeps that of the earliest rejected record. One rejection fails many other
     /// records, which only report that they were purged.
-    pub(super) fn failed(&mut self, trouble: Trouble) {
-        let rank = |trouble: &Trouble| trouble.record.unwrap_or(usize::MAX);
+    pub(super) fn failed(&mut self, trouble: ProducerError) {
+        let rank = |trouble: &ProducerError| trouble.record.unwrap_or(usize::MAX);
         if self.trouble.as_ref().is_none_or(|known| rank(&trouble) < rank(known)) {
             self.trouble = Some(trouble);
         }
@@ -129,7 +129,7 @@ impl ProducerContext for DeliveryContext {
                 }
             }
             Err((error, _)) => {
-                reports.failed(Trouble::of_record(
+                reports.failed(ProducerError::of_record(
                     number,
                     error.rdkafka_error_code().unwrap_or(ErrorCode::Fail),
                 ));
@@ -143,9 +143,9 @@ type ProducerCall = Box<dyn FnOnce(&NativeProducer) + Send>;
 
 /// Waits for all delivery reports, or until a record is rejected. The records after a rejected one may get no
 /// report before they time out.
-pub(super) fn flush(native: &NativeProducer) -> Result<(), Trouble> {
+pub(super) fn flush(native: &NativeProducer) -> Result<(), ProducerError> {
     let began = Instant::now();
-    let is_doomed = || native.context().reports().trouble.as_ref().is_some_and(Trouble::is_refusal);
+    let is_doomed = || native.context().reports().trouble.as_ref().is_some_and(ProducerError::is_refusal);
     loop {
         let flushed = transaction::flush(native.client(), Duration::from_millis(200));
         if flushed.is_ok() || is_doomed() || began.elapsed() >= TRANSACTION_TIMEOUT {
@@ -163,7 +163,7 @@ pub(super) struct ProducerClient {
 }
 
 impl ProducerClient {
-    pub(super) fn new(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, Trouble> {
+    pub(super) fn new(properties: &BTreeMap<String, String>, id: &str) -> Result<Self, ProducerError> {
         let native: Arc<NativeProducer> =
             Arc::new(login::create(&config(properties, id), DeliveryContext::default())?);
         let (calls, called) = mpsc::channel::<ProducerCall>();
@@ -181,8 +181,8 @@ impl ProducerClient {
 
     pub(super) async fn call(
         &self,
-        call: impl FnOnce(&NativeProducer) -> Result<(), Trouble> + Send + 'static,
-    ) -> Result<(), Trouble> {
+        call: impl FnOnce(&NativeProducer) -> Result<(), ProducerError> + Send + 'static,
+    ) -> Result<(), ProducerError> {
         let (answer, answered) = oneshot::channel();
         let _ = self.calls.send(Box::new(move |native| drop(answer.send(call(native)))));
         answered.await.unwrap_or_else(|_| Err(ErrorCode::Fail.into())).map_err(|trouble| self.cause(trouble))
@@ -190,17 +190,17 @@ impl ProducerClient {
 
     /// Replaces an error with its root cause. Once the producer or its transaction has failed, later calls
     /// and records only report that it has.
-    pub(super) fn cause(&self, trouble: Trouble) -> Trouble {
+    pub(super) fn cause(&self, trouble: ProducerError) -> ProducerError {
         if let Some((code, reason)) = self.native.client().fatal_error() {
-            return Trouble { code, reason, record: None };
+            return ProducerError { code, reason, record: None };
         }
         match trouble.code {
             // Within a transaction this call always fails, and returns the error that failed the transaction.
             ErrorCode::PurgeQueue | ErrorCode::State => {
-                self.native.begin_transaction().err().map_or(trouble, Trouble::from)
+                self.native.begin_transaction().err().map_or(trouble, ProducerError::from)
             }
             _ => match self.native.tokens.error() {
-                Some(lack) => Trouble { reason: format!("{trouble}; {lack}"), ..trouble },
+                Some(lack) => ProducerError { reason: format!("{trouble}; {lack}"), ..trouble },
                 None => trouble,
             },
         }

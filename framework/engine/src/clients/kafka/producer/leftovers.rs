@@ -11,22 +11,22 @@
 use std::collections::BTreeSet;
 
 use super::Transaction;
-use crate::clients::kafka::receipt::Receipt;
+use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::clients::kafka::{Monitor, MonitorError};
 use crate::model::record::TopicPartition;
 
 /// What is known about the leftover records of one transactional.id. The default suits an id that is new.
 #[derive(Debug, Default)]
-pub(crate) struct LeftoverTracker {
+pub(crate) struct LeftoverRecordTracker {
     /// The partitions that have received a marker since the last failure. `None` if nothing has ever failed.
     marked: Option<BTreeSet<TopicPartition>>,
     /// The records of failed transactions that the brokers acknowledged. Others may have arrived as well.
-    delivered: Receipt,
+    delivered: TransactionReceipt,
 }
 
 /// What may be open in a partition before the records of the current transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum OpenRecords {
+enum UncommittedLeftovers {
     /// Records of a failed transaction of ours, which need an abort.
     Failed,
     /// Records of a committed transaction of ours, which need a commit.
@@ -35,20 +35,20 @@ enum OpenRecords {
     Unidentified,
 }
 
-impl LeftoverTracker {
+impl LeftoverRecordTracker {
     /// Returns the state of an id that an earlier process may have used.
     pub(crate) fn unknown() -> Self {
-        Self { marked: Some(BTreeSet::new()), delivered: Receipt::new() }
+        Self { marked: Some(BTreeSet::new()), delivered: TransactionReceipt::new() }
     }
 
     /// Records that a transaction was aborted, or that its outcome is unknown.
-    pub(crate) fn failed(&mut self, receipt: &Receipt) {
+    pub(crate) fn failed(&mut self, receipt: &TransactionReceipt) {
         self.marked = Some(BTreeSet::new());
         self.delivered.extend(receipt.clone());
     }
 
     /// Records that a transaction was committed, or was aborted because [`Self::need_abort`] asked for it.
-    pub(crate) fn marked(&mut self, receipt: &Receipt) {
+    pub(crate) fn marked(&mut self, receipt: &TransactionReceipt) {
         if let Some(marked) = &mut self.marked {
             marked.extend(receipt.keys().cloned());
             self.delivered.retain(|place, _| !receipt.contains_key(place));
@@ -84,42 +84,43 @@ impl LeftoverTracker {
         start: i64,
         last_stable: i64,
         committed: Option<i64>,
-    ) -> Option<OpenRecords> {
+    ) -> Option<UncommittedLeftovers> {
         let delivered = self.delivered.get(place).copied();
         if last_stable >= start {
             None
         } else if delivered > committed && delivered > Some(last_stable) {
-            Some(OpenRecords::Failed)
+            Some(UncommittedLeftovers::Failed)
         } else if committed > Some(last_stable) {
-            Some(OpenRecords::Committed)
+            Some(UncommittedLeftovers::Committed)
         } else {
             let is_marked = self.marked.as_ref().is_none_or(|marked| marked.contains(place));
-            (!is_marked).then_some(OpenRecords::Unidentified)
+            (!is_marked).then_some(UncommittedLeftovers::Unidentified)
         }
     }
 }
 
 /// An abort reaches every partition of the transaction, so a mere suspicion does not justify it while
 /// committed records may be waiting for their marker.
-fn need_abort(open: &[OpenRecords]) -> bool {
-    open.contains(&OpenRecords::Failed)
-        || open.contains(&OpenRecords::Unidentified) && !open.contains(&OpenRecords::Committed)
+fn need_abort(open: &[UncommittedLeftovers]) -> bool {
+    open.contains(&UncommittedLeftovers::Failed)
+        || open.contains(&UncommittedLeftovers::Unidentified)
+            && !open.contains(&UncommittedLeftovers::Committed)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::OpenRecords::{Committed, Failed, Unidentified};
+    use super::UncommittedLeftovers::{Committed, Failed, Unidentified};
     use super::*;
 
     #[test]
     fn open_records_are_identified_by_the_receipts() {
         let place = TopicPartition::new("orders", 0);
-        let mut leftovers = LeftoverTracker::unknown();
+        let mut leftovers = LeftoverRecordTracker::unknown();
         assert_eq!(leftovers.open_before(&place, 20, 20, Some(10)), None);
         assert_eq!(leftovers.open_before(&place, 20, 10, Some(10)), Some(Unidentified));
         assert_eq!(leftovers.open_before(&place, 20, 9, Some(10)), Some(Committed));
 
-        let receipt = Receipt::from([(place.clone(), 15)]);
+        let receipt = TransactionReceipt::from([(place.clone(), 15)]);
         leftovers.failed(&receipt);
         assert_eq!(leftovers.open_before(&place, 20, 9, Some(10)), Some(Failed));
         assert_eq!(leftovers.open_before(&place, 20, 9, Some(15)), Some(Committed), "it committed after all");

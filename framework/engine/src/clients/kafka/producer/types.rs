@@ -7,7 +7,7 @@ use crate::model::record::Header;
 
 /// A record to send to a topic.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Outgoing<'r> {
+pub struct OutgoingRecord<'r> {
     /// The topic, which must exist.
     pub topic: &'r str,
     /// The partition. With `None` it is chosen from the key, as the Java producer does.
@@ -37,22 +37,22 @@ pub struct GroupOffset {
 /// The outcome of committing a Kafka transaction.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum CommitOutcome {
     /// All its records are in the log, and become readable a moment later.
     Committed,
     /// No commit was requested, so none of its records will ever be readable.
-    Aborted(Trouble),
+    Aborted(ProducerError),
     /// The outcome is unknown. Only the log can show it, after a new producer with the same id has been
-    /// opened. This includes an error that says the producer [was fenced](Trouble::is_fenced), which may
-    /// answer the second copy of a commit whose first copy succeeded.
-    InDoubt(Trouble),
+    /// opened. This includes an error that says the producer [was fenced](ProducerError::is_fenced), which
+    /// may answer the second copy of a commit whose first copy succeeded.
+    InDoubt(ProducerError),
 }
 
 /// The error of a producer call.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
-pub struct Trouble {
+pub struct ProducerError {
     /// librdkafka's error code.
     pub code: ErrorCode,
     /// A readable explanation.
@@ -62,7 +62,7 @@ pub struct Trouble {
     pub record: Option<usize>,
 }
 
-impl Trouble {
+impl ProducerError {
     /// Returns whether another producer has taken the `transactional.id` or the transaction has timed out.
     /// The brokers report both in the same way.
     pub fn is_fenced(&self) -> bool {
@@ -92,13 +92,13 @@ impl Trouble {
     }
 }
 
-impl From<ErrorCode> for Trouble {
+impl From<ErrorCode> for ProducerError {
     fn from(code: ErrorCode) -> Self {
         Self { code, reason: code.to_string(), record: None }
     }
 }
 
-impl From<KafkaError> for Trouble {
+impl From<KafkaError> for ProducerError {
     fn from(error: KafkaError) -> Self {
         let code = error.rdkafka_error_code().unwrap_or(ErrorCode::InvalidArgument);
         let reason = match error {

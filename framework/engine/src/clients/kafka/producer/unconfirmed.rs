@@ -3,13 +3,13 @@
 //! The outcome is checked automatically where the topics can be read. Otherwise this log line is the only
 //! record of which records belonged together.
 
-use crate::clients::kafka::receipt::Receipt;
+use crate::clients::kafka::receipt::TransactionReceipt;
 
 /// Logs when it is dropped, because a caller may stop waiting for the answer.
-pub(super) struct UnconfirmedCommit(Receipt);
+pub(super) struct UnconfirmedCommit(TransactionReceipt);
 
 impl UnconfirmedCommit {
-    pub(super) fn new(receipt: Receipt) -> Self {
+    pub(super) fn new(receipt: TransactionReceipt) -> Self {
         Self(receipt)
     }
 

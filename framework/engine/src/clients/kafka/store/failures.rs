@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::producers::{ProducerPool, transactional_prefix};
-use crate::clients::kafka::producer::{TRANSACTION_TIMEOUT, Trouble};
-use crate::clients::kafka::{ErrorCode, Right};
+use crate::clients::kafka::producer::{ProducerError, TRANSACTION_TIMEOUT};
+use crate::clients::kafka::{ErrorCode, ProducerPermission};
 use crate::{Class, DataError, Failure, Reason};
 
 pub(super) fn held() -> Failure {
@@ -25,7 +25,7 @@ pub(super) fn copy(failure: &Failure) -> Failure {
 
 impl ProducerPool {
     /// Classifies an error of the producer `id`, whose transaction has been open for `age`.
-    pub(super) fn failure(&self, trouble: &Trouble, id: &str, age: Duration) -> Failure {
+    pub(super) fn failure(&self, trouble: &ProducerError, id: &str, age: Duration) -> Failure {
         use ErrorCode::*;
         let refused = |why: String| Failure { refused: true, ..Failure::new(Class::Transient, why) };
         let properties = (self.properties)().unwrap_or_default();
@@ -44,9 +44,9 @@ impl ProducerPool {
                  topic",
             ),
             TransactionalIdAuthorizationFailed => {
-                refused(Right::IdsFrom(&transactional_prefix(&self.group)).missing(&properties))
+                refused(ProducerPermission::IdsFrom(&transactional_prefix(&self.group)).missing(&properties))
             }
-            GroupAuthorizationFailed => refused(Right::Group(&self.group).missing(&properties)),
+            GroupAuthorizationFailed => refused(ProducerPermission::Group(&self.group).missing(&properties)),
             InvalidTransactionTimeout => refused(format!(
                 "the brokers do not allow a transaction timeout of {0} ms. Raise their \
                  transaction.max.timeout.ms to {0}",

@@ -12,9 +12,10 @@ use uuid::Uuid;
 use super::stored::{StoredOffset, StoredOffsets};
 use super::topics::from_kafka;
 use super::{GROUP_OFFSETS, Kafka, failures};
-use crate::clients::kafka::{Output, topics};
+use crate::clients::kafka::{TopicWritability, topics};
 use crate::model::store::operator_rules::{
-    self as rules, CommandError, LockedRow, Moved, Preflight, Reset, ResetTo, StatusRow,
+    self as rules, CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, StatusRow,
+    StoreCheckReport,
 };
 use crate::model::store::{Fence, Store};
 use crate::util::command_hints::quoted;
@@ -30,20 +31,20 @@ const LETTER_SETTINGS: [(&str, &str); 2] = [("retention.ms", "-1"), ("cleanup.po
 /// nothing.
 impl Kafka {
     /// Returns what `oncesink check` reports about the store.
-    pub async fn preflight(&self) -> Result<Preflight, Failure> {
+    pub async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
         let problems = match self.verify().await {
             Ok(_) => Vec::new(),
             Err(failure) if failure.class == Class::Transient => return Err(failure),
             Err(failure) => vec![failure.to_string()],
         };
         let (server_version, offsets) = ("the cluster of [kafka]".to_owned(), GROUP_OFFSETS.to_owned());
-        Ok(Preflight { server_version, offsets, role: None, encryption: None, problems })
+        Ok(StoreCheckReport { server_version, offsets, role: None, encryption: None, problems })
     }
 
     /// Creates the dead-letter topic if the sink needs one. Returns a line for each action taken.
     pub async fn migrate(&self) -> Result<Vec<String>, Failure> {
         let Some(topic) = &self.0.letters else { return Ok(Vec::new()) };
-        if self.0.monitor.output(topic).await.map_err(from_kafka)? != Output::Missing {
+        if self.0.monitor.output(topic).await.map_err(from_kafka)? != TopicWritability::Missing {
             return self.output(topic).await.map(|_| Vec::new());
         }
         let properties = (self.0.properties)().map_err(Failure::fatal)?;
@@ -101,14 +102,18 @@ impl Kafka {
         place: &TopicPartition,
         expect: i64,
         reason: &str,
-    ) -> Result<Moved, CommandError> {
+    ) -> Result<OffsetMove, CommandError> {
         let found = self.offsets_without_members(&place.topic).await?;
         let moved = rules::skipped(place, expect, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), Some(reason)).await.map(|()| moved)
     }
 
     /// Resumes a stopped or paused partition.
-    pub async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<Moved, CommandError> {
+    pub async fn resume(
+        &self,
+        place: &TopicPartition,
+        reason: Option<&str>,
+    ) -> Result<OffsetMove, CommandError> {
         let found = self.offsets_without_members(&place.topic).await?;
         let moved = rules::resumed(place, &self.standing(&found, place)?)?;
         self.carry_out(found, slice::from_ref(&moved), reason).await.map(|()| moved)
@@ -116,18 +121,18 @@ impl Kafka {
 
     /// Moves offsets, and adopts the current cluster id, topic id and target. If a single partition is the
     /// first of its topic to get an offset, the others stop until they are reset too.
-    pub async fn reset(&self, reset: &Reset<'_>) -> Result<Vec<Moved>, CommandError> {
+    pub async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
         let name = &reset.topic.name;
         let mut found = self.offsets_without_members(name).await?;
         let all = i32::try_from(self.places(slice::from_ref(name)).await?.len()).unwrap_or(i32::MAX);
         let (moves, count) = match reset.to {
-            ResetTo::One { partition, expect, to } => {
+            ResetTarget::One { partition, expect, to } => {
                 let place = TopicPartition::new(Arc::clone(name), partition);
                 let (row, count) =
                     (self.standing(&found, &place).ok(), super::stored::count(&found, name).unwrap_or(all));
                 (vec![rules::reset_one(&self.0.group, &place, expect, to, Some(count), row.as_ref())?], count)
             }
-            ResetTo::All { to, .. } => {
+            ResetTarget::All { to, .. } => {
                 let rows: Vec<_> =
                     found.iter().map(|(place, stored)| (place.partition, stored.offset)).collect();
                 (rules::reset_all(reset.topic, to, &rows), i32::try_from(to.len()).unwrap_or(all))
@@ -172,7 +177,7 @@ impl Kafka {
     async fn carry_out(
         &self,
         mut found: StoredOffsets,
-        moves: &[Moved],
+        moves: &[OffsetMove],
         reason: Option<&str>,
     ) -> Result<(), CommandError> {
         let new = moves.iter().filter_map(|moved| {

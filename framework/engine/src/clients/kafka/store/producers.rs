@@ -12,9 +12,10 @@ use uuid::Uuid;
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::monitor::locked;
 use crate::clients::kafka::producer::{
-    GroupOffset, LeftoverTracker, Member, Producer, TRANSACTION_TIMEOUT, Transaction, Trouble,
+    GroupMemberIdentity, GroupOffset, LeftoverRecordTracker, Producer, ProducerError, TRANSACTION_TIMEOUT,
+    Transaction,
 };
-use crate::clients::kafka::receipt::Receipt;
+use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::clients::kafka::{Monitor, MonitorError, PropertySource};
 use crate::{Class, Failure, TopicPartition};
 
@@ -40,16 +41,16 @@ struct IdleProducers {
     free: Vec<usize>,
     numbers: usize,
     /// The history of each id that is not leased.
-    histories: HashMap<usize, IdHistory>,
+    histories: HashMap<usize, TransactionalIdHistory>,
     /// When the producers of another process were last fenced.
     fenced: HashMap<String, Instant>,
 }
 
 /// What earlier transactions of one transactional.id may have left open.
 #[derive(Default)]
-struct IdHistory {
-    committed: Receipt,
-    leftovers: LeftoverTracker,
+struct TransactionalIdHistory {
+    committed: TransactionReceipt,
+    leftovers: LeftoverRecordTracker,
     /// The input partitions of the last failed transaction. Their retry gets the same id, so that it writes
     /// to the same output partitions and ends what is open there.
     retry: Vec<TopicPartition>,
@@ -65,7 +66,7 @@ pub(super) struct ProducerLease {
     pub(super) idle_since: Option<Instant>,
     /// The producer, while no transaction is using it.
     idle_producer: Option<Producer>,
-    history: IdHistory,
+    history: TransactionalIdHistory,
 }
 
 impl ProducerPool {
@@ -147,7 +148,7 @@ impl ProducerPool {
 }
 
 impl ProducerLease {
-    pub(super) fn failure(&self, trouble: &Trouble) -> Failure {
+    pub(super) fn failure(&self, trouble: &ProducerError) -> Failure {
         let age = self.began.map(|began| began.elapsed()).unwrap_or_default();
         self.from.failure(trouble, &self.from.id(&self.from.process, self.number), age)
     }
@@ -181,24 +182,25 @@ impl ProducerLease {
         let mut transaction = producer.begin().map_err(|trouble| self.failure(&trouble))?;
         // The group rejects this member, but only after its partition has joined the transaction.
         let group = self.from.group.to_string();
-        let nobody = Member { group, generation: 0, id: "oncesink-recovery".to_owned(), instance: None };
+        let nobody =
+            GroupMemberIdentity { group, generation: 0, id: "oncesink-recovery".to_owned(), instance: None };
         let offset = GroupOffset { place: place.clone(), offset: 0, metadata: String::new() };
         let _ = transaction.offsets(&[offset], &nobody).await;
         transaction.abort().await;
         Ok(())
     }
 
-    /// See [`LeftoverTracker::need_abort`].
+    /// See [`LeftoverRecordTracker::need_abort`].
     pub(super) async fn needs_abort(
         &self,
         monitor: &Monitor,
         transaction: &Transaction,
     ) -> Result<bool, MonitorError> {
-        let IdHistory { committed, leftovers, .. } = &self.history;
+        let TransactionalIdHistory { committed, leftovers, .. } = &self.history;
         leftovers.need_abort(monitor, transaction, |place| committed.get(place).copied()).await
     }
 
-    pub(super) fn committed(&mut self, receipt: &Receipt) {
+    pub(super) fn committed(&mut self, receipt: &TransactionReceipt) {
         self.history.committed.extend(receipt.clone());
         self.history.leftovers.marked(receipt);
         if !receipt.is_empty() {
@@ -207,11 +209,11 @@ impl ProducerLease {
     }
 
     /// Records that the transaction was aborted because [`Self::needs_abort`] asked for it.
-    pub(super) fn cleared(&mut self, receipt: &Receipt) {
+    pub(super) fn cleared(&mut self, receipt: &TransactionReceipt) {
         self.history.leftovers.marked(receipt);
     }
 
-    pub(super) fn failed(&mut self, receipt: &Receipt, places: &[TopicPartition]) {
+    pub(super) fn failed(&mut self, receipt: &TransactionReceipt, places: &[TopicPartition]) {
         self.history.leftovers.failed(receipt);
         self.history.retry = places.to_vec();
     }

@@ -15,7 +15,7 @@ use super::topics::from_kafka;
 use super::tx::OffsetChange;
 use super::{Kafka, StoreState, failures};
 use crate::clients::kafka::monitor::locked;
-use crate::clients::kafka::receipt::{OPEN_WAIT, Receipt, RecordState, last_records};
+use crate::clients::kafka::receipt::{OPEN_WAIT, RecordCommitState, TransactionReceipt, last_records};
 use crate::util::back_off::back_off;
 use crate::{Failure, TopicPartition};
 
@@ -35,7 +35,7 @@ pub(super) enum TransactionStage {
 pub(super) struct TransactionProgress {
     pub(super) lease: ProducerLease,
     pub(super) change: OffsetChange,
-    pub(super) receipt: Receipt,
+    pub(super) receipt: TransactionReceipt,
     pub(super) stage: TransactionStage,
     /// The locks of the input partitions, unless the caller holds them.
     pub(super) _locks: Vec<OwnedMutexGuard<()>>,
@@ -128,14 +128,14 @@ impl TransactionProgress {
         let records =
             store.monitor.read_back(&store.group, &self.receipt, OPEN_WAIT).await.map_err(from_kafka)?;
         let has_offsets = self.change.is_applied(&found);
-        let has_records = records.any(RecordState::Committed)
+        let has_records = records.any(RecordCommitState::Committed)
             || self.stage == TransactionStage::CommitConfirmed && !self.receipt.is_empty();
         if !has_offsets && !has_records {
             self.lease.failed(&self.receipt, places);
             return Ok(false);
         }
         self.lease.committed(&self.receipt);
-        if has_offsets && !records.any(RecordState::Aborted) {
+        if has_offsets && !records.any(RecordCommitState::Aborted) {
             return Ok(true);
         }
         let ranges = self.change.new.iter().filter_map(|(place, new)| {

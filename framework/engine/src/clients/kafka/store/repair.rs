@@ -14,7 +14,9 @@ use super::Kafka;
 use super::stored::{StoredOffset, StoredOffsets};
 use super::topics::from_kafka;
 use crate::clients::kafka::monitor::locked;
-use crate::clients::kafka::receipt::{OPEN_WAIT, ReadBack, Receipt, RecordState, last_records};
+use crate::clients::kafka::receipt::{
+    OPEN_WAIT, ReceiptCheckResult, RecordCommitState, TransactionReceipt, last_records,
+};
 use crate::model::store::halts::PARTIAL_COMMIT;
 use crate::util::command_hints::command;
 use crate::{Failure, TopicPartition};
@@ -40,7 +42,7 @@ pub(super) struct StoredReceipt {
 }
 
 impl StoredReceipt {
-    pub(super) fn new(from: i64, to: i64, receipt: &Receipt) -> Self {
+    pub(super) fn new(from: i64, to: i64, receipt: &TransactionReceipt) -> Self {
         let mut stored = Self { from, to, ends: BTreeMap::new(), complete: true };
         let digits = |number: i64| number.checked_ilog10().unwrap_or(0) as usize + 1;
         let mut characters = 0;
@@ -56,7 +58,7 @@ impl StoredReceipt {
         stored
     }
 
-    fn receipt(&self) -> Receipt {
+    fn receipt(&self) -> TransactionReceipt {
         let topics = self.ends.iter().flat_map(|(topic, ends)| {
             ends.iter().map(move |(partition, end)| (TopicPartition::new(topic.as_str(), *partition), *end))
         });
@@ -106,7 +108,7 @@ impl Kafka {
     pub(super) async fn repaired(&self, found: &StoredOffsets) -> Result<Option<CheckedOffsets>, Failure> {
         let mut repaired = CheckedOffsets { offsets: StoredOffsets::new(), warnings: HashMap::new() };
         // Partitions that were written by one transaction share a receipt.
-        let mut read: BTreeMap<Receipt, ReadBack> = BTreeMap::new();
+        let mut read: BTreeMap<TransactionReceipt, ReceiptCheckResult> = BTreeMap::new();
         for (place, found) in found {
             let completed = locked(&self.0.repairs).completed(place, found);
             let mut stored = completed.unwrap_or_else(|| found.clone());
@@ -119,7 +121,7 @@ impl Kafka {
                         reading.await.map_err(from_kafka)?
                     }
                 };
-                if records.any(RecordState::Open) && self.waited_for(place) < OPEN_WAIT {
+                if records.any(RecordCommitState::Open) && self.waited_for(place) < OPEN_WAIT {
                     return Ok(None);
                 }
                 let warning = repair(&self.0.sink, place, &mut stored, written, &records);
@@ -151,11 +153,11 @@ fn repair(
     place: &TopicPartition,
     stored: &mut StoredOffset,
     written: StoredReceipt,
-    records: &ReadBack,
+    records: &ReceiptCheckResult,
 ) -> Option<String> {
     let StoredReceipt { from, to, complete, .. } = written;
     let copies = format!("the copies of offsets {from} to {}", to - 1);
-    let (aborted, open) = (records.with(RecordState::Aborted), records.with(RecordState::Open));
+    let (aborted, open) = (records.with(RecordCommitState::Aborted), records.with(RecordCommitState::Open));
     if complete && aborted == written.receipt() {
         (stored.offset, stored.leader_epoch, stored.record_timestamp) = (from, None, None);
         Some(format!("Kafka committed the offset but aborted {copies}, so they are copied again"))
@@ -195,7 +197,7 @@ mod tests {
         assert!(serde_json::json!(written).to_string().len() < RECEIPT_CHARACTERS + 100);
 
         let mut stored = StoredOffset::new(9, 1);
-        let records = ReadBack::all(&written.receipt(), RecordState::Aborted);
+        let records = ReceiptCheckResult::all(&written.receipt(), RecordCommitState::Aborted);
         repair("copy", &TopicPartition::new("input", 0), &mut stored, written, &records);
         assert_eq!((stored.offset, stored.state.as_deref()), (9, Some("paused")));
     }

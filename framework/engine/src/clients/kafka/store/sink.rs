@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use serde::Deserialize;
 
 use super::{Kafka, Tx};
-use crate::clients::kafka::producer::Outgoing;
+use crate::clients::kafka::producer::OutgoingRecord;
 use crate::{Batch, Preview, Record, Sink, SinkError, Written};
 
 /// The options of [`TopicSink`].
@@ -86,8 +86,15 @@ impl Sink<Kafka> for TopicSink {
                 headers.clear();
                 headers.extend(record.headers().bytes());
                 let (key, value, timestamp) = (record.key(), record.value(), record.timestamp());
-                tx.send(Outgoing { topic: &topic, partition, key, value, headers: &headers, timestamp })
-                    .await?;
+                tx.send(OutgoingRecord {
+                    topic: &topic,
+                    partition,
+                    key,
+                    value,
+                    headers: &headers,
+                    timestamp,
+                })
+                .await?;
             }
         }
         Ok(Written::records(batch.len()))

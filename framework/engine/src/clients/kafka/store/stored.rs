@@ -11,9 +11,9 @@ use uuid::Uuid;
 use super::repair::StoredReceipt;
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::monitor::GroupClient;
-use crate::clients::kafka::producer::{GroupOffset, Trouble};
+use crate::clients::kafka::producer::{GroupOffset, ProducerError};
 use crate::clients::kafka::{ErrorCode, PropertySource, refusal};
-use crate::model::store::claim_rules::Locked;
+use crate::model::store::claim_rules::RowLockedForClaim;
 use crate::model::store::{Fence, Row, TopicIdentity};
 use crate::{Class, Failure, TopicPartition};
 
@@ -91,9 +91,18 @@ impl StoredOffset {
         Row { place, fence: self.fence(), offset: self.offset, leader_epoch: self.leader_epoch }
     }
 
-    pub(super) fn locked(&self) -> Locked {
+    pub(super) fn locked(&self) -> RowLockedForClaim {
         let Self { offset, cluster_id, topic_id, sink, leader_epoch, owner, state, .. } = self.clone();
-        Locked { offset, fence: self.fence(), cluster_id, topic_id, sink, leader_epoch, owner, state }
+        RowLockedForClaim {
+            offset,
+            fence: self.fence(),
+            cluster_id,
+            topic_id,
+            sink,
+            leader_epoch,
+            owner,
+            state,
+        }
     }
 }
 
@@ -142,9 +151,10 @@ impl GroupOffsets {
             Ok(found) => Ok(Some(found.into_iter().map(StoredOffset::read).collect())),
             // Unreachable brokers cause the same error. A request that need not wait tells the two cases
             // apart.
-            Err(Trouble { code: ErrorCode::OperationTimedOut | ErrorCode::UnstableOffsetCommit, .. }) => {
-                self.latest(places).await.map(|_| None)
-            }
+            Err(ProducerError {
+                code: ErrorCode::OperationTimedOut | ErrorCode::UnstableOffsetCommit,
+                ..
+            }) => self.latest(places).await.map(|_| None),
             Err(trouble) => Err(self.failure(&trouble)),
         }
     }
@@ -155,12 +165,12 @@ impl GroupOffsets {
         match self.latest.commit(new.into_iter().map(|(place, stored)| stored.written(place)).collect()).await
         {
             Ok(()) => Ok(true),
-            Err(Trouble { code: ErrorCode::UnknownMemberId, .. }) => Ok(false),
+            Err(ProducerError { code: ErrorCode::UnknownMemberId, .. }) => Ok(false),
             Err(trouble) => Err(self.failure(&trouble)),
         }
     }
 
-    fn failure(&self, trouble: &Trouble) -> Failure {
+    fn failure(&self, trouble: &ProducerError) -> Failure {
         match refusal::of_group(trouble.code, &self.group, &(self.properties)().unwrap_or_default()) {
             Some(why) => Failure::new(Class::SickObject, why),
             None => Failure::new(

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::Kafka;
-use crate::clients::kafka::{MonitorError, Output, Right, TopicState};
+use crate::clients::kafka::{MonitorError, ProducerPermission, TopicState, TopicWritability};
 use crate::model::store::DeadLetterLimit;
 use crate::util::command_hints::{command, quoted};
 use crate::{Class, Failure, TopicPartition};
@@ -52,12 +52,12 @@ impl Kafka {
         self.refuse_input(topic)?;
         let properties = || (self.0.properties)().unwrap_or_default();
         let why = match self.0.monitor.output(topic).await.map_err(from_kafka)? {
-            Output::Writable { partitions, .. } => return Ok(partitions),
-            Output::Refused => Right::Topic(topic).missing(&properties()),
-            Output::Missing if self.0.letters.as_deref() == Some(topic) => {
+            TopicWritability::Writable { partitions, .. } => return Ok(partitions),
+            TopicWritability::Refused => ProducerPermission::Topic(topic).missing(&properties()),
+            TopicWritability::Missing if self.0.letters.as_deref() == Some(topic) => {
                 format!("topic {topic} for the dead letters does not exist. Run: {}", command("migrate"))
             }
-            Output::Missing => format!(
+            TopicWritability::Missing => format!(
                 "output topic {topic} does not exist. Create it: kafka-topics.sh --bootstrap-server {} --create --topic {topic}",
                 quoted(properties().get("bootstrap.servers").map_or("", String::as_str))
             ),

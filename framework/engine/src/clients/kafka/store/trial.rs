@@ -13,9 +13,9 @@ use uuid::Uuid;
 
 use super::topics::partitions;
 use super::{Kafka, StoreState, dead_letter_topic};
-use crate::clients::kafka::Ends;
+use crate::clients::kafka::PartitionBounds;
 use crate::clients::kafka::monitor::locked;
-use crate::clients::kafka::producer::Member;
+use crate::clients::kafka::producer::GroupMemberIdentity;
 use crate::model::position::Interval;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::seat::GroupMembership;
@@ -30,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// # Errors
 ///
 /// The methods fail if the brokers reject a request.
-pub struct Trial {
+pub struct ConformanceFixture {
     settings: SinkSettings,
     admin: AdminClient<DefaultClientContext>,
     inputs: Vec<TopicPartition>,
@@ -46,7 +46,7 @@ fn failed(cause: impl Display) -> Failure {
     Failure::fatal(format!("Kafka: {cause}"))
 }
 
-impl Trial {
+impl ConformanceFixture {
     /// Prepares a run. It creates nothing in the cluster yet.
     pub fn new(brokers: &str, name: &str, input: &str, outputs: Vec<String>) -> Result<Self, Failure> {
         let settings = SinkSettings {
@@ -102,8 +102,12 @@ impl Trial {
             offsets: Arc::clone(&self.looking.0.offsets),
             ..StoreState::new(&self.settings)?
         });
-        let member =
-            Member { group: shared.group.to_string(), generation: -1, id: String::new(), instance: None };
+        let member = GroupMemberIdentity {
+            group: shared.group.to_string(),
+            generation: -1,
+            id: String::new(),
+            instance: None,
+        };
         shared.seat.set(Some(GroupMembership { member, places: self.inputs.iter().cloned().collect() }));
         locked(&self.stores).push(Arc::downgrade(&shared));
         Ok(Kafka(shared))
@@ -127,7 +131,7 @@ impl Trial {
 
     /// Returns the ends of a topic once it has no open transaction. It does not wait if a test keeps one open
     /// on purpose.
-    async fn ends(&self, topic: &str) -> Result<Ends, Failure> {
+    async fn ends(&self, topic: &str) -> Result<PartitionBounds, Failure> {
         let is_writing =
             |store: Arc<StoreState>| locked(&store.locks).values().any(|lock| lock.try_lock().is_err());
         let is_kept_open = locked(&self.stores).iter().filter_map(Weak::upgrade).any(is_writing);

@@ -14,8 +14,8 @@ use super::stored::{StoredOffset, StoredOffsets};
 use super::topics::from_kafka;
 use super::{Kafka, Session, failures, places_of};
 use crate::clients::kafka::monitor::locked;
-use crate::clients::kafka::producer::{Header, Outgoing, Transaction, Verdict};
-use crate::clients::kafka::receipt::Receipt;
+use crate::clients::kafka::producer::{CommitOutcome, Header, OutgoingRecord, Transaction};
+use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::model::store::Step;
 use crate::model::store::seat::GroupMembership;
 use crate::{Class, CommitFailure, DeadLetter, Failure, TopicPartition};
@@ -88,7 +88,7 @@ impl Tx {
     /// # Errors
     ///
     /// Fails like [`output`](Self::output), or if the brokers do not respond.
-    pub async fn send(&mut self, record: Outgoing<'_>) -> Result<(), Failure> {
+    pub async fn send(&mut self, record: OutgoingRecord<'_>) -> Result<(), Failure> {
         if self.topic.as_deref() != Some(record.topic) {
             let found = self.look_up(record.topic).await;
             found.inspect_err(|failure| self.unsent = Some((failure.class, failure.message.clone())))?;
@@ -144,7 +144,7 @@ impl Tx {
         let progress = TransactionProgress {
             lease,
             change,
-            receipt: Receipt::new(),
+            receipt: TransactionReceipt::new(),
             stage: TransactionStage::Writing,
             _locks,
         };
@@ -169,8 +169,14 @@ impl Tx {
             ];
             let headers: Vec<Header<'_>> = letter.record().headers().bytes().chain(ours).collect();
             let (key, value) = (Some(key.as_bytes()), letter.value());
-            self.send(Outgoing { topic: &topic, key, value, headers: &headers, ..Outgoing::default() })
-                .await?;
+            self.send(OutgoingRecord {
+                topic: &topic,
+                key,
+                value,
+                headers: &headers,
+                ..OutgoingRecord::default()
+            })
+            .await?;
         }
         Ok(())
     }
@@ -212,11 +218,11 @@ impl Tx {
         let progress = recovery.progress().map_err(CommitFailure::RolledBack)?;
         progress.stage = TransactionStage::CommitSent;
         let survivor = match transaction.commit().await {
-            (Verdict::Committed, survivor) => survivor,
-            (Verdict::Aborted(trouble), _) => {
+            (CommitOutcome::Committed, survivor) => survivor,
+            (CommitOutcome::Aborted(trouble), _) => {
                 return Err(CommitFailure::RolledBack(progress.lease.failure(&trouble)));
             }
-            (Verdict::InDoubt(trouble), _) => {
+            (CommitOutcome::InDoubt(trouble), _) => {
                 return Err(CommitFailure::InDoubt(progress.lease.failure(&trouble)));
             }
         };

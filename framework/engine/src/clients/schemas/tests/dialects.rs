@@ -33,8 +33,8 @@ fn registry(answer: impl Fn(&Request) -> Answer + Send + 'static) -> Schemas {
 async fn look_up(
     schemas: &Schemas,
     topic: &str,
-    ask: impl Fn(&Record<'_>) -> Result<Arc<Registered>, Lack>,
-) -> Result<Result<Arc<Registered>, String>, String> {
+    ask: impl Fn(&Record<'_>) -> Result<Arc<RegisteredSchema>, SchemaUnavailable>,
+) -> Result<Result<Arc<RegisteredSchema>, String>, String> {
     let mut slice = SliceBuilder::new(TopicPartition::new(topic, 0), 0);
     slice.push(0, None, None, Some(b"\0\0\0\0\x08"), Some(b"\0\0\0\0\x07"), []);
     let part = Part::whole(Arc::new(slice.build()));
@@ -43,7 +43,7 @@ async fn look_up(
     Ok(answer.map_err(|lack| lack.refusal().1))
 }
 
-async fn seven(schemas: &Schemas, topic: &str) -> Result<Result<Arc<Registered>, String>, String> {
+async fn seven(schemas: &Schemas, topic: &str) -> Result<Result<Arc<RegisteredSchema>, String>, String> {
     look_up(schemas, topic, |record| record.schema(SEVEN)).await
 }
 
@@ -59,14 +59,14 @@ async fn one_id_is_another_schema_for_each_subject() {
     assert_eq!(seven(&schemas, "orders").await.unwrap().unwrap().text, "\"orders-value\"");
     let of_key = look_up(&schemas, "orders", |record| record.key_schema(SEVEN)).await;
     assert_eq!(of_key.unwrap().unwrap().text, "\"orders-key\"");
-    let only_in_key = look_up(&schemas, "orders", |record| record.schema(Id::Number(8))).await;
+    let only_in_key = look_up(&schemas, "orders", |record| record.schema(SchemaId::Number(8))).await;
     assert_eq!(only_in_key.unwrap().unwrap().text, "\"orders-key\"");
 }
 
 #[tokio::test]
 async fn references_are_resolved_in_the_context_of_their_schema() {
     let to = |subject: &str| json!([{ "name": "n", "subject": subject, "version": 1 }]);
-    for (id, subject) in [(SEVEN, Some(":.eu:orders-value")), (SEVEN, None), (Id::Guid(GUID), None)] {
+    for (id, subject) in [(SEVEN, Some(":.eu:orders-value")), (SEVEN, None), (SchemaId::Guid(GUID), None)] {
         let schemas = registry(move |request| {
             let path = request.route.strip_prefix("GET ")?.replace(&GUID.to_string(), "GUID");
             match (&*path, request.get("subject")) {

@@ -2,7 +2,7 @@
 //! log, and with the consumer group's offsets if those are mirrored.
 
 use super::*;
-use crate::clients::kafka::Ends;
+use crate::clients::kafka::PartitionBounds;
 use crate::util::partition_log::log_partition;
 
 /// A warning is logged once a partition has waited this long for its start and end offsets.
@@ -85,7 +85,11 @@ impl<S: Store> Claimer<S> {
     /// Calls `hand_out` with the start and end offsets of each partition as they become known, and retries
     /// until all are. A partition without a leader does not hold back the others. Claims that are no longer
     /// current are dropped.
-    async fn with_ends(&self, mut claimed: Vec<ClaimedRow>, mut hand_out: impl FnMut(ClaimedRow, Ends)) {
+    async fn with_ends(
+        &self,
+        mut claimed: Vec<ClaimedRow>,
+        mut hand_out: impl FnMut(ClaimedRow, PartitionBounds),
+    ) {
         let (began, mut is_logged) = (Instant::now(), false);
         let mut attempts = 0;
         loop {
@@ -178,7 +182,7 @@ impl<S: Store> Claimer<S> {
         want: Wanted,
         claim: ClaimNumber,
         row: Claimed,
-        ends: &Ends,
+        ends: &PartitionBounds,
         policy: StartPolicy,
     ) {
         let place = want.place.clone();
@@ -231,7 +235,7 @@ enum PositionValidity {
 }
 
 impl PositionValidity {
-    fn new(offset: i64, ends: &Ends) -> Self {
+    fn new(offset: i64, ends: &PartitionBounds) -> Self {
         if offset < ends.log_start {
             Self::Expired
         } else if offset > ends.high_watermark {
@@ -245,7 +249,7 @@ impl PositionValidity {
 /// Returns whether a position beyond the end of the log can be left to the leader epoch check. That needs a
 /// known topic id and leader epoch. The leader then reports where the logs diverge as soon as the consumer
 /// fetches from there.
-fn is_left_to_epoch_check(want: &Wanted, row: &Claimed, ends: &Ends) -> bool {
+fn is_left_to_epoch_check(want: &Wanted, row: &Claimed, ends: &PartitionBounds) -> bool {
     PositionValidity::new(row.offset, ends) == PositionValidity::Beyond
         && row.leader_epoch.is_some()
         && !want.topic.id.is_empty()
@@ -257,7 +261,8 @@ mod tests {
 
     #[test]
     fn a_position_is_readable_from_the_log_start_to_the_end_itself() {
-        let ends = Ends { log_start: 500, high_watermark: 901, last_stable: 800, leader_epoch: None };
+        let ends =
+            PartitionBounds { log_start: 500, high_watermark: 901, last_stable: 800, leader_epoch: None };
         for (offset, expected) in [
             (100, PositionValidity::Expired),
             (499, PositionValidity::Expired),
@@ -268,7 +273,7 @@ mod tests {
         ] {
             assert_eq!(PositionValidity::new(offset, &ends), expected, "{offset}");
         }
-        let empty = Ends { log_start: 0, high_watermark: 0, last_stable: 0, leader_epoch: None };
+        let empty = PartitionBounds { log_start: 0, high_watermark: 0, last_stable: 0, leader_epoch: None };
         assert_eq!(PositionValidity::new(0, &empty), PositionValidity::Readable);
     }
 }

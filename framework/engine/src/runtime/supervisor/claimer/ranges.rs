@@ -4,18 +4,18 @@
 //! follows it, and a range outlasts restarts and rebalances.
 
 use super::*;
-use crate::model::store::controls::DeadLetterRanges;
+use crate::model::store::controls::DeadLetterRangeSource;
 use crate::util::partition_log::log_partition;
 
 /// Where the ranges come from, and the end of the range that each partition's latest claim found.
 #[derive(Default)]
 pub(crate) struct DeadLetterRangeCache {
-    source: Option<Arc<dyn DeadLetterRanges>>,
+    source: Option<Arc<dyn DeadLetterRangeSource>>,
     ends: Mutex<HashMap<TopicPartition, i64>>,
 }
 
 impl DeadLetterRangeCache {
-    pub(crate) fn new(source: Option<Arc<dyn DeadLetterRanges>>) -> Self {
+    pub(crate) fn new(source: Option<Arc<dyn DeadLetterRangeSource>>) -> Self {
         Self { source, ..Self::default() }
     }
 

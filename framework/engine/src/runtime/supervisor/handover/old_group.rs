@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::{OffsetMap, WatchedGroup, list_conflicts, listed};
 use crate::clients::kafka::producer::GroupOffset;
-use crate::clients::kafka::{Ends, MIRRORED, MonitorError, TopicState};
+use crate::clients::kafka::{MIRRORED, MonitorError, PartitionBounds, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
@@ -28,7 +28,7 @@ pub(in crate::runtime::supervisor) struct PredecessorGroup(pub(super) WatchedGro
 #[derive(Default)]
 pub(in crate::runtime::supervisor) struct TakeoverOffsets {
     /// For each topic without offset rows, the start offset and the log's ends of each partition.
-    topics: BTreeMap<Arc<str>, Vec<(i64, Ends)>>,
+    topics: BTreeMap<Arc<str>, Vec<(i64, PartitionBounds)>>,
     /// The topics in `topics` of which the old group has read some records.
     pub(in crate::runtime::supervisor) resumed: BTreeSet<Arc<str>>,
     unmarked: Vec<GroupOffset>,
@@ -231,7 +231,7 @@ impl PredecessorGroup {
         &self,
         new: &[TopicPartition],
         committed: &[GroupOffset],
-    ) -> Result<Vec<(i64, Ends)>, Failure> {
+    ) -> Result<Vec<(i64, PartitionBounds)>, Failure> {
         let committed: OffsetMap = committed.iter().map(|one| (one.place.clone(), one.offset)).collect();
         let (mut found, mut wrong) = (Vec::new(), Vec::new());
         for (place, ends) in new.iter().zip(starts::all_ends(&self.0.monitor, new).await?) {
@@ -253,8 +253,8 @@ impl PredecessorGroup {
 
 /// Returns where a partition starts. One that has records but no committed offset is refused, because a
 /// consumer that was killed before its first commit may have written rows.
-fn start_offset(committed: Option<i64>, ends: &Ends) -> Result<i64, String> {
-    let Ends { log_start, high_watermark, .. } = *ends;
+fn start_offset(committed: Option<i64>, ends: &PartitionBounds) -> Result<i64, String> {
+    let PartitionBounds { log_start, high_watermark, .. } = *ends;
     match committed {
         None if log_start == high_watermark => Ok(log_start),
         None => Err("has records but no committed offset".to_owned()),

@@ -8,11 +8,11 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::runtime::supervisor::stalls::ABSENT;
 use crate::runtime::writer::BufferedCounts;
 
-fn ends(log_start: i64, last_stable: i64, high_watermark: i64) -> Ends {
-    Ends { log_start, high_watermark, last_stable, leader_epoch: None }
+fn ends(log_start: i64, last_stable: i64, high_watermark: i64) -> PartitionBounds {
+    PartitionBounds { log_start, high_watermark, last_stable, leader_epoch: None }
 }
 
-fn shown(stored: Option<i64>, before: Option<i64>, ends: Ends) -> PartitionView {
+fn shown(stored: Option<i64>, before: Option<i64>, ends: PartitionBounds) -> PartitionView {
     PartitionView { state: "running", stored, ends: Some((before, ends)) }
 }
 
@@ -93,7 +93,7 @@ fn a_loop_that_hangs_is_unhealthy_and_one_that_does_not_run_is_not() {
     live.clear_heartbeat();
     assert_eq!(live.healthy_at(now + long), Ok(()));
     live.beat(long);
-    live.end(&Ended::Stopped);
+    live.end(&SinkOutcome::Stopped);
     assert_eq!(live.healthy_at(now + long), Ok(()));
 }
 
@@ -114,7 +114,7 @@ fn ready_is_joined_with_everything_claimed() {
     assert_eq!(ready(&["running", "claiming"]), Err("group g: t/1 is not claimed yet".to_owned()));
 
     let ended = live(&[(0, at("claiming"))]);
-    ended.end(&Ended::Stopped);
+    ended.end(&SinkOutcome::Stopped);
     assert_eq!((ended.ready(), ended.partition_series()), (Ok(()), Vec::new()));
 }
 
@@ -140,9 +140,9 @@ fn a_sink_is_not_ready_where_nothing_of_it_moves_and_says_why() {
     assert!(live.ready_at(soon).unwrap_err().starts_with("s: group g: full\n"));
     assert!(up().up, "not yet for long");
 
-    live.end(&Ended::Fatal(crate::model::error::Failure::fatal("no such assignor")));
+    live.end(&SinkOutcome::Fatal(crate::model::error::Failure::fatal("no such assignor")));
     assert_eq!(live.ready_at(soon), Err("s: ended: no such assignor".to_owned()));
-    live.end(&Ended::Stopped);
+    live.end(&SinkOutcome::Stopped);
     assert_eq!((live.ready_at(soon), live.sink_series()), (Ok(()), Vec::new()));
 }
 

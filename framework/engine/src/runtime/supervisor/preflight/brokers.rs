@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::clients::kafka::{Monitor, TopicState, Transactions};
+use crate::clients::kafka::{Monitor, TopicState, TransactionContents};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
 use crate::runtime::supervisor::starts;
-use crate::runtime::supervisor::startup_line::TopicIds;
+use crate::runtime::supervisor::startup_line::TopicIdSupport;
 use crate::util::secret::Secret;
 
 /// How many times an unknown topic is requested before it counts as missing. Brokers disagree about a new
@@ -29,7 +29,7 @@ pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Re
 pub(super) async fn refuse_unsupported(
     monitor: &Monitor,
     settings: &SinkSettings,
-    transactions: Option<Transactions>,
+    transactions: Option<TransactionContents>,
 ) -> Result<(), Failure> {
     let mut refusal = monitor.unsupported_protocol(settings.protocol).await.map_err(starts::from_kafka)?;
     if let (None, Some(kind)) = (&refusal, transactions) {
@@ -45,7 +45,7 @@ pub(super) struct ExistingTopics {
     /// The topics that do not exist yet. The running sink waits for them, and then reads them from their
     /// beginning.
     pub(super) unknown: Vec<Arc<str>>,
-    pub(super) ids: TopicIds,
+    pub(super) ids: TopicIdSupport,
 }
 
 pub(super) async fn existing_topics(
@@ -58,13 +58,13 @@ pub(super) async fn existing_topics(
         let facts = monitor.topics(topics).await.map_err(starts::from_kafka)?;
         let mut partitions = BTreeMap::new();
         let mut unknown = Vec::new();
-        let mut ids = TopicIds::Told;
+        let mut ids = TopicIdSupport::Told;
         for fact in facts {
             match fact.state {
                 TopicState::Exists { id, partitions: count } => {
                     partitions.insert(fact.name, count);
                     if id.is_none() {
-                        ids = TopicIds::Untold;
+                        ids = TopicIdSupport::Untold;
                     }
                 }
                 TopicState::Unknown => unknown.push(fact.name),

@@ -8,7 +8,7 @@
 //! diverged.
 
 use super::*;
-use crate::clients::kafka::{Ends, Monitor};
+use crate::clients::kafka::{Monitor, PartitionBounds};
 
 impl<S: Store> Supervisor<S> {
     /// Fills in the missing epochs of idle running partitions. It works in the background, one round at a
@@ -45,7 +45,7 @@ pub(super) async fn complete<S: Store>(store: &S, monitor: &Monitor, mut rows: V
     }
 }
 
-fn epoch_of(offset: i64, ends: &Ends) -> Option<i32> {
+fn epoch_of(offset: i64, ends: &PartitionBounds) -> Option<i32> {
     ends.leader_epoch.filter(|_| offset <= ends.high_watermark)
 }
 
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn a_log_that_does_not_reach_the_offset_says_nothing_of_it() {
-        let ends = Ends { log_start: 0, high_watermark: 9, last_stable: 7, leader_epoch: Some(4) };
+        let ends = PartitionBounds { log_start: 0, high_watermark: 9, last_stable: 7, leader_epoch: Some(4) };
         assert_eq!([8, 9, 10].map(|offset| epoch_of(offset, &ends)), [Some(4), Some(4), None]);
     }
 }

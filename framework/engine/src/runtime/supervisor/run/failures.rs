@@ -227,7 +227,7 @@ impl<S: Store> Supervisor<S> {
             self.remember_fences();
             self.step(PartitionEvent::ClientLost);
             self.joined = false;
-            self.session_end = Some(SessionEnd::Ended(Ended::Refused(Failure::fatal(why))));
+            self.session_end = Some(SessionEnd::Ended(SinkOutcome::Refused(Failure::fatal(why))));
             return;
         }
         self.live.raise_stall(StallScope::Sink, StallCause::Group, &format!("{code:?}"), &why, "");
@@ -282,29 +282,31 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    pub(super) fn client_died(&mut self, kind: &FatalKind, reason: &str) {
+    pub(super) fn client_died(&mut self, kind: &FatalErrorKind, reason: &str) {
         // A member that rejoins after an eviction, as after a coordinator hang, can be fenced by its own
         // earlier requests, so it gets a new client. If a second process really has the same id, that one is
         // fenced without having been evicted and ends, so one of the two remains.
         let by_ourselves = std::mem::take(&mut self.was_evicted);
-        if *kind == FatalKind::FencedInstanceId && !by_ourselves {
+        if *kind == FatalErrorKind::FencedInstanceId && !by_ourselves {
             self.remember_fences();
         }
         self.step(PartitionEvent::ClientLost);
         self.joined = false;
         self.session_end = Some(match kind {
-            FatalKind::FencedInstanceId if by_ourselves => {
+            FatalErrorKind::FencedInstanceId if by_ourselves => {
                 tracing::warn!(
                     "while rejoining, this process was mistaken for another one with the same \
                      group.instance.id; creating a new client ({reason})"
                 );
                 SessionEnd::ClientLost
             }
-            FatalKind::FencedInstanceId => SessionEnd::Ended(Ended::Fatal(Failure::fatal(format!(
-                "two processes have the same group.instance.id, and the other one has fenced this one; give \
+            FatalErrorKind::FencedInstanceId => {
+                SessionEnd::Ended(SinkOutcome::Fatal(Failure::fatal(format!(
+                    "two processes have the same group.instance.id, and the other one has fenced this one; give \
                  each process its own id ({reason})"
-            )))),
-            FatalKind::UnreleasedInstanceId => {
+                ))))
+            }
+            FatalErrorKind::UnreleasedInstanceId => {
                 let why = format!(
                     "this group.instance.id stays reserved until the session of its previous holder expires \
                      ({reason})"
@@ -319,12 +321,12 @@ impl<S: Store> Supervisor<S> {
                 SessionEnd::ClientLost
             }
             // The cause has already been logged, with its fix.
-            FatalKind::Other(_)
+            FatalErrorKind::Other(_)
                 if self.live.stall_table().is_logged(&StallScope::Sink, StallCause::Group) =>
             {
                 SessionEnd::ClientLost
             }
-            FatalKind::Other(name) => {
+            FatalErrorKind::Other(name) => {
                 let why = format!("the Kafka client ended with {name}: {reason}");
                 self.live.raise_stall(
                     StallScope::Sink,

@@ -2,7 +2,7 @@
 //! changed, and whether `until_end` is reached.
 
 use super::*;
-use crate::clients::kafka::{Ends, TopicFacts};
+use crate::clients::kafka::{PartitionBounds, TopicFacts};
 use crate::runtime::supervisor::foreign_members::ForeignPartition;
 use crate::runtime::supervisor::stalls::REFUSED;
 use crate::util::partition_log::log_partition;
@@ -26,22 +26,22 @@ impl<S: Store> Supervisor<S> {
         self.watch_list.set(look);
     }
 
-    pub(super) fn on_observation(&mut self, seen: Observation) {
+    pub(super) fn on_observation(&mut self, seen: BackgroundTaskResult) {
         match seen {
-            Observation::Ends(ends) => {
+            BackgroundTaskResult::Ends(ends) => {
                 self.status_logger.ends(&ends);
                 let ends_well = ends.iter().filter(|(_, stored, ends)| *stored >= Some(ends.last_stable));
                 ends_well.for_each(|(place, ..)| self.status_logger.on_progress(place));
                 self.check_fetch_stalls(&ends);
             }
-            Observation::Rows(rows) => {
+            BackgroundTaskResult::Rows(rows) => {
                 rows.iter().for_each(|(row, known)| self.row(row, *known));
                 self.complete_epochs(rows);
             }
-            Observation::Absent(absent) => {
+            BackgroundTaskResult::Absent(absent) => {
                 absent.into_iter().for_each(|(place, known)| self.no_row(&place, known))
             }
-            Observation::Topics(topics) => {
+            BackgroundTaskResult::Topics(topics) => {
                 for topic in topics {
                     self.update_topic_stall(&topic);
                     // A single reply without a topic id does not show that the topic has changed.
@@ -50,14 +50,16 @@ impl<S: Store> Supervisor<S> {
                     }
                 }
             }
-            Observation::Oversized(found) => self.found_oversized(found),
-            Observation::NewTopics(arrived) => self.arrived(arrived),
-            Observation::Reached(Some(rows)) => self.reached(&rows),
-            Observation::Reached(None) => self.reading_ends = false,
-            Observation::ForeignPartitions(foreign) => self.show_foreign_partitions(foreign),
-            Observation::OtherProgram(why) if self.stopping.is_none() => self.stop_as(Ended::Fatal(why)),
-            Observation::OtherProgram(why) => tracing::error!("{why}"),
-            Observation::Noted(place, claim, reason) => self.noted(&place, claim, reason),
+            BackgroundTaskResult::Oversized(found) => self.found_oversized(found),
+            BackgroundTaskResult::NewTopics(arrived) => self.arrived(arrived),
+            BackgroundTaskResult::Reached(Some(rows)) => self.reached(&rows),
+            BackgroundTaskResult::Reached(None) => self.reading_ends = false,
+            BackgroundTaskResult::ForeignPartitions(foreign) => self.show_foreign_partitions(foreign),
+            BackgroundTaskResult::OtherProgram(why) if self.stopping.is_none() => {
+                self.stop_as(SinkOutcome::Fatal(why))
+            }
+            BackgroundTaskResult::OtherProgram(why) => tracing::error!("{why}"),
+            BackgroundTaskResult::Noted(place, claim, reason) => self.noted(&place, claim, reason),
         }
     }
 
@@ -111,7 +113,7 @@ impl<S: Store> Supervisor<S> {
     }
 
     /// Checks that the partitions with lag receive records, and replaces a client that fetches nothing.
-    fn check_fetch_stalls(&mut self, ends: &[(TopicPartition, Option<i64>, Ends)]) {
+    fn check_fetch_stalls(&mut self, ends: &[(TopicPartition, Option<i64>, PartitionBounds)]) {
         if self.stopping.is_some() || self.session_end.is_some() {
             return;
         }
@@ -149,7 +151,7 @@ impl<S: Store> Supervisor<S> {
         // If these are the sink's first topics, it still has to join the group.
         self.joined &= !std::mem::take(&mut self.no_topic_yet);
         let topics = self.subscription.topics().iter().map(|topic| topic.to_string()).collect();
-        self.consumer.send(Command::Subscribe(topics));
+        self.consumer.send(ConsumerCommand::Subscribe(topics));
     }
 
     /// Claims a partition again if somebody else has changed its offset row. The claim finds out what the
@@ -213,7 +215,7 @@ impl<S: Store> Supervisor<S> {
         let (store, seen) = (Arc::clone(&self.store), self.observations.clone());
         tokio::spawn(async move {
             let rows = tokio::time::timeout(NOTE_MAX, store.rows(&places)).await;
-            let _ = seen.send(Observation::Reached(rows.ok().and_then(Result::ok)));
+            let _ = seen.send(BackgroundTaskResult::Reached(rows.ok().and_then(Result::ok)));
         });
     }
 
@@ -233,7 +235,7 @@ impl<S: Store> Supervisor<S> {
 
     /// Returns the result of a run that has reached all its end offsets. It is an error if a named topic is
     /// missing or a matched topic was left out.
-    fn end_of_all(&self) -> Ended {
+    fn end_of_all(&self) -> SinkOutcome {
         let stall_table = self.live.stall_table();
         let absent =
             |name: &&Arc<str>| stall_table.holds(&StallScope::Topic(Arc::clone(name)), StallCause::Topic);
@@ -247,10 +249,10 @@ impl<S: Store> Supervisor<S> {
             .map(|name| &**name)
             .collect();
         if absent.is_empty() {
-            return Ended::Reached;
+            return SinkOutcome::Reached;
         }
         let plural = if absent.len() == 1 { "topic" } else { "topics" };
-        Ended::Fatal(Failure::fatal(format!(
+        SinkOutcome::Fatal(Failure::fatal(format!(
             "the end of all available topics was reached, but {plural} {} cannot be read",
             absent.join(", ")
         )))
@@ -274,7 +276,7 @@ impl<S: Store> Supervisor<S> {
         let ended = if short.is_empty() {
             self.end_of_all()
         } else if short.iter().all(halted) {
-            Ended::Short(short)
+            SinkOutcome::Short(short)
         } else {
             return;
         };

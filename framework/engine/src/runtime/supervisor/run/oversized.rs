@@ -3,7 +3,7 @@
 //! connection repeatedly, which affects all partitions on that broker.
 
 use super::*;
-use crate::clients::kafka::Oversized;
+use crate::clients::kafka::OversizedResponse;
 
 /// How long the search continues after the last size error. The client repeats the error every 30 s for as
 /// long as it lasts.
@@ -21,7 +21,7 @@ pub(super) struct OversizedBatchSearch {
 }
 
 impl<S: Store> Supervisor<S> {
-    pub(super) fn refused_for_size(&mut self, refused: Oversized) {
+    pub(super) fn refused_for_size(&mut self, refused: OversizedResponse) {
         let looking = self.search.is_some_and(|search| search.looking);
         self.search =
             Some(OversizedBatchSearch { limit: refused.limit, until: Instant::now() + LASTS, looking });
@@ -48,15 +48,15 @@ impl<S: Store> Supervisor<S> {
         let (group, limit) = (Arc::clone(&self.settings.group), search.limit);
         tokio::spawn(async move {
             tokio::time::sleep(LOOK_EVERY).await;
-            let _ = seen.send(Observation::Oversized(monitor.oversized(&group, limit, stuck).await));
+            let _ = seen.send(BackgroundTaskResult::Oversized(monitor.oversized(&group, limit, stuck).await));
         });
     }
 
-    pub(super) fn found_oversized(&mut self, found: Vec<(TopicPartition, i64, Oversized)>) {
+    pub(super) fn found_oversized(&mut self, found: Vec<(TopicPartition, i64, OversizedResponse)>) {
         if let Some(search) = &mut self.search {
             search.looking = false;
         }
-        for (place, offset, Oversized { size, limit }) in found {
+        for (place, offset, OversizedResponse { size, limit }) in found {
             let stands = |partition: &AssignedPartition| {
                 partition.state() == "running" && partition.stored == Some(offset)
             };

@@ -13,15 +13,15 @@ const PAUSE: Duration = Duration::from_millis(50);
 impl<S: Store> Supervisor<S> {
     pub(super) fn stop(&mut self) {
         tracing::info!("{}: stopping: finishing the transactions in progress", self.settings.name);
-        self.stop_as(Ended::Stopped);
+        self.stop_as(SinkOutcome::Stopped);
     }
 
-    pub(super) fn stop_as(&mut self, ended: Ended) {
+    pub(super) fn stop_as(&mut self, ended: SinkOutcome) {
         self.remember_fences();
         self.stopping = Some(StopPhase::Draining { until: Instant::now() + self.settings.drain });
         self.step(PartitionEvent::Shutdown);
         // If no transaction was open, the sink has already drained.
-        if let Some(SessionEnd::Ended(session_end @ Ended::Stopped)) = &mut self.session_end {
+        if let Some(SessionEnd::Ended(session_end @ SinkOutcome::Stopped)) = &mut self.session_end {
             *session_end = ended;
         } else {
             self.status_logger.ending = Some(ended);
@@ -35,7 +35,7 @@ impl<S: Store> Supervisor<S> {
 
     /// Ends the writers and then closes the client, because their queues must be gone before the client
     /// closes.
-    pub(super) async fn close(mut self, mut events: UnboundedReceiver<kafka::Event>) -> SessionEnd {
+    pub(super) async fn close(mut self, mut events: UnboundedReceiver<kafka::ConsumerEvent>) -> SessionEnd {
         self.watchers.iter().for_each(tokio::task::AbortHandle::abort);
         for writer in &self.writers {
             let _ = writer.instructions.send(WriterInstruction::End);
@@ -45,10 +45,10 @@ impl<S: Store> Supervisor<S> {
             self.finish_halts().await;
         }
         self.mirror_last().await;
-        self.consumer.send(Command::Stop { deadline: CLOSE_MAX });
+        self.consumer.send(ConsumerCommand::Stop { deadline: CLOSE_MAX });
         let stopped = async {
             while let Some(event) = events.recv().await {
-                if matches!(event, kafka::Event::Stopped { .. }) {
+                if matches!(event, kafka::ConsumerEvent::Stopped { .. }) {
                     return;
                 }
             }
@@ -62,9 +62,9 @@ impl<S: Store> Supervisor<S> {
         self.live.clear_heartbeat();
         self.live.partitions().clear();
         match self.session_end.take() {
-            Some(SessionEnd::Ended(Ended::Stopped)) => {
+            Some(SessionEnd::Ended(SinkOutcome::Stopped)) => {
                 self.status_logger.ended();
-                SessionEnd::Ended(self.status_logger.ending.take().unwrap_or(Ended::Stopped))
+                SessionEnd::Ended(self.status_logger.ending.take().unwrap_or(SinkOutcome::Stopped))
             }
             Some(session_end) => session_end,
             None => SessionEnd::ClientLost,
@@ -103,8 +103,10 @@ impl<S: Store> Supervisor<S> {
     /// the group.
     pub(super) async fn store_release(&mut self) {
         let why = match &self.session_end {
-            Some(SessionEnd::Ended(Ended::Stopped | Ended::Reached | Ended::Short(_))) => None,
-            Some(SessionEnd::Ended(Ended::Fatal(failure))) => Some(failure.to_string()),
+            Some(SessionEnd::Ended(SinkOutcome::Stopped | SinkOutcome::Reached | SinkOutcome::Short(_))) => {
+                None
+            }
+            Some(SessionEnd::Ended(SinkOutcome::Fatal(failure))) => Some(failure.to_string()),
             // The sink continues with another client, or has a COMMIT in doubt.
             _ => return,
         };
@@ -147,7 +149,7 @@ impl<S: Store> Supervisor<S> {
 
 /// Updates the completeness times after a run with `until_end`. The run may have ended before the first
 /// regular round, and a report may query the times right afterwards.
-pub(super) async fn note_complete<S: Store>(store: &S, checked: &Checked) {
+pub(super) async fn note_complete<S: Store>(store: &S, checked: &StartupCheckReport) {
     let topics = checked.subscription.topics();
     if let Err(failure) = checked.completeness.note(store, &topics, HashMap::new()).await {
         tracing::warn!("oncesink_complete_until was not updated: {failure}; the next run will update it");

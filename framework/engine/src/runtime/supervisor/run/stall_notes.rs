@@ -12,7 +12,7 @@ use crate::runtime::supervisor::stalls::StallNote;
 const AGAIN_AFTER: Duration = Duration::from_secs(3);
 
 /// Where the reason for a stall is stored: in the offset row or as an event.
-enum StatusTarget {
+enum StallNoteDestination {
     Row(ClaimNumber, Fence),
     Event(EventRow),
 }
@@ -25,7 +25,7 @@ impl<S: Store> Supervisor<S> {
             return;
         }
         let notes = self.live.stall_table().notes(Instant::now());
-        let targets: Vec<(StallNote, StatusTarget)> =
+        let targets: Vec<(StallNote, StallNoteDestination)> =
             notes.into_iter().filter_map(|note| Some((note.clone(), self.target(&note)?))).collect();
         if !targets.is_empty() {
             let (store, seen) = (Arc::clone(&self.store), self.observations.clone());
@@ -35,18 +35,18 @@ impl<S: Store> Supervisor<S> {
 
     /// Returns where to store a stall reason. Returns `None` for a partition between two attempts, whose
     /// reason is stored during the next one.
-    fn target(&self, note: &StallNote) -> Option<StatusTarget> {
+    fn target(&self, note: &StallNote) -> Option<StallNoteDestination> {
         let partition = self.partitions.get(&note.place);
         if let Some(ours) = partition.filter(|partition| partition.writer().is_some())
             && let Some(fence) = ours.fence
         {
-            return Some(StatusTarget::Row(ours.claim, fence));
+            return Some(StallNoteDestination::Row(ours.claim, fence));
         }
         let reason = note.reason.clone().filter(|_| note.unclaimed)?;
         let stored = partition.and_then(|partition| partition.stored);
         let place = note.place.clone();
         let event = EventRow { place, kind: UNCLAIMED, old_offset: stored, new_offset: stored, reason };
-        Some(StatusTarget::Event(event))
+        Some(StallNoteDestination::Event(event))
     }
 
     /// Records that a reason was stored, unless a newer claim has rewritten the row and may have erased it.
@@ -59,18 +59,18 @@ impl<S: Store> Supervisor<S> {
 
 async fn store_notes<S: Store>(
     store: Arc<S>,
-    targets: Vec<(StallNote, StatusTarget)>,
-    observations: UnboundedSender<Observation>,
+    targets: Vec<(StallNote, StallNoteDestination)>,
+    observations: UnboundedSender<BackgroundTaskResult>,
 ) {
     let mut refused = false;
     for (StallNote { place, reason, .. }, target) in targets {
         let noting = async {
             match &target {
-                StatusTarget::Row(_, fence) => {
+                StallNoteDestination::Row(_, fence) => {
                     let state = if reason.is_some() { "blocked" } else { "running" };
                     store.note_state(&place, *fence, state, reason.as_deref(), None).await
                 }
-                StatusTarget::Event(event) => store.record(event).await,
+                StallNoteDestination::Event(event) => store.record(event).await,
             }
         };
         let Ok(Ok(())) = tokio::time::timeout(NOTE_MAX, noting).await else {
@@ -78,10 +78,10 @@ async fn store_notes<S: Store>(
             continue;
         };
         let claim = match target {
-            StatusTarget::Row(claim, _) => Some(claim),
-            StatusTarget::Event(_) => None,
+            StallNoteDestination::Row(claim, _) => Some(claim),
+            StallNoteDestination::Event(_) => None,
         };
-        let _ = observations.send(Observation::Noted(place, claim, reason));
+        let _ = observations.send(BackgroundTaskResult::Noted(place, claim, reason));
     }
     if refused {
         tokio::time::sleep(AGAIN_AFTER).await;

@@ -14,7 +14,7 @@ impl<S: Store> Supervisor<S> {
         store: &Arc<S>,
         config: &ConfigSource<K::Config>,
         live: &Arc<LiveSink>,
-        checked: &Arc<Checked>,
+        checked: &Arc<StartupCheckReport>,
         shutdown: Receiver<bool>,
     ) -> Result<Self, Failure> {
         let (events, kafka) = unbounded_channel();
@@ -100,7 +100,7 @@ impl<S: Store> Supervisor<S> {
             vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(foreign_members.watch()).abort_handle()];
         let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());
-        watchers.push(tokio::spawn(SwapWatcher::new(settings, store).watch()).abort_handle());
+        watchers.push(tokio::spawn(TableConflictWatcher::new(settings, store).watch()).abort_handle());
         if let Some(dedupe) = &settings.dedupe {
             let expiry = EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone());
             watchers.push(tokio::spawn(expiry).abort_handle());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::clients::kafka::{ClaimNumber, Tenure};
+use crate::clients::kafka::{AssignmentEpoch, ClaimNumber};
 use crate::model::error::BadRecord;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
@@ -209,7 +209,7 @@ pub(crate) enum HaltCategory {
 pub(crate) enum PartitionEvent {
     Assigned {
         places: Vec<TopicPartition>,
-        tenure: Tenure,
+        tenure: AssignmentEpoch,
     },
     Revoked(Vec<TopicPartition>),
     Lost(Vec<TopicPartition>),
@@ -309,7 +309,7 @@ pub(crate) enum PartitionEffect {
     Assign {
         writer: usize,
         place: TopicPartition,
-        tenure: Tenure,
+        tenure: AssignmentEpoch,
         claim: ClaimNumber,
         start: StartPosition,
     },

@@ -2,22 +2,22 @@
 //! state that recurs with higher numbers.
 
 use super::*;
-use crate::runtime::growing_numbers::GrowingNumber;
+use crate::runtime::growing_numbers::CounterOrFenceRef;
 
 impl PartitionMachine {
     /// Calls `show` with every claim number, tenure and fence, so that it can read or replace them. It also
     /// resets the time and the failure counters.
-    pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(GrowingNumber<'_>)) {
+    pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
         self.now = Duration::ZERO;
         for (place, partition) in &mut self.map {
             (partition.attempts, partition.broken_since, partition.other) = (0, None, None);
             partition.fenced.clear();
-            show(GrowingNumber::Claim(&mut partition.claim));
-            show(GrowingNumber::Tenure(&mut partition.tenure));
+            show(CounterOrFenceRef::Claim(&mut partition.claim));
+            show(CounterOrFenceRef::Tenure(&mut partition.tenure));
             for fence in [&mut partition.fence, &mut partition.seen].into_iter().flatten() {
-                show(GrowingNumber::Fence(place, fence));
+                show(CounterOrFenceRef::Fence(place, fence));
             }
         }
-        show(GrowingNumber::LastClaim(&mut self.last_claim));
+        show(CounterOrFenceRef::LastClaim(&mut self.last_claim));
     }
 }

@@ -22,7 +22,7 @@ const START: StartPosition = StartPosition { offset: 5, leader_epoch: None };
 fn assigned(partitions: i32) -> (PartitionMachine, Vec<ClaimNumber>) {
     let mut machine = PartitionMachine::new(2);
     let places = (0..partitions).map(place).collect();
-    let effects = machine.step(PartitionEvent::Assigned { places, tenure: Tenure(1) });
+    let effects = machine.step(PartitionEvent::Assigned { places, tenure: AssignmentEpoch(1) });
     let claims = effects
         .iter()
         .map(|effect| match effect {
@@ -55,7 +55,10 @@ fn a_partition_is_assigned_at_its_claims_offset_after_its_writer_acknowledged() 
     assert!(matches!(effects.as_slice(), [PartitionEffect::HandOver { start: START, .. }]), "{effects:?}");
     let effects = machine.step(PartitionEvent::HandedOver { place: place(0), claim });
     assert!(
-        matches!(effects.as_slice(), [PartitionEffect::Assign { start: START, tenure: Tenure(1), .. }]),
+        matches!(
+            effects.as_slice(),
+            [PartitionEffect::Assign { start: START, tenure: AssignmentEpoch(1), .. }]
+        ),
         "{effects:?}"
     );
     assert_eq!(machine.step(PartitionEvent::HandedOver { place: place(0), claim }), [], "once");
@@ -67,7 +70,8 @@ fn every_assignment_begins_where_its_own_claim_found_the_row() {
     machine.step(PartitionEvent::Stored { place: place(0), claim: claims[0], offset: 9, fence: fence(1) });
     machine.step(PartitionEvent::Revoked(vec![place(0)]));
     machine.step(PartitionEvent::Released { place: place(0), claim: claims[0] });
-    let effects = machine.step(PartitionEvent::Assigned { places: vec![place(0)], tenure: Tenure(2) });
+    let effects =
+        machine.step(PartitionEvent::Assigned { places: vec![place(0)], tenure: AssignmentEpoch(2) });
     let [PartitionEffect::Claim { claim, .. }] = effects.as_slice() else { panic!("{effects:?}") };
     let claim = *claim;
     // In the meantime, other processes have stored the records up to offset 20.
@@ -305,7 +309,10 @@ fn a_stop_finishes_transactions_and_ends_when_all_have_let_go() {
         effects.iter().all(|effect| matches!(effect, PartitionEffect::Release { finish: true, .. })),
         "{effects:?}"
     );
-    assert_eq!(machine.step(PartitionEvent::Assigned { places: vec![place(2)], tenure: Tenure(2) }), []);
+    assert_eq!(
+        machine.step(PartitionEvent::Assigned { places: vec![place(2)], tenure: AssignmentEpoch(2) }),
+        []
+    );
     machine.step(PartitionEvent::Released { place: place(0), claim: claims[0] });
     let overdue = machine.step(PartitionEvent::DrainOverdue);
     assert!(matches!(overdue.as_slice(), [PartitionEffect::Release { finish: false, .. }]), "{overdue:?}");
@@ -510,7 +517,7 @@ impl SimulatedGroup {
             self.tenure += 1;
             self.step(PartitionEvent::Assigned {
                 places: vec![place(partition)],
-                tenure: Tenure(self.tenure),
+                tenure: AssignmentEpoch(self.tenure),
             });
         }
     }

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::clients::kafka::Ends;
+use crate::clients::kafka::PartitionBounds;
 use crate::model::record::TopicPartition;
 
 /// The longest time for which a transaction can be open with the brokers' default settings.
@@ -32,7 +32,7 @@ impl OpenTransactionTracker {
     /// have been blocked for too long, each only once.
     pub(crate) fn look(
         &mut self,
-        ends: &[(TopicPartition, Option<i64>, Ends)],
+        ends: &[(TopicPartition, Option<i64>, PartitionBounds)],
         now: Instant,
     ) -> Vec<(TopicPartition, BlockingTransaction)> {
         let mut before = std::mem::take(&mut self.0);
@@ -62,7 +62,7 @@ mod tests {
     fn a_partition_that_waits_at_one_open_transaction_for_fifteen_minutes_is_told_once() {
         let (mut open_transactions, start) = (OpenTransactionTracker::default(), Instant::now());
         let mut look = |minutes: u64, stored, last_stable| {
-            let ends = Ends { log_start: 0, high_watermark: 20, last_stable, leader_epoch: None };
+            let ends = PartitionBounds { log_start: 0, high_watermark: 20, last_stable, leader_epoch: None };
             let ends = [(TopicPartition::new("t", 0), Some(stored), ends)];
             let overdue = open_transactions.look(&ends, start + Duration::from_secs(60 * minutes));
             overdue.first().map(|(_, held)| held.offset)

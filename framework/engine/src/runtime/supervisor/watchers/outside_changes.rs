@@ -60,7 +60,7 @@ impl ExternalChangeDetector {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clients::kafka::Tenure;
+    use crate::clients::kafka::AssignmentEpoch;
     use crate::model::record::TopicPartition;
     use crate::runtime::supervisor::state::{
         PartitionEffect, PartitionEvent, PartitionMachine, StartPosition,
@@ -72,8 +72,8 @@ mod tests {
     fn running() -> PartitionMachine {
         let place = TopicPartition::new("t", 0);
         let mut partitions = PartitionMachine::new(1);
-        let effects =
-            partitions.step(PartitionEvent::Assigned { places: vec![place.clone()], tenure: Tenure(1) });
+        let effects = partitions
+            .step(PartitionEvent::Assigned { places: vec![place.clone()], tenure: AssignmentEpoch(1) });
         let [PartitionEffect::Claim { claim, .. }] = *effects.as_slice() else { panic!("{effects:?}") };
         let start = StartPosition { offset: 5, leader_epoch: None };
         partitions.step(PartitionEvent::Claimed { place: place.clone(), claim, fence: MINE, start });

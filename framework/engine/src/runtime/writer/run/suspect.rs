@@ -1,17 +1,22 @@
 //! The writer loop's side of the rule for suspicious errors: it starts examinations and logs the size limit.
 
 use super::*;
-use crate::model::suspicion::Suspicion;
+use crate::model::suspicion::SuspectedCause;
 use crate::runtime::writer::examination::examine;
 use crate::runtime::writer::state::SuspectError;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Logs an error that a record may have caused, and turns it into an event.
-    pub(super) fn suspect(&mut self, failure: Failure, suspicion: Suspicion, code: String) -> WriterEvent {
+    pub(super) fn suspect(
+        &mut self,
+        failure: Failure,
+        suspicion: SuspectedCause,
+        code: String,
+    ) -> WriterEvent {
         (self.last_object_error, self.last_object_sql_state) =
             (failure.to_string(), failure.sql_state.clone());
         // The search provokes the error many times, and each of its results is logged separately.
-        if suspicion == Suspicion::Unexplained && self.logged_errors.insert(code.clone()) {
+        if suspicion == SuspectedCause::Unexplained && self.logged_errors.insert(code.clone()) {
             tracing::warn!(class = failure.class.label(), "{failure}; rolled back, looking for the cause");
         } else {
             tracing::debug!(class = failure.class.label(), "{failure}");

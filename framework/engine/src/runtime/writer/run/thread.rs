@@ -36,7 +36,7 @@ impl WriterHandle {
 /// Starts a writer's thread. Its transactions run on the runtime of the caller.
 pub(crate) fn start<S: Store, K: Sink<S>>(
     index: usize,
-    queue: DrainQueue,
+    queue: WriterQueueReader,
     store: Arc<S>,
     config: ConfigSource<K::Config>,
     settings: WriterSettings,

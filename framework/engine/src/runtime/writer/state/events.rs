@@ -5,7 +5,7 @@ use crate::model::batch::Part;
 use crate::model::error::{BadRecord, Class};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Settled, Step};
-use crate::model::suspicion::Suspicion;
+use crate::model::suspicion::SuspectedCause;
 
 /// The state of the transaction at the front of the writer's queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -105,7 +105,7 @@ pub(crate) struct DataErrorDescription {
 /// An error that a record may have caused.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct SuspectError {
-    pub(crate) suspicion: Suspicion,
+    pub(crate) suspicion: SuspectedCause,
     /// The error code, which distinguishes one error from another.
     pub(crate) code: String,
     pub(crate) description: DataErrorDescription,
@@ -117,12 +117,12 @@ pub(crate) struct ExaminationFinding {
     pub(crate) place: TopicPartition,
     pub(crate) offset: i64,
     pub(crate) code: String,
-    pub(crate) evidence: ControlEvidence,
+    pub(crate) evidence: OtherRecordsEvidence,
 }
 
 /// What other records have shown about a record that fails alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum ControlEvidence {
+pub(crate) enum OtherRecordsEvidence {
     /// The same statements accept another record, so this one is the cause.
     OthersPass,
     /// No other record uses the same statements yet.

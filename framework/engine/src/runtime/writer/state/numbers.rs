@@ -2,25 +2,25 @@
 //! it recognizes a state that recurs with higher numbers.
 
 use super::*;
-use crate::runtime::growing_numbers::GrowingNumber;
+use crate::runtime::growing_numbers::CounterOrFenceRef;
 
 impl WriterState {
     /// Passes every claim number and fence to `show`, which may replace it. Resets the counters that only
     /// lengthen a back-off.
-    pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(GrowingNumber<'_>)) {
+    pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
         for (place, partition_state) in &mut self.partition_states {
-            show(GrowingNumber::Claim(&mut partition_state.claim));
-            show(GrowingNumber::Fence(place, &mut partition_state.fence));
+            show(CounterOrFenceRef::Claim(&mut partition_state.claim));
+            show(CounterOrFenceRef::Fence(place, &mut partition_state.fence));
         }
         for run in &mut self.queue {
             run.attempts = 0;
             for held in &mut run.held {
-                show(GrowingNumber::Claim(&mut held.claim));
-                show(GrowingNumber::Fence(held.part.topic_partition(), &mut held.fence));
+                show(CounterOrFenceRef::Claim(&mut held.claim));
+                show(CounterOrFenceRef::Fence(held.part.topic_partition(), &mut held.fence));
             }
         }
         let leaving = std::mem::take(&mut self.leaving).into_iter().map(|(place, mut claim)| {
-            show(GrowingNumber::Claim(&mut claim));
+            show(CounterOrFenceRef::Claim(&mut claim));
             (place, claim)
         });
         self.leaving = leaving.collect();

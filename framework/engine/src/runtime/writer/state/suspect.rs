@@ -11,7 +11,7 @@
 //! never bad under any policy.
 
 use super::*;
-use crate::model::suspicion::Suspicion;
+use crate::model::suspicion::SuspectedCause;
 
 /// A failing transaction is examined when it has at most this many records. The examination comes before the
 /// last splits, so that the last record of a partition can still be compared with those before it.
@@ -31,7 +31,7 @@ impl WriterState {
             effects.push(WriterEffect::Reopen);
             return self.back_off(run, effects);
         }
-        let is_unexplained = error.suspicion == Suspicion::Unexplained;
+        let is_unexplained = error.suspicion == SuspectedCause::Unexplained;
         if run.size() > EXAMINED_MAX && self.is_retried(&run) {
             // The partition probably still fails at its first record, which one transaction can show.
             let rest = run.split_off(1);
@@ -83,7 +83,7 @@ impl WriterState {
             .map(|found| found.evidence);
         let mut bad = error.description.of(held.place().clone(), offset);
         let rest = match (error.suspicion, evidence) {
-            (Suspicion::Unexplained, Some(ControlEvidence::OthersPass)) => {
+            (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::OthersPass)) => {
                 bad.message.push_str("; this record fails alone while other records are accepted");
                 if held.part.policy_at(offset, self.policy) == OnBadRecord::Skip {
                     bad.message.push_str(
@@ -95,15 +95,17 @@ impl WriterState {
                     self.decide(held, vec![bad], effects)
                 }
             }
-            (Suspicion::Unexplained, Some(ControlEvidence::NoComparison)) => {
+            (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::NoComparison)) => {
                 bad.message.push_str("; no other record has shown yet whether this record is the cause");
                 self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
             }
-            (Suspicion::MissingObject, _) => {
+            (SuspectedCause::MissingObject, _) => {
                 self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
             }
             // Other records fail too, or this one does not fail every time.
-            (Suspicion::Unexplained, None) => return self.give_up(held, GiveUpReason::TableFailed, effects),
+            (SuspectedCause::Unexplained, None) => {
+                return self.give_up(held, GiveUpReason::TableFailed, effects);
+            }
         };
         run.held.extend(rest);
         self.queue.push_front(run);

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use uuid::Uuid;
 
 use super::*;
-use crate::clients::schemas::{Id, RegistrySettings, Schemas};
+use crate::clients::schemas::{RegistrySettings, SchemaId, Schemas};
 use crate::model::batch::{Batch, Part, SliceBuilder};
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::Reason;
@@ -285,7 +285,7 @@ impl Sink<ScriptedStore> for ScriptedStore {
     async fn write(&self, (): &mut (), batch: &Batch) -> Result<Written, SinkError> {
         self.calls.note("write");
         if self.looks_up {
-            batch.records().for_each(|record| drop(record.schema(Id::Number(1))));
+            batch.records().for_each(|record| drop(record.schema(SchemaId::Number(1))));
         }
         if self.withdrawn_in_write {
             self.gate.withdraw();

@@ -1,7 +1,7 @@
 //! The rule for errors that do not say whether the server, the batch size or a record is at fault.
 
 use super::*;
-use crate::model::suspicion::Suspicion;
+use crate::model::suspicion::SuspectedCause;
 
 const POLICIES: [OnBadRecord; 3] = [OnBadRecord::Stop, OnBadRecord::DeadLetter, OnBadRecord::Skip];
 
@@ -16,7 +16,7 @@ struct SimulationResult {
     gone: Vec<(i32, GiveUpReason)>,
 }
 
-fn error(suspicion: Suspicion) -> WriterEvent {
+fn error(suspicion: SuspectedCause) -> WriterEvent {
     let description = describing(Reason::ServerData);
     WriterEvent::Suspect(SuspectError { suspicion, code: "XX000".into(), description })
 }
@@ -54,8 +54,11 @@ fn serve(
                 served.examinations += 1;
                 let all = [records(&parts), records(&queued)].concat();
                 let evidence = match all.len() {
-                    1 => Some(ControlEvidence::NoComparison),
-                    _ => all.iter().any(|record| !fails(&[*record])).then_some(ControlEvidence::OthersPass),
+                    1 => Some(OtherRecordsEvidence::NoComparison),
+                    _ => all
+                        .iter()
+                        .any(|record| !fails(&[*record]))
+                        .then_some(OtherRecordsEvidence::OthersPass),
                 };
                 let failing = records(&parts).into_iter().filter(|record| fails(&[*record]));
                 let findings = failing.filter_map(|(partition, offset)| {
@@ -78,7 +81,7 @@ fn serve(
 /// Serves `count` records in each of `partitions`, of which those in `failing` fail their transaction.
 fn with_failing(
     policy: OnBadRecord,
-    suspicion: Suspicion,
+    suspicion: SuspectedCause,
     (partitions, count): (i32, i64),
     failing: &[(i32, i64)],
 ) -> SimulationResult {
@@ -94,7 +97,7 @@ fn with_failing(
 #[test]
 fn an_error_that_comes_once_only_repeats_the_transaction_on_a_new_connection() {
     let (mut writer, _) = gathered(1, 8);
-    let effects = writer.step(error(Suspicion::Unexplained));
+    let effects = writer.step(error(SuspectedCause::Unexplained));
     assert_eq!(effects, [WriterEffect::Reopen, WriterEffect::BackOff { attempts: 1 }]);
     assert_eq!(runs(&writer.step(WriterEvent::BackedOff)), [[(0, 0, 8)]]);
     assert_eq!(stored(&writer.step(WriterEvent::Committed)), [(0, 8)]);
@@ -105,7 +108,7 @@ fn an_error_that_comes_once_only_repeats_the_transaction_on_a_new_connection() {
 fn records_that_fail_alone_become_dead_letters_wherever_they_are_in_the_batch() {
     let singles = (0..21).map(|offset| vec![(0, offset)]);
     for failing in singles.chain([vec![(0, 0), (0, 1), (0, 2), (0, 3), (0, 4), (0, 11), (0, 20)]]) {
-        let served = with_failing(OnBadRecord::DeadLetter, Suspicion::Unexplained, (1, 21), &failing);
+        let served = with_failing(OnBadRecord::DeadLetter, SuspectedCause::Unexplained, (1, 21), &failing);
         let others: Vec<_> = (0..21).map(|offset| (0, offset)).filter(|at| !failing.contains(at)).collect();
         assert_eq!((served.dead_letters, served.written, served.gone), (failing, others, vec![]));
     }
@@ -114,7 +117,7 @@ fn records_that_fail_alone_become_dead_letters_wherever_they_are_in_the_batch() 
 #[test]
 fn skip_and_stop_both_stop_before_a_record_that_fails_alone() {
     for policy in [OnBadRecord::Skip, OnBadRecord::Stop] {
-        let served = with_failing(policy, Suspicion::Unexplained, (2, 20), &[(0, 7)]);
+        let served = with_failing(policy, SuspectedCause::Unexplained, (2, 20), &[(0, 7)]);
         assert!(
             matches!(&served.gone[..], [(0, GiveUpReason::Stopped { bad, .. })] if bad.offset == 7),
             "{policy:?}"
@@ -127,7 +130,7 @@ fn skip_and_stop_both_stop_before_a_record_that_fails_alone() {
 fn no_record_is_blamed_when_every_record_fails() {
     let all: Vec<_> = (0..2).flat_map(|partition| (0..50).map(move |offset| (partition, offset))).collect();
     for policy in POLICIES {
-        let served = with_failing(policy, Suspicion::Unexplained, (2, 50), &all);
+        let served = with_failing(policy, SuspectedCause::Unexplained, (2, 50), &all);
         assert_eq!(served.gone, [(0, GiveUpReason::TableFailed), (1, GiveUpReason::TableFailed)]);
         assert!(served.committed.is_empty() && served.failed < 20, "{} failed", served.failed);
     }
@@ -136,7 +139,7 @@ fn no_record_is_blamed_when_every_record_fails() {
 #[test]
 fn a_failing_record_without_any_other_is_waited_for() {
     for policy in POLICIES {
-        let served = with_failing(policy, Suspicion::Unexplained, (1, 1), &[(0, 0)]);
+        let served = with_failing(policy, SuspectedCause::Unexplained, (1, 1), &[(0, 0)]);
         assert!(
             matches!(&served.gone[..], [(0, GiveUpReason::Waiting { bad })] if bad.offset == 0),
             "{policy:?}"
@@ -148,7 +151,7 @@ fn a_failing_record_without_any_other_is_waited_for() {
 #[test]
 fn a_row_without_a_partition_is_waited_for_under_every_policy() {
     for policy in POLICIES {
-        let served = with_failing(policy, Suspicion::MissingObject, (2, 20), &[(0, 7), (0, 9)]);
+        let served = with_failing(policy, SuspectedCause::MissingObject, (2, 20), &[(0, 7), (0, 9)]);
         assert!(
             matches!(&served.gone[..], [(0, GiveUpReason::Waiting { bad })] if bad.offset == 7),
             "{policy:?}"
@@ -160,17 +163,17 @@ fn a_row_without_a_partition_is_waited_for_under_every_policy() {
 #[test]
 fn a_finding_for_another_error_blames_no_record() {
     let (mut writer, _) = gathered_with(OnBadRecord::DeadLetter, 1, 1);
-    writer.step(error(Suspicion::Unexplained));
+    writer.step(error(SuspectedCause::Unexplained));
     writer.step(WriterEvent::BackedOff);
-    assert!(matches!(&writer.step(error(Suspicion::Unexplained))[..], [WriterEffect::Examine { .. }]));
+    assert!(matches!(&writer.step(error(SuspectedCause::Unexplained))[..], [WriterEffect::Examine { .. }]));
     let finding = ExaminationFinding {
         place: place(0),
         offset: 0,
         code: "53400".into(),
-        evidence: ControlEvidence::OthersPass,
+        evidence: OtherRecordsEvidence::OthersPass,
     };
     assert_eq!(runs(&writer.step(WriterEvent::Examined { findings: vec![finding] })), [[(0, 0, 1)]]);
-    assert_eq!(gone(&writer.step(error(Suspicion::Unexplained))), [(0, GiveUpReason::TableFailed)]);
+    assert_eq!(gone(&writer.step(error(SuspectedCause::Unexplained))), [(0, GiveUpReason::TableFailed)]);
 }
 
 #[test]
@@ -186,13 +189,13 @@ fn a_retried_partition_is_not_searched_again() {
         waited: 0,
         dead_letter_until: 0,
     });
-    let served = serve(&mut writer, vec![part(0, 0, 1_000)], &error(Suspicion::MissingObject), |_| true);
+    let served = serve(&mut writer, vec![part(0, 0, 1_000)], &error(SuspectedCause::MissingObject), |_| true);
     assert_eq!((served.failed, served.gone.len()), (3, 1));
 }
 
 #[test]
 fn a_smaller_size_is_kept_and_grows_back_slowly() {
-    for failure in [error(Suspicion::Unexplained), WriterEvent::RolledBack { class: Class::Timeout }] {
+    for failure in [error(SuspectedCause::Unexplained), WriterEvent::RolledBack { class: Class::Timeout }] {
         let mut writer = writer_with(OnBadRecord::Skip, 2, 0);
         let mut batches = (0..).map(|n: i64| (0..2).map(|p| part(p, n * 200, (n + 1) * 200)).collect());
         let mut next = |writer: &mut WriterState, most: usize| {
