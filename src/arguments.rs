@@ -160,7 +160,8 @@ pub(crate) enum CliCommand {
     ///
     /// Compares the offsets in the database with the brokers, so it works whether or not a sink is running.
     /// It can also monitor a consumer other than oncesink. That consumer must store its offsets in a table
-    /// with the columns `topic`, partition_id and last_offset. It writes nothing and joins no consumer group.
+    /// with the columns `topic`, partition_id and last_offset. The monitor writes nothing and joins no
+    /// consumer group.
     #[command(after_help = examples(&[
         "monitor",
         "monitor --brokers kafka:9092 --target postgres://monitor@db/shop --listen 0.0.0.0:9720",

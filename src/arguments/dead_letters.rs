@@ -55,9 +55,9 @@ pub(crate) enum DeadLettersCommand {
         #[arg(long)]
         force: bool,
 
-        /// After a reset, the sink reads some records a second time. Their dead letters are normally not
-        /// replayed, whether or not the sink has reached them yet. This flag replays them anyway, which can
-        /// write duplicate rows
+        /// After a reset, the sink reads some records a second time. A replay normally leaves out the dead
+        /// letters of these records, because the sink may also write them. This flag replays them anyway,
+        /// which can write duplicate rows
         #[arg(long)]
         write_again: bool,
     },
@@ -76,7 +76,8 @@ pub(crate) struct DiscardArgs {
 
     /// An explanation, which is recorded in the table oncesink_events
     ///
-    /// If you give the explanation with `--why` instead, `--reason` is a synonym for `--code`.
+    /// This flag has a second meaning for compatibility. Together with `--why`, it selects dead letters by
+    /// their reason code, like `--code`.
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
     pub(crate) reason: Option<String>,
 

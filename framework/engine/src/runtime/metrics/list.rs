@@ -191,10 +191,10 @@ pub const LIST: &[Metric] = &[
     counter(
         names::OFFSET_GAPS,
         &["group", "topic", "cause"],
-        "Times that the sink skipped offsets or dropped a record while reading, by cause: missing (the \
-         skipped offsets belong to transaction markers, or to aborted or compacted records), below (a record \
-         was dropped because its offset was lower than the next expected offset), unwanted (a record was \
-         dropped because the sink is not currently writing its partition).",
+        "Times that the sink passed over offsets or ignored a fetched record. No data is lost in these \
+         cases. The causes are missing (the offsets belong to transaction markers, or to aborted or compacted \
+         records), below (the record's offset was lower than the next expected one), and unwanted (the record \
+         came from a partition that the sink is not currently processing).",
     ),
     counter(
         names::WRITE_GAPS,

@@ -53,7 +53,9 @@ impl Monitor {
     pub async fn output(&self, topic: &str) -> Result<TopicWritability, MonitorError> {
         let name = topic.to_owned();
         self.ask(move |client| {
-            let answer = ffi::describe_topics(client, &[&name], ffi::IncludeAuthorizedOperations::Check, TIMEOUT)?.pop();
+            let answer =
+                ffi::describe_topics(client, &[&name], ffi::IncludeAuthorizedOperations::Check, TIMEOUT)?
+                    .pop();
             match answer.map_or_else(super::missing, |answer| answer.output) {
                 Err(AdminError {
                     code: ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopic,
