@@ -7,14 +7,14 @@ mod kit;
 mod ledger;
 
 use kit::kit;
-use ledger::LedgerRecord;
+use ledger::Ledger;
 use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_keeps_the_promise() {
     kit()
         .url(Servers::shared().await.postgres().url())
-        .run::<_, super::ledger::LedgerRecord>()
+        .run::<_, super::ledger::Ledger>()
         .await
         .assert_all_passed();
 }
