@@ -75,6 +75,7 @@ impl Command {
             .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<ConfiguredTableMappings>>()
             .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<ConfiguredTableMappings>>()
             .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>()
+            .with::<oncesink::entries::EntryStore<oncesink_redis::Redis>, oncesink_redis::RedisSink>()
             .with::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>();
         let registry = &mut command.registry;
         registry.add_row_deleter::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<ConfiguredTableMappings>>();

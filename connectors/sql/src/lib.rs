@@ -12,6 +12,8 @@ mod decode;
 pub use decode::typed::{Change, Decode, MaybeUnchanged, Operation};
 mod expression;
 #[doc(hidden)]
+pub mod extract;
+#[doc(hidden)]
 pub mod hosts;
 mod inspect;
 mod map;

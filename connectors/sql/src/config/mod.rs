@@ -135,7 +135,7 @@ impl<'de> Visitor<'de> for SectionListVisitor {
 }
 
 /// Checks that the table mappings of one topic do not conflict with each other.
-fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &'static str> {
+pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &'static str> {
     let Some((_, before_last)) = sections.split_last() else {
         return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");
     };

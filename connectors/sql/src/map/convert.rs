@@ -51,6 +51,8 @@ pub(crate) struct ColumnConverter {
     is_idle: bool,
     /// Whether the connector may be offered a typed value instead of JSON.
     pub(crate) takes_typed: bool,
+    /// Whether the target stores any bytes, so that binary data and documents fit as well as text.
+    pub(crate) takes_any: bool,
 }
 
 /// What kind of program wrote a value.
@@ -142,6 +144,7 @@ impl ColumnConverter {
             without_offset: None,
             is_idle: true,
             takes_typed: false,
+            takes_any: false,
         }
     }
 
@@ -381,7 +384,12 @@ impl ColumnConverter {
         arena: &'b RecordArena,
     ) -> ConversionResult<'b> {
         let (raw, json) = (|| arena.json(value), |text: String| Value::Json(arena.keep(&text)));
-        Ok(match (encoding, self.class) {
+        let class = match encoding {
+            Encoding::Bytes if self.takes_any => Class::Bytes,
+            Encoding::Struct(_) | Encoding::Array(_) | Encoding::Map(..) if self.takes_any => Class::Json,
+            _ => self.class,
+        };
+        Ok(match (encoding, class) {
             (Encoding::Decimal(scale), _) if value.is_string() => match unscaled::small(value) {
                 Some(unscaled) => Value::Decimal(unscaled, *scale),
                 None => json(unscaled::decimal(raw(), *scale)?),

@@ -204,9 +204,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             text: topic.text_decoder(),
             keys: reads_key.then(|| DocumentDecoder::new(opens_key, arena)),
             takes_keys_raw: topic.takes_keys_raw(),
-            splits_arrays: !topic
-                .mappings()
-                .any(|mapping| mapping.section.rows.as_ref().is_some_and(Vec::is_empty)),
+            splits_arrays: !topic.mappings().any(|mapping| {
+                mapping.section.rows.as_ref().is_some_and(Vec::is_empty) || mapping.stores_arrays_whole()
+            }),
             matched: Vec::new(),
         }
     }

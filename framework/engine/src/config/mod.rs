@@ -64,6 +64,8 @@ pub use crate::util::environment::Environment;
 pub use crate::util::secret::Secret;
 #[doc(hidden)]
 pub use crate::util::spelling::nearest;
+#[doc(hidden)]
+pub use crate::util::units::duration as parse_duration;
 
 use error::{ConfigProblems, Location};
 use layers::ConfigLayers;

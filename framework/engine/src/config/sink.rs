@@ -74,7 +74,7 @@ pub struct SinkSection {
     pub dedupe: Option<DedupeOptions>,
     /// The `[sinks.<name>.target]` section.
     pub target: TargetSection,
-    /// The sections `table` and `tables`, for the sinks that accept them.
+    /// The sections `table`, `tables` and `operations`, for the sinks that accept them.
     pub(crate) tables: ConfigTable,
     pub(crate) places: OptionLocations,
     pub(crate) relay: Option<Box<RelaySection>>,
@@ -119,8 +119,8 @@ impl SinkSection {
         if self.relay.is_some() { ["relays", "source"] } else { ["sinks", "target"] }
     }
 
-    /// Deserializes the sink's `Config` from its own options in `[sinks.<name>.target]`, and from `table` and
-    /// `tables` if they are present.
+    /// Deserializes the sink's `Config` from its own options in `[sinks.<name>.target]`, and from `table`,
+    /// `tables` and `operations` if they are present.
     ///
     /// # Errors
     /// Fails for unknown, missing or invalid options. The error has the file, the line and the most similar
@@ -183,7 +183,7 @@ pub(crate) fn read(
     let dedupe = dedupe(&mut section);
     let schema_files = SchemaFileOptions::take(&mut section);
     let mut tables = ConfigTable::new();
-    for key in ["table", "tables"] {
+    for key in ["table", "tables", "operations"] {
         if let Some(node) = section.take(key) {
             tables.insert(key.to_owned(), node);
         }

@@ -46,6 +46,8 @@ pub struct FieldPathMatch {
     pub of: usize,
     /// A description of what the records have instead, if none has the path.
     pub instead: String,
+    /// The option that has the path, if that is neither `rows` nor an entry of `columns`.
+    pub option: Option<String>,
 }
 
 impl Account {
@@ -60,8 +62,11 @@ impl Account {
         let missing = self.places.iter().filter(|met| met.is_missing());
         let mut remarks: Vec<(String, String)> = missing
             .map(|met| {
-                let key =
-                    if met.column.is_empty() { "rows".to_owned() } else { format!("columns.{}", met.column) };
+                let key = match &met.option {
+                    Some(option) => option.clone(),
+                    None if met.column.is_empty() => "rows".to_owned(),
+                    None => format!("columns.{}", met.column),
+                };
                 (key.clone(), format!("{key}: {met}"))
             })
             .collect();
@@ -93,7 +98,7 @@ impl Account {
 impl FieldPathMatch {
     /// Creates the count for one field path: `found` out of `of` records have it.
     pub fn new(column: String, path: String, found: usize, of: usize, instead: String) -> Self {
-        Self { column, path, found, of, instead }
+        Self { column, path, found, of, instead, option: None }
     }
 
     /// Returns whether some records could have the path, but none does.

@@ -16,7 +16,7 @@ const SIZES: [(&str, u64); 7] = [
 ];
 
 /// Parses a duration such as `"20 s"`, which is an integer followed by ms, s, min, h or days.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+pub fn duration(text: &str) -> Result<Duration, String> {
     scaled(text, &DURATIONS).map(Duration::from_millis).ok_or_else(|| {
         format!(
             "{text:?} is not a valid duration; write a whole number followed by ms, s, min, h or days, as \

@@ -1,0 +1,86 @@
+//! Templates for keys, hash fields and members, such as `views:${value.page}`.
+//!
+//! Invariant: two different lists of values never render to the same name.
+
+use oncesink_sql::plan;
+
+/// A part of a name that comes from the record.
+#[derive(Clone, Debug)]
+pub(crate) struct Placeholder {
+    /// The index of the value among those that the operation reads.
+    pub(crate) value: usize,
+    /// Whether the value is percent-encoded.
+    pub(crate) escapes: bool,
+    /// The literal text up to the next placeholder, or up to the end.
+    pub(crate) suffix: String,
+}
+
+/// A parsed template: literal text, followed by placeholders.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Template {
+    pub(crate) prefix: String,
+    pub(crate) placeholders: Vec<Placeholder>,
+}
+
+impl Template {
+    /// Parses a template for a topic. `register` gets the field path and the conversion of each placeholder,
+    /// and returns the index of its value. Without a topic, a stand-in is used for the topic's name.
+    pub(super) fn parse(
+        text: &str,
+        topic: Option<&str>,
+        mut register: impl FnMut(&str, Option<&str>) -> Result<usize, String>,
+    ) -> Result<Self, String> {
+        let (mut template, mut rest) = (Self::default(), text);
+        while let Some((before, from)) = rest.split_once("${") {
+            template.append(before);
+            let (inside, after) = from.split_once('}').ok_or("\"${\" has no closing \"}\"")?;
+            rest = after;
+            let mut words = inside.split('|').map(str::trim);
+            let path = words.next().unwrap_or_default();
+            if path == "topic" || path.starts_with("topic[") {
+                let name = topic.map(|topic| plan::expand(&format!("${{{inside}}}"), topic)).transpose()?;
+                template.append(&name.map_or("topic".to_owned(), |name| name.display()));
+                continue;
+            }
+            let (escapes, conversions): (Vec<_>, Vec<_>) = words.partition(|word| *word == "escape");
+            if conversions.len() > 1 {
+                return Err(format!("${{{inside}}} has more than one conversion; remove one"));
+            }
+            if template.placeholders.last().is_some_and(|last| last.suffix.is_empty()) {
+                return Err(format!(
+                    "${{{inside}}} directly follows another placeholder, so different values could give the \
+                     same name; put a separator such as \":\" between them"
+                ));
+            }
+            let value = register(path, conversions.first().copied())?;
+            template.placeholders.push(Placeholder {
+                value,
+                escapes: !escapes.is_empty(),
+                suffix: String::new(),
+            });
+        }
+        template.append(rest);
+        Ok(template)
+    }
+
+    fn append(&mut self, text: &str) {
+        self.placeholders.last_mut().map_or(&mut self.prefix, |last| &mut last.suffix).push_str(text);
+    }
+
+    /// Returns the name in which every placeholder is `filler`. `literal` converts the other text.
+    fn fill(&self, filler: &str, literal: impl Fn(&str) -> String) -> String {
+        let suffixes = self.placeholders.iter().map(|placeholder| placeholder.suffix.as_str());
+        Vec::from_iter([self.prefix.as_str()].into_iter().chain(suffixes).map(literal)).join(filler)
+    }
+
+    /// Returns one name that the template could produce.
+    pub(crate) fn example(&self) -> String {
+        self.fill("0", str::to_owned)
+    }
+
+    /// Returns a pattern for SCAN that matches every name that the template can produce.
+    pub(crate) fn pattern(&self) -> String {
+        let escape = |next: char| "\\*?[]".contains(next).then_some('\\').into_iter().chain([next]);
+        self.fill("*", |text| text.chars().flat_map(escape).collect())
+    }
+}

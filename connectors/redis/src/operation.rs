@@ -1,0 +1,90 @@
+//! The changes that records make to keys.
+
+use std::sync::Arc;
+
+use oncesink_engine::{BadRecord, Reason, TopicPartition};
+
+/// The prefix of oncesink's own keys, whichever sink they belong to. No operation may have such a key.
+pub(crate) const RESERVED_PREFIX: &str = "oncesink:";
+
+/// The most fields that one command gets. Lua's `unpack` fails above about 8,000 values.
+pub(crate) const FIELDS_MAX: usize = 3_000;
+
+/// The name and the value of a field.
+pub(crate) type Field = (Vec<u8>, Vec<u8>);
+
+/// What an operation does to its key.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Change {
+    Set(Vec<u8>),
+    /// Leaves a string as it is, because its new value is the stored one. The key must exist.
+    Keep,
+    Delete,
+    /// Sets and removes fields of a hash. A partial change relies on other fields, so the hash must exist.
+    UpdateHash {
+        set: Vec<Field>,
+        removed: Vec<Vec<u8>>,
+        is_partial: bool,
+    },
+    Increment(i64),
+    IncrementField {
+        field: Vec<u8>,
+        amount: i64,
+    },
+    SetScore {
+        member: Vec<u8>,
+        score: f64,
+    },
+    IncrementScore {
+        member: Vec<u8>,
+        amount: f64,
+    },
+    RemoveMember(Vec<u8>),
+    /// Appends a stream entry of at most [`FIELDS_MAX`] fields.
+    Append {
+        fields: Vec<Field>,
+        max_length: Option<u32>,
+    },
+}
+
+impl Change {
+    pub(crate) fn deletes(&self) -> bool {
+        matches!(self, Self::Delete | Self::RemoveMember(_))
+    }
+
+    /// Returns whether the result is the same in any order with other changes of this kind.
+    pub(crate) fn adds(&self) -> bool {
+        matches!(self, Self::Increment(_) | Self::IncrementField { .. } | Self::IncrementScore { .. })
+    }
+}
+
+/// A change to one key, and the record that asks for it.
+#[derive(Clone, Debug)]
+pub(crate) struct Operation {
+    pub(crate) key: Vec<u8>,
+    pub(crate) change: Change,
+    /// The key's time to live after the change, in milliseconds.
+    pub(crate) expiry_ms: Option<u64>,
+    /// The command and the key template, for messages. The key itself is a part of the record's content.
+    pub(crate) name: Arc<str>,
+    pub(crate) place: TopicPartition,
+    pub(crate) offset: i64,
+}
+
+impl Operation {
+    pub(crate) fn has_same_record(&self, other: &Self) -> bool {
+        self.offset == other.offset && self.place == other.place
+    }
+
+    pub(crate) fn bad_record(&self, reason: Reason, why: &str) -> BadRecord {
+        BadRecord {
+            place: self.place.clone(),
+            offset: self.offset,
+            reason,
+            message: format!("{}: {why}", self.name),
+            sql_state: None,
+            table: Some(self.name.to_string()),
+            column: None,
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! [`Redis`], the target. It keeps the entries in a hash, and their names in a sorted set for range scans.
+//!
+//! Invariant: the script is called a second time for a transaction only after it has answered that it changed
+//! nothing.
+
+mod address;
+mod check;
+mod client;
+mod connection;
+mod script;
+mod server;
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use oncesink_engine::Failure;
+use oncesink_engine::config::{Choice, SinkSection};
+use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
+
+use self::address::Address;
+use self::client::Client;
+use self::connection::{CallError, refused};
+use self::script::{ScriptCall, ScriptMode};
+use crate::config::{Command, OperationMapping, RedisConfig, Template};
+use crate::operation::{Operation, RESERVED_PREFIX};
+
+/// Returns the names in a range of the index, each followed by its value.
+const SCAN_ENTRIES: &str = "#!lua flags=no-writes
+local found = {}
+for _, name in ipairs(redis.call('ZRANGE', KEYS[2], ARGV[1], ARGV[2], 'BYLEX', 'LIMIT', '0', ARGV[3])) do
+  found[#found + 1] = name
+  found[#found + 1] = redis.call('HMGET', KEYS[1], name)[1]
+end
+return found";
+
+/// How long a script should keep the server busy at most, in microseconds.
+const SCRIPT_MICROS: usize = 4_000;
+/// How long the search for existing keys may take.
+const KEY_SEARCH_MAX: Duration = Duration::from_secs(5);
+
+/// The keys that hold the entries.
+struct OwnKeys {
+    entries: String,
+    index: String,
+}
+
+impl OwnKeys {
+    fn damaged(&self) -> Failure {
+        let Self { entries, index } = self;
+        refused(format!(
+            "{entries} must be a hash and {index} its sorted set, but one of them was deleted or replaced; \
+             restore it from a backup"
+        ))
+    }
+}
+
+/// A Redis or Valkey server as the target of a sink. Use it as `EntryStore<Redis>`.
+pub struct Redis {
+    client: Arc<Client>,
+    own: OwnKeys,
+    mappings: Vec<OperationMapping>,
+    has_dedupe: bool,
+}
+
+impl fmt::Debug for Redis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Redis").field("entries", &self.own.entries).finish_non_exhaustive()
+    }
+}
+
+/// The operations of a transaction. They stay in memory until the commit.
+pub struct RedisTx {
+    client: Arc<Client>,
+    pub(crate) parts: Vec<Arc<Vec<Operation>>>,
+}
+
+impl fmt::Debug for RedisTx {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RedisTx").finish_non_exhaustive()
+    }
+}
+
+impl RedisTx {
+    /// Returns whether a key that fits the template exists, or the database is too large to find out.
+    pub(crate) async fn may_have_key(&self, template: &Template) -> Result<bool, Failure> {
+        if template.placeholders.is_empty() {
+            return Ok(self.client.call(redis::cmd("EXISTS").arg(&template.prefix)).await?);
+        }
+        let (began, pattern, mut cursor) = (Instant::now(), template.pattern(), 0u64);
+        while began.elapsed() < KEY_SEARCH_MAX {
+            let mut scan = redis::cmd("SCAN");
+            scan.arg(cursor).arg("MATCH").arg(&pattern).arg("COUNT").arg(1000);
+            let (next, keys): (u64, Vec<Vec<u8>>) = self.client.call(&scan).await?;
+            let found = keys.iter().any(|key| !key.starts_with(RESERVED_PREFIX.as_bytes()));
+            if found || next == 0 {
+                return Ok(found);
+            }
+            cursor = next;
+        }
+        tracing::warn!(
+            "the Redis database is too large to search for {pattern}; assuming that such keys exist"
+        );
+        Ok(true)
+    }
+}
+
+impl Redis {
+    async fn run_script(
+        &self,
+        operations: &[&Operation],
+        update: &EntryUpdate,
+        mut mode: ScriptMode,
+    ) -> Result<CommitOutcome, Failure> {
+        loop {
+            let call = ScriptCall::new(operations, mode);
+            let reply: Vec<String> = match self.client.call(&call.command(&self.own, update, mode)).await {
+                Ok(reply) => reply,
+                Err(CallError::NotApplied(failure)) => return Ok(CommitOutcome::Rejected(failure)),
+                Err(CallError::Unanswered(failure)) => return Err(failure),
+            };
+            return Ok(match reply.first().map(String::as_str) {
+                Some("committed") => CommitOutcome::Committed,
+                Some("conflict") => CommitOutcome::Conflict,
+                Some("damaged") => CommitOutcome::Rejected(self.own.damaged()),
+                Some("counter_failed" | "bad") if call.has_counters() => {
+                    mode = ScriptMode::Simulated;
+                    continue;
+                }
+                Some("bad") => CommitOutcome::Bad(call.bad_records(&reply[1..])),
+                // The sink must end, because a retry would apply a part of the batch twice.
+                _ => CommitOutcome::Rejected(Failure::fatal(
+                    "a command failed in Redis although it had been checked, so a part of the batch may have \
+                     been applied without its offsets. Compare the keys with the records after the stored \
+                     offsets before you restart the sink, and report this as a bug",
+                )),
+            });
+        }
+    }
+}
+
+/// Estimates how many microseconds the script needs for an operation.
+fn script_micros(mapping: &OperationMapping) -> usize {
+    /// The assumed number of fields if all fields of a record are written.
+    const USUAL_FIELDS: usize = 10;
+    let fields = mapping.fields.len() + if mapping.takes_all_fields { USUAL_FIELDS } else { 0 };
+    let command = match mapping.command {
+        Command::Skip => 0,
+        Command::Incrby => 2,
+        Command::Set | Command::Del | Command::Zadd => 10,
+        Command::Hincrby | Command::Zincrby => 14,
+        Command::Hset | Command::Xadd => 10 + 2 * fields,
+    };
+    command + mapping.expiry_ms.map_or(0, |_| 4)
+}
+
+#[async_trait]
+impl EntryTarget for Redis {
+    const SCHEMES: &'static [&'static str] = &["redis", "rediss", "valkey", "valkeys"];
+    const EXAMPLE: &'static str = "redis://localhost:6379";
+    type Tx = RedisTx;
+
+    fn new(sink: &SinkSection) -> Result<Self, Failure> {
+        let target = &sink.target;
+        // The monitor has no operations, and invalid ones are reported when the sink's options are read.
+        let mappings = sink.sink_config::<RedisConfig>().ok().and_then(|config| config.mappings(None).ok());
+        let name = |part| format!("{RESERVED_PREFIX}{}:{part}", target.offsets);
+        Ok(Self {
+            client: Arc::new(Client::new(target.url.clone(), target.password.clone())),
+            own: OwnKeys { entries: name("entries"), index: name("index") },
+            mappings: mappings.unwrap_or_default(),
+            has_dedupe: sink.dedupe.is_some(),
+        })
+    }
+
+    async fn get(&self, keys: &[String]) -> Result<Vec<Option<String>>, Failure> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.client.call(redis::cmd("HMGET").arg(&self.own.entries).arg(keys)).await?)
+    }
+
+    async fn scan(&self, from: &str, to: &str, limit: usize) -> Result<Vec<(String, String)>, Failure> {
+        let mut eval = redis::cmd("EVAL");
+        eval.arg(SCAN_ENTRIES).arg(2).arg(&self.own.entries).arg(&self.own.index);
+        eval.arg(format!("[{from}")).arg(format!("({to}")).arg(i64::try_from(limit).unwrap_or(i64::MAX));
+        let found: Vec<(String, Option<String>)> = self.client.call(&eval).await?;
+        found.into_iter().map(|(key, value)| Ok((key, value.ok_or_else(|| self.own.damaged())?))).collect()
+    }
+
+    async fn begin(&self) -> Result<RedisTx, Failure> {
+        Ok(RedisTx { client: Arc::clone(&self.client), parts: Vec::new() })
+    }
+
+    async fn commit(&self, tx: RedisTx, update: &EntryUpdate) -> Result<CommitOutcome, Failure> {
+        let operations = Vec::from_iter(tx.parts.iter().flat_map(|part| part.iter()));
+        self.run_script(&operations, update, ScriptMode::Counters).await
+    }
+
+    async fn replace(&self, update: &EntryUpdate) -> Result<bool, Failure> {
+        match self.run_script(&[], update, ScriptMode::EntriesOnly).await? {
+            CommitOutcome::Rejected(failure) => Err(failure),
+            outcome => Ok(matches!(outcome, CommitOutcome::Committed)),
+        }
+    }
+
+    async fn check(&self) -> Result<TargetCheck, Failure> {
+        check::check(self).await
+    }
+
+    fn batch_records_max(&self) -> Option<usize> {
+        const DEDUPE_MICROS: usize = 6;
+        let operations: usize = self.mappings.iter().map(script_micros).sum();
+        let per_record = operations + if self.has_dedupe { DEDUPE_MICROS } else { 0 };
+        Some((SCRIPT_MICROS / per_record.max(1)).max(1))
+    }
+
+    fn check_url(url: &str) -> Result<(), String> {
+        Address::parse(url).map(drop)
+    }
+
+    fn refuses(choice: Choice) -> Option<&'static str> {
+        match choice {
+            Choice::AsynchronousCommit => {
+                Some("the server's setting appendfsync decides this; remove the option")
+            }
+            Choice::Pooler => Some("oncesink connects directly to the Redis server; remove the option"),
+            _ => None,
+        }
+    }
+}

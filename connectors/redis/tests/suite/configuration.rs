@@ -1,0 +1,39 @@
+//! Mistakes in the options are found when the file is read.
+
+use crate::fixture::{COUNT, section};
+
+#[test]
+fn a_mistake_in_an_operation_is_named_with_its_line() {
+    for (options, expected) in [
+        ("command = 'incr', key = 'a'", "incrby"),
+        ("command = 'set'", "needs key"),
+        ("command = 'zadd', key = 'a', member = 'm'", "needs score"),
+        ("command = 'set', key = 'a', amount = 1", "does not use amount"),
+        ("command = 'set', key = 'oncesink:${key}'", "is reserved"),
+        ("command = 'set', key = '${value.a}${value.b}'", "put a separator"),
+        ("command = 'set', key = '${vlaue.a}'", "unknown path"),
+        ("command = 'set', key = '${value.a}', delete = 'tombstone'", "a delete has no value for ${value.a}"),
+        ("command = 'set', key = 'a', expire = '0 s'", "expire must be between"),
+        ("command = 'set', key = 'a', value = { sql = '1' }", "unknown option \"sql\""),
+        ("command = 'incrby', key = 'a', format = 'debezium'", "may be published twice"),
+        ("command = 'hset', key = 'a', format = 'debezium', truncate = 'apply'", "unknown value \"apply\""),
+    ] {
+        let error = section("url = 'redis://localhost'", &format!("[{{ {options} }}]")).unwrap_err();
+        assert!(error.starts_with("test.toml:5") && error.contains(expected), "{options}: {error}");
+    }
+}
+
+#[test]
+fn a_wrong_url_is_refused_without_quoting_it() {
+    for (url, expected) in [
+        ("redis://app:hun/ter2@localhost", "not a valid Redis URL"),
+        ("redis://app:12#ter2@localhost", "not a valid Redis URL"),
+        ("redis://localhost/ter2", "not the number of a database"),
+        ("rediss://localhost?password=ter2", "another parameter"),
+        ("redis://localhost?cacert=ter2", "need TLS"),
+        ("rediss://localhost?cert=ter2", "need each other"),
+    ] {
+        let error = section(&format!("url = '{url}'"), COUNT).unwrap_err();
+        assert!(error.contains(expected) && !error.contains("ter2"), "{url}: {error}");
+    }
+}

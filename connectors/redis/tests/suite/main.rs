@@ -1,0 +1,10 @@
+//! The connector against a real Redis or Valkey server. Each test starts its own.
+
+// Helpers of tests fail as tests do.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+
+mod atomicity;
+mod configuration;
+mod fixture;
+mod operations;
+mod server;

@@ -1,0 +1,194 @@
+//! What the operations write for a record, and which records are bad.
+
+use oncesink::entries::{CommitOutcome, EntryUpdate};
+
+use crate::fixture::{COUNT, Fixture, raw_batch};
+
+#[tokio::test]
+async fn every_command_writes_its_key() {
+    let fixture = Fixture::new(
+        "[
+        { when = { 'value.id' = 0 }, command = 'skip' },
+        { command = 'set', key = 's:${value.id}', value = 'value.name', expire = '1 h' },
+        { command = 'del', key = 'old:${value.id}' },
+        { command = 'hset', key = 'h:${value.id}', exclude = ['lines'] },
+        { command = 'incrby', key = '${topic[-1]}' },
+        { command = 'hincrby', key = 'sold', rows = 'value.lines', field = '${row.item}', amount = 'row.n' },
+        { command = 'zadd', key = 'last', member = '${value.name}', score = 'offset' },
+        { command = 'zincrby', key = 'board', member = '${value.name}', amount = 0.5 },
+        { command = 'xadd', key = 'log', fields.who = 'value.name', max_length = 1000 },
+    ]",
+    );
+    fixture.run("SADD old:1 x");
+    let record = r#"{"id":1,"name":"Alma","lines":[{"item":"oar","n":2},{"item":"map","n":-1}]}"#;
+    fixture.write(&[r#"{"id":0}"#, record, record]).await;
+    for (command, expected) in [
+        ("GET s:1", "Alma"),
+        ("TTL s:1", "3600"),
+        ("EXISTS old:1", "0"),
+        ("HGETALL h:1", "id 1 name Alma"),
+        ("GET boats", "2"),
+        ("HGETALL sold", "oar 4 map -2"),
+        ("ZSCORE last Alma", "2"),
+        ("ZSCORE board Alma", "1"),
+        ("XLEN log", "2"),
+    ] {
+        assert_eq!(fixture.read(command), expected, "{command}");
+    }
+    assert!(fixture.read("XRANGE log - +").ends_with(" who Alma"));
+}
+
+#[tokio::test]
+async fn values_keep_every_digit_and_byte() {
+    let fixture =
+        Fixture::new("[{ command = 'hset', key = 'h', all_fields = true, fields.raw = { as = 'hex' } }]");
+    let record =
+        r#"{"a":12345678901234567890123.10,"b":"x\u0000\"') --","c":{"d":[1e400]},"e":true,"raw":"ff00"}"#;
+    fixture.write(&[record]).await;
+    assert_eq!(fixture.read("HMGET h a b c e"), "12345678901234567890123.10 x\0\"') -- {\"d\":[1e400]} true");
+    assert_eq!(fixture.server.query::<Vec<u8>>(&["HGET", "h", "raw"]), [0xff, 0]);
+    fixture.write(&[r#"{"a":null,"b":"y"}"#]).await;
+    assert_eq!(fixture.read("HMGET h a b e"), "Nil y true");
+    assert_eq!(fixture.bad(&["{}", r#"{"a":1,"a":2}"#]).await.len(), 2);
+
+    let binary = Fixture::new("[{ command = 'set', key = 'b:${key|big-endian}', value = { as = 'bytes' } }]");
+    let batch = raw_batch([(Some(&[0, 0, 1, 0][..]), &[0xff, 0, b'\n'][..])]);
+    assert!(matches!(binary.commit(&batch, &EntryUpdate::default()).await, CommitOutcome::Committed));
+    assert_eq!(binary.server.query::<Vec<u8>>(&["GET", "b:256"]), [0xff, 0, b'\n']);
+
+    let whole = Fixture::new("[{ command = 'set', key = '${key}' }]");
+    whole.write(&["a => [1,2]", "b => []", r#"c => {"x":1.50}"#, "d => 7"]).await;
+    assert_eq!(whole.read("MGET a b c d"), r#"[1,2] [] {"x":1.50} 7"#);
+}
+
+#[tokio::test]
+async fn a_number_is_exact_or_its_record_is_bad() {
+    let records =
+        |numbers: &[&str]| Vec::from_iter(numbers.iter().map(|n| format!(r#"{{"k":"a","n":{n}}}"#)));
+    let counter = Fixture::new(COUNT);
+    counter.write(&records(&["9007199254740993", "\"2\"", "1e2"])).await;
+    assert_eq!(counter.read("GET n:a"), "9007199254741095");
+    let bad = counter.bad(&records(&["1", "1.5", "9223372036854775808", "null", "true", "\"NaN\""])).await;
+    let codes = ["inexact", "out_of_range", "null_in_not_null", "not_a_number", "not_a_number"];
+    assert_eq!(bad, Vec::from_iter((1..).zip(codes)));
+    assert_eq!(counter.bad(&[r#"{"k":"a"}"#]).await, [(0, "missing_field")]);
+
+    let scores = Fixture::new("[{ command = 'zadd', key = 'z', member = 'm', score = 'value.n' }]");
+    for number in ["0.1", "0.10000000000000001", "-1e300", "9007199254740992", "1152921504606846976", "0"] {
+        scores.write(&records(&[number])).await;
+        assert_eq!(scores.read("ZSCORE z m").parse::<f64>(), number.parse());
+    }
+    let bad = scores.bad(&records(&["9007199254740993", "1e400", "1e-320", "\"NaN\"", "\"inf\""])).await;
+    let codes = ["inexact", "out_of_range", "out_of_range", "not_a_number", "not_a_number"];
+    assert_eq!(bad, Vec::from_iter((0..).zip(codes)));
+}
+
+#[tokio::test]
+async fn different_records_never_share_a_key() {
+    for command in ["incrby", "set"] {
+        let fixture =
+            Fixture::new(&format!("[{{ command = '{command}', key = '${{value.a}}:${{value.b}}' }}]"));
+        let records = [
+            r#"{"a":"1"}"#,
+            r#"{"a":null,"b":"1"}"#,
+            r#"{"a":"1:2","b":"3"}"#,
+            r#"{"a":"1","b":"2:3"}"#,
+            r#"{"a":"oncesink","b":"kafka_offsets:entries"}"#,
+        ];
+        let bad = fixture.bad_records(&records).await;
+        let codes = Vec::from_iter(bad.iter().map(|bad| (bad.offset, bad.code())));
+        assert_eq!(codes, [(0, "no_key"), (1, "null_in_key"), (2, "rejected"), (4, "rejected")]);
+        assert_eq!(bad[0].message, format!("{command} ${{value.a}}:${{value.b}}: ${{value.b}} is missing"));
+    }
+    let escaped = Fixture::new("[{ command = 'incrby', key = '${value.a|escape}:${value.b}' }]");
+    escaped.write(&[r#"{"a":"1:2%","b":"3"}"#]).await;
+    assert_eq!(escaped.read("KEYS *"), "1%3A2%25:3");
+
+    let record = [r#"{"tenant":1,"id":2} => {"x":1}"#];
+    assert_eq!(
+        Fixture::new("[{ command = 'hset', key = '${key.id}' }]").bad(&record).await,
+        [(0, "unknown_field")]
+    );
+    Fixture::new("[{ command = 'hset', key = '${key.id}', ignore_key_fields = ['tenant'] }]")
+        .write(&record)
+        .await;
+}
+
+#[tokio::test]
+async fn a_tombstone_does_what_delete_says() {
+    let fixture = Fixture::new(
+        "[
+        { command = 'set', key = 's:${key}', delete = 'tombstone' },
+        { command = 'zadd', key = 'z', member = '${key}', score = 'value.n', delete = 'tombstone' },
+        { command = 'incrby', key = 'n', delete = 'none' },
+    ]",
+    );
+    fixture.write(&[r#"a => {"n":1}"#, r#"b => {"n":2}"#, "a => "]).await;
+    assert_eq!(fixture.read("MGET s:a s:b n"), r#"Nil {"n":2} 2"#);
+    assert_eq!(fixture.read("ZRANGE z 0 -1"), "b");
+    assert_eq!(
+        Fixture::new("[{ command = 'set', key = '${key}' }]").bad(&["a => "]).await,
+        [(0, "tombstone")]
+    );
+}
+
+#[tokio::test]
+async fn a_change_stream_keeps_a_cache_of_hashes() {
+    let fixture = Fixture::new("[{ format = 'debezium', command = 'hset', key = '${topic[1]}:${key.id}' }]");
+    let event = |id: u8, op: &str, fields: &str| {
+        format!(r#"{{"id":{id}}} => {{"op":"{op}","before":null,"after":{{"id":{id},{fields}}}}}"#)
+    };
+    let partial = r#""name":null,"log":"__debezium_unavailable_value""#;
+    fixture
+        .write(&[
+            &event(1, "c", r#""name":"Alma","log":"long""#),
+            &event(2, "r", r#""name":"Bosse""#),
+            &event(3, "c", r#""name":"Cleo""#),
+            &event(1, "u", partial),
+            r#"{"id":2} => {"op":"d","before":{"id":2},"after":null}"#,
+            r#"{"id":3} => "#,
+        ])
+        .await;
+    assert_eq!(fixture.read("KEYS *"), "boats:1");
+    assert_eq!(fixture.read("HGETALL boats:1"), "id 1 log long");
+    assert_eq!(fixture.bad(&[event(1, "u", partial), event(2, "u", partial)]).await, [(1, "missing_row")]);
+    let truncate = [r#"{"op":"t","before":null,"after":null,"source":{}}"#];
+    assert!(fixture.bad_records(&truncate).await[0].message.contains("truncate = \"skip\""));
+
+    let documents =
+        Fixture::new("[{ format = 'debezium', command = 'set', key = '${key.id}', truncate = 'skip' }]");
+    documents.write(&[&event(1, "c", r#""name":"Alma""#), truncate[0]]).await;
+    assert_eq!(documents.read("GET 1"), r#"{"id":1,"name":"Alma"}"#);
+    assert_eq!(documents.bad(&[event(1, "u", partial)]).await, [(0, "rejected")]);
+}
+
+#[tokio::test]
+async fn a_schema_says_what_a_value_means() {
+    let decimal =
+        r#""type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}"#;
+    let record = format!(
+        r#"{{"schema":{{"type":"struct","fields":[{{"field":"price",{decimal}}},{{"field":"raw","type":"bytes"}},
+        {{"field":"day","type":"int32","name":"org.apache.kafka.connect.data.Date"}},
+        {{"field":"inner","type":"struct","fields":[{{"field":"price",{decimal}}}]}}]}},
+        "payload":{{"price":"EJo=","raw":"/wA=","day":20787,"inner":{{"price":"EJo="}}}}}}"#
+    );
+    let fixture = Fixture::new(
+        "[{ command = 'hset', key = 'h' }, { command = 'zadd', key = 'z', member = 'm', score = 'value.price' }]",
+    );
+    fixture.write(&[record]).await;
+    assert_eq!(fixture.read("HMGET h price day inner"), r#"42.50 2026-11-30 {"price":42.50}"#);
+    assert_eq!(fixture.server.query::<Vec<u8>>(&["HGET", "h", "raw"]), [0xff, 0]);
+    assert_eq!(fixture.read("ZSCORE z m"), "42.5");
+}
+
+#[tokio::test]
+async fn csv_and_text_are_read() {
+    let csv = Fixture::new(
+        "[{ format = 'csv', csv_fields = ['id', 'name'], command = 'hset', key = '${value.id}' }]",
+    );
+    csv.write(&[r#"7,"a,b""#]).await;
+    assert_eq!(csv.read("HGETALL 7"), "id 7 name a,b");
+    let text = Fixture::new("[{ format = 'text', command = 'set', key = 'line' }]");
+    text.write(&["not json"]).await;
+    assert_eq!(text.read("GET line"), "not json");
+}
