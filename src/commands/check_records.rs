@@ -117,8 +117,8 @@ pub(super) async fn mapping(
     let there: Vec<String> = there.map(ToString::to_string).collect();
     let said = match bad.first() {
         None => {
-            let mut said =
-                vec![format!("{records} sampled"), format!("{known} of {fields} fields have a column")];
+            let used = if sink.target.kind == "redis" { "are used" } else { "have a column" };
+            let mut said = vec![format!("{records} sampled"), format!("{known} of {fields} fields {used}")];
             if !there.is_empty() {
                 said.push(there.join(", "));
             }

@@ -13,7 +13,7 @@ use super::{OptionCatalog, OptionDescription, page, schema};
 const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --lib -- options::";
 
 /// The title of each section, and its place in a configuration file.
-const PLACES: [(&str, &str); 15] = [
+const PLACES: [(&str, &str); 16] = [
     ("Top level", ""),
     ("Kafka clients", "kafka"),
     ("Schema registry", "schema_registry"),
@@ -25,6 +25,7 @@ const PLACES: [(&str, &str); 15] = [
     ("Table mappings", "sinks.example.table"),
     ("Renaming rules", "[sinks.example.table.rename_topic]"),
     ("Column options", "sinks.example.table.columns.c"),
+    ("Redis operations", "[sinks.example.operations]"),
     ("Relay options", "relays.outbox"),
     ("Relay sources", "relays.outbox.source"),
     ("Relay batches", "relays.outbox.batch"),
@@ -66,6 +67,15 @@ fn load(place: &str, lines: &str) -> Result<Config, String> {
     let mut file: Table = toml::from_str(MINIMAL).unwrap();
     if lines.contains("kind = \"kafka\"") {
         file["sinks"]["example"]["target"] = Value::Table(Table::new());
+    }
+    let mut lines = lines.to_owned();
+    if place.contains(".operations") {
+        file["sinks"]["example"]["target"] = toml::toml! { kind = "redis" url = "redis://localhost" }.into();
+        for (option, value) in [("command", "hset"), ("key", "order:${key}")] {
+            if !lines.lines().any(|line| line.starts_with(&format!("{option} ="))) {
+                lines += &format!("\n{option} = {value:?}");
+            }
+        }
     }
     merge(&mut file, toml::from_str(&format!("{header}\n{lines}")).map_err(|error| error.to_string())?);
     let registry = crate::Command::bundled().registry;

@@ -35,6 +35,7 @@ mod pooler;
 mod positions;
 mod rebalance;
 mod rebuild;
+mod redis;
 mod registry;
 mod relay;
 mod reports;

@@ -32,7 +32,7 @@ impl TargetOption {
         };
         let kind = kinds().find(|kind| kind.schemes.contains(&scheme)).ok_or_else(|| {
             wrong(format!(
-                "write a URL like {}",
+                "write a URL like {}, because this command supports only these databases",
                 kinds().map(|kind| kind.example).collect::<Vec<_>>().join(" or ")
             ))
         })?;
