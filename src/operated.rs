@@ -200,7 +200,7 @@ pub trait OperableStore: Store + Sized {
     }
 }
 
-/// Gives a running sink the dead letter ranges of its store.
+/// Tells a running sink up to which offset `resume --dead-letter` lets it save bad records as dead letters.
 pub(crate) struct StoreDeadLetterRanges<S>(pub(crate) Arc<S>);
 
 #[async_trait]

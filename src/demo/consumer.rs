@@ -31,7 +31,7 @@ const STUCK_AFTER: Duration = Duration::from_secs(30);
 const MEMBER_EXPIRY: Duration = Duration::from_millis(SESSION_MS as u64 + 1_000 + 300);
 
 /// One of the two consumers that the demo compares: oncesink or the naive consumer.
-pub(super) struct DemoConsumer<'a> {
+pub(super) struct DemoConsumerRunner<'a> {
     files: &'a DemoFiles,
     demo_table: DemoTable,
     database: &'static Path,
@@ -50,7 +50,7 @@ enum ConsumerMilestone {
     EndOfTopic,
 }
 
-impl<'a> DemoConsumer<'a> {
+impl<'a> DemoConsumerRunner<'a> {
     /// Returns the consumer that runs the oncesink sink.
     pub(super) fn once(files: &'a DemoFiles, demo_table: DemoTable) -> Self {
         let arguments = ["--config", CONFIGURATION, "run", "--until-end"].map(str::to_owned).into();

@@ -26,7 +26,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use self::consumer::DemoConsumer;
+use self::consumer::DemoConsumerRunner;
 use self::count::{DemoResult, RowTally};
 use self::file::{DATABASE, DemoFiles, NAIVE_DATABASE};
 use self::orders::PARTITIONS;
@@ -72,8 +72,8 @@ fn run_comparison(demo: &DemoArgs, output: ResultPrinter) -> Result<Exit, CliErr
         output.print(&(), &[&load.notes[..], &[words]].concat().join("\n"))?;
     }
     migrate(&files)?;
-    let once = DemoConsumer::once(&files, demo_table);
-    let naive = DemoConsumer::naive(&files, demo_table, cluster.brokers(), batch);
+    let once = DemoConsumerRunner::once(&files, demo_table);
+    let naive = DemoConsumerRunner::naive(&files, demo_table, cluster.brokers(), batch);
     let board = ProgressDisplay::default();
     let (once, naive) = std::thread::scope(|scope| {
         let first = scope.spawn(|| once.run(&schedule, &board.once));

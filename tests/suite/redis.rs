@@ -40,7 +40,10 @@ impl RedisRig {
         let (code, lines) = self.command(line).run(PATIENCE).await;
         let text = String::from_iter(lines.iter().map(|line| format!("{}\n", line.text)));
         let has_all = expected.iter().all(|part| text.contains(part));
-        assert!((code == 0) == succeeds && has_all, "{line}: exit code {code}, expected {expected:?}:\n{text}");
+        assert!(
+            (code == 0) == succeeds && has_all,
+            "{line}: exit code {code}, expected {expected:?}:\n{text}"
+        );
     }
 
     async fn produce(&self, page: &str, ids: Range<i32>) {
@@ -62,7 +65,12 @@ impl RedisRig {
 async fn a_sink_is_checked_run_watched_and_paused() {
     let rig = RedisRig::new("redis_run", "").await;
     rig.produce("home", 0..5_000).await;
-    rig.expect("check", true, &["appendfsync everysec", "incrby views:${value.page}", "1 of 2 fields are used"]).await;
+    rig.expect(
+        "check",
+        true,
+        &["appendfsync everysec", "incrby views:${value.page}", "1 of 2 fields are used"],
+    )
+    .await;
     rig.expect("preview", true, &["key = \"views:home\"", "value += 1"]).await;
     assert_eq!(rig.redis.query::<i64>(&["DBSIZE"]), 0);
 

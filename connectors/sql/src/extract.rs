@@ -8,14 +8,14 @@ use std::sync::Arc;
 
 use oncesink_engine::{Account, BadRecord, Failure, Reason, Record, names};
 
-use crate::batch::encode::Mappings;
+use crate::batch::encode::TopicMappings;
 use crate::compat::capability::Class;
-use crate::compat::column::{Cell, Column, Table, Takes};
-use crate::config::{Section, WriteMode, check_compatible};
+use crate::compat::column::{AcceptedValueKind, Cell, Column, Table};
+use crate::config::{TableMappingSection, WriteMode, check_compatible};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
-use crate::map::convert::{ColumnConverter, ConversionContext, SourceKind, no_non_finite};
+use crate::map::convert::{ColumnConverter, ConversionContext, ValueProducerKind, no_non_finite};
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
@@ -41,7 +41,7 @@ pub struct Selection {
     /// The name of the section in messages.
     pub name: String,
     /// The options, in which `columns` has an entry for each of `values`.
-    pub section: Section,
+    pub section: TableMappingSection,
     /// The name and the kind of each value.
     pub values: Vec<(String, ValueKind)>,
     /// Whether a tombstone is a bad record, whatever `delete` says.
@@ -60,7 +60,7 @@ impl Selection {
         let columns = values.clone().map(|(name, kind)| Column {
             name,
             type_name: "value".to_owned(),
-            takes: if kind == ValueKind::Bytes { Takes::Bytes } else { Takes::Text },
+            takes: if kind == ValueKind::Bytes { AcceptedValueKind::Bytes } else { AcceptedValueKind::Text },
             not_null: false,
             required: false,
             insert_only: false,
@@ -133,7 +133,7 @@ impl Table for ValueTable {
 
 /// Receives the rows that an [`Extractor`] finds.
 pub trait RowConsumer {
-    /// Takes one row of the current record. An error makes the record bad.
+    /// AcceptedValueKind one row of the current record. An error makes the record bad.
     fn row(&mut self, row: &ExtractedRow<'_, '_>) -> Result<(), Box<BadRecord>>;
 
     /// Ends the current record. If it is bad, its rows must be discarded.
@@ -142,7 +142,7 @@ pub trait RowConsumer {
 
 /// Reads the configured values from the records of some topics.
 #[derive(Debug, Default)]
-pub struct Extractor(Mappings<ValueTable>);
+pub struct Extractor(TopicMappings<ValueTable>);
 
 impl Extractor {
     /// Adds a topic with its sections.
@@ -250,8 +250,8 @@ impl<'b> ExtractedRow<'_, 'b> {
         };
         let converter = &mapping.converters[mapping.converters.len() - 1];
         let source = match mapping.section.is_debezium {
-            true => SourceKind::Debezium(self.step.input.value),
-            false => SourceKind::Generic,
+            true => ValueProducerKind::Debezium(self.step.input.value),
+            false => ValueProducerKind::Generic,
         };
         let describes_event = |name: &str| self.step.is_at_top() && mapping.section.is_event_field(name);
         let members = members.into_iter().filter(|(name, _)| wanted(name) && !describes_event(name));

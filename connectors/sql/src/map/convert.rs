@@ -202,7 +202,7 @@ impl ColumnConverter {
 
     /// Returns whether it is certain that no rule changes a value. This test only saves time.
     #[inline(always)]
-    pub(crate) fn leaves_unchanged(&self, field: &FieldValue<'_>, source: SourceKind<'_, '_>) -> bool {
+    pub(crate) fn leaves_unchanged(&self, field: &FieldValue<'_>, source: ValueProducerKind<'_, '_>) -> bool {
         if field.schema.is_none() && !source.is_debezium() {
             return self.is_idle;
         }

@@ -23,7 +23,7 @@ const CHECK_MAX: Duration = Duration::from_secs(20);
 
 /// A table of this sink that another group fills, or has filled, from the same topic.
 #[derive(Debug, PartialEq, Eq)]
-struct TableConflict {
+struct TableFilledByOtherGroup {
     topic: String,
     table: String,
     other_group: String,
@@ -33,7 +33,7 @@ struct TableConflict {
     is_ahead: bool,
 }
 
-impl TableConflict {
+impl TableFilledByOtherGroup {
     fn swapped_message(&self, group: &str) -> String {
         let Self { topic, table, other_group, .. } = self;
         format!(
@@ -160,7 +160,7 @@ async fn conflicts<S: Store>(
     group: &str,
     targets: &[(Arc<str>, String)],
     may_record: bool,
-) -> Result<Vec<TableConflict>, Failure> {
+) -> Result<Vec<TableFilledByOtherGroup>, Failure> {
     let Some(tables) = store.tables() else { return Ok(Vec::new()) };
     let configured: Vec<(String, String)> = targets
         .iter()
@@ -181,7 +181,10 @@ async fn conflicts<S: Store>(
 }
 
 /// Returns the conflicts of `group`, and the tables of all groups that have to be recorded.
-fn find_conflicts(group: &str, owners: &TableOwners) -> (Vec<TableConflict>, Vec<GroupTargetTable>) {
+fn find_conflicts(
+    group: &str,
+    owners: &TableOwners,
+) -> (Vec<TableFilledByOtherGroup>, Vec<GroupTargetTable>) {
     // Later records replace earlier ones.
     let mut known: BTreeMap<(&str, &str, &str), &str> =
         owners.recorded.iter().map(|filled| (filled.key(), &*filled.table_id)).collect();
@@ -205,12 +208,14 @@ fn find_conflicts(group: &str, owners: &TableOwners) -> (Vec<TableConflict>, Vec
         if !is_swapped && known.get(&filled.key()) != Some(&&*filled.table_id) {
             new.push(filled.clone());
         }
-        conflicts.extend(others.into_iter().filter(|_| filled.group == group).map(|other| TableConflict {
-            topic: filled.topic.clone(),
-            table: filled.table.clone(),
-            other_group: other.to_owned(),
-            is_swapped,
-            is_ahead: owners.ahead.contains(&(other.to_owned(), filled.topic.clone())),
+        conflicts.extend(others.into_iter().filter(|_| filled.group == group).map(|other| {
+            TableFilledByOtherGroup {
+                topic: filled.topic.clone(),
+                table: filled.table.clone(),
+                other_group: other.to_owned(),
+                is_swapped,
+                is_ahead: owners.ahead.contains(&(other.to_owned(), filled.topic.clone())),
+            }
         }));
     }
     (conflicts, new)
