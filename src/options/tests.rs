@@ -200,8 +200,12 @@ fn setting_an_option_to_its_default_changes_nothing() {
 #[test]
 fn the_sections_of_the_engine_have_exactly_the_described_options() {
     let options = options();
-    let is_listed =
-        |place: &str| place != "kafka" && !place.contains(".table") && !place.ends_with(".target");
+    let is_listed = |place: &str| {
+        place != "kafka"
+            && !place.contains(".table")
+            && !place.contains(".operations")
+            && !place.ends_with(".target")
+    };
     for (title, place) in PLACES.into_iter().filter(|(_, place)| is_listed(place)) {
         let error = load(place, "zzzzzzzzzzzz = 1").unwrap_err();
         let error = error.lines().find(|line| line.contains("zzzzzzzzzzzz")).expect(&error).to_owned();
@@ -210,6 +214,17 @@ fn the_sections_of_the_engine_have_exactly_the_described_options() {
         let described = options.section(title).unwrap().options.iter().map(|option| option.name.as_str());
         assert_eq!(described.collect::<BTreeSet<_>>(), accepted, "[{place}]");
     }
+}
+
+#[test]
+fn redis_operations_have_exactly_the_described_options() {
+    let error =
+        serde_json::from_str::<oncesink_redis::RedisConfig>(r#"{"operations":[{"?":1}]}"#).unwrap_err();
+    let error = error.to_string();
+    let (_, list) = error.split_once("expected").expect(&error);
+    let options = options();
+    let described = options.section("Redis operations").unwrap().options.iter().map(|option| &*option.name);
+    assert_eq!(described.collect::<BTreeSet<_>>(), list.split('`').skip(1).step_by(2).collect());
 }
 
 /// The error for an unknown name lists the names that the code accepts.
