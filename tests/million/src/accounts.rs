@@ -10,7 +10,7 @@ use oncesink_test_support::database::Database;
 use crate::books::Books;
 use crate::orders::{Orders, PARTITIONS, cents, share};
 
-const ACCOUNTS: i64 = 10_000;
+pub(crate) const ACCOUNTS: i64 = 10_000;
 
 /// The same in all databases.
 pub(crate) const TABLE: &str = "

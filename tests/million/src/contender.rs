@@ -12,7 +12,7 @@ use crate::database::{Dialect, Server, dialect_of};
 use crate::orders::{Mode, Orders, TOPIC};
 
 /// How long a dead or frozen member keeps its partitions: short, yet longer than a busy machine delays a heartbeat.
-const SESSION: Duration = Duration::from_secs(3);
+pub(crate) const SESSION: Duration = Duration::from_secs(3);
 /// Rows of one transaction, of every contender: more than the 200 from which the command takes COPY.
 pub(crate) const ROWS: usize = 250;
 

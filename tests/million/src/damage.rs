@@ -62,7 +62,8 @@ impl Damage {
     }
 }
 
-fn short(minimum: &[(&str, usize, usize)]) -> Vec<String> {
+/// Describes each count that is below its minimum.
+pub(crate) fn short(minimum: &[(&str, usize, usize)]) -> Vec<String> {
     let short = minimum.iter().filter(|(_, seen, least)| seen < least);
     short.map(|(what, seen, least)| format!("only {seen} of {least} {what}")).collect()
 }

@@ -1,6 +1,7 @@
 //! `million [--mode insert|upsert|add] [--target postgres|mysql|sqlite] [--bad] [--keep]`: a million orders from a real broker into a real database, by instances of the real command that are killed, frozen, joined and sent
 //! away meanwhile; and by two programs of the usual kind under the same damage, which must fail, or the run proves nothing.
 //! With `--direction outbox|kafka` they are events that go to a topic: see [`events`].
+//! With `--target redis` they are increments of counters: see [`redis`].
 //!
 //! Exits 0 only if every row is in the table once, with `--bad` every bad order once among the dead letters, the damage was real, and both controls showed what they must.
 //! A run into a table ends with `oncesink verify`: see [`verification`].
@@ -15,6 +16,7 @@ mod file;
 mod instances;
 mod letters;
 mod orders;
+mod redis;
 mod throttle;
 mod verification;
 
@@ -69,6 +71,8 @@ enum Target {
     Mysql,
     /// One process a file: kills and the naive control only.
     Sqlite,
+    /// Increments of counters, with server crashes and the naive control.
+    Redis,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
@@ -92,6 +96,9 @@ enum Role {
     /// One of those that write to Kafka.
     #[command(hide = true)]
     Usual(usual::Arguments),
+    /// The control that increments counters in Redis.
+    #[command(hide = true)]
+    Counter(redis::control::Arguments),
 }
 
 fn main() -> ExitCode {
@@ -102,7 +109,18 @@ fn main() -> ExitCode {
     if let Some(Role::Usual(usual)) = &arguments.role {
         return usual.run();
     }
-    if arguments.bad && arguments.target == Target::Sqlite {
+    if let Some(Role::Counter(counter)) = &arguments.role {
+        counter.run();
+    }
+    if arguments.target == Target::Redis && (arguments.keep || arguments.mode == Mode::Upsert) {
+        eprintln!("--target redis always adds to counters, and supports neither --mode upsert nor --keep");
+        return ExitCode::from(2);
+    }
+    if arguments.target == Target::Redis && arguments.rows < redis::ROWS_MIN {
+        eprintln!("--target redis needs --rows {} or more", redis::ROWS_MIN);
+        return ExitCode::from(2);
+    }
+    if arguments.bad && matches!(arguments.target, Target::Sqlite | Target::Redis) {
         eprintln!("--bad goes with --target postgres and mysql");
         return ExitCode::from(2);
     }
@@ -117,6 +135,10 @@ fn main() -> ExitCode {
 const HEAP_MB: u32 = 192;
 
 async fn run(arguments: &Arguments) -> ExitCode {
+    if arguments.target == Target::Redis {
+        let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)).await;
+        return redis::run(&kafka, arguments.rows).await;
+    }
     if arguments.target == Target::Sqlite {
         let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)).await;
         let orders = orders::produce(&kafka, arguments.mode, arguments.rows, false).await;

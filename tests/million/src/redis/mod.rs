@@ -1,0 +1,52 @@
+//! A million increments of 10,000 counters in Redis, through kills, freezes, lost replies and server crashes.
+//!
+//! The control writes to Redis and then commits its offsets to Kafka. It suffers the same faults, and the run
+//! fails unless its counters come out wrong.
+
+pub(crate) mod control;
+mod counters;
+mod faults;
+mod proxy;
+mod side;
+
+use std::process::ExitCode;
+
+use oncesink_test_support::kafka::Kafka;
+
+use self::side::Side;
+use crate::contender::Kind;
+
+/// With fewer records, some partitions would receive none around a fault.
+pub(crate) const ROWS_MIN: i64 = 1_000;
+
+/// Runs the control and then oncesink, prints the results, and judges them.
+pub(crate) async fn run(kafka: &Kafka, rows: i64) -> ExitCode {
+    let contend = async |kind| {
+        let mut side = Side::start(kafka, kind).await;
+        let damage = faults::inflict(&mut side, rows).await;
+        let books = counters::books(&side.server, rows);
+        eprintln!("{kind}: {damage}; {books}");
+        (damage, books)
+    };
+    let (naive_damage, naive) = contend(Kind::Naive).await;
+    let (damage, result) = contend(Kind::Oncesink).await;
+    println!("damage: {damage}");
+    println!("control naive: {naive}");
+    println!("result: {result}");
+
+    let mut failures = Vec::new();
+    for (name, found) in [
+        ("result", result.faults(rows)),
+        ("result", damage.shortcomings()),
+        ("control naive", naive_damage.shortcomings()),
+    ] {
+        failures.extend(found.into_iter().map(|failure| format!("{name}: {failure}")));
+    }
+    if naive.doubled == 0 {
+        failures.push("void: control naive shows no duplicates, so the faults did no harm".into());
+    }
+    for failure in &failures {
+        eprintln!("failed: {failure}");
+    }
+    if failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
