@@ -5,6 +5,7 @@
 
 mod atomicity;
 mod configuration;
+mod conformance;
 mod fixture;
 mod operations;
 mod server;

@@ -48,7 +48,7 @@ async fn values_keep_every_digit_and_byte() {
     assert_eq!(fixture.read("HMGET h a b c e"), "12345678901234567890123.10 x\0\"') -- {\"d\":[1e400]} true");
     assert_eq!(fixture.server.query::<Vec<u8>>(&["HGET", "h", "raw"]), [0xff, 0]);
     fixture.write(&[r#"{"a":null,"b":"y"}"#]).await;
-    assert_eq!(fixture.read("HMGET h a b e"), "Nil y true");
+    assert_eq!(fixture.read("HMGET h a b e"), "nil y true");
     assert_eq!(fixture.bad(&["{}", r#"{"a":1,"a":2}"#]).await.len(), 2);
 
     let binary = Fixture::new("[{ command = 'set', key = 'b:${key|big-endian}', value = { as = 'bytes' } }]");
@@ -124,7 +124,7 @@ async fn a_tombstone_does_what_delete_says() {
     ]",
     );
     fixture.write(&[r#"a => {"n":1}"#, r#"b => {"n":2}"#, "a => "]).await;
-    assert_eq!(fixture.read("MGET s:a s:b n"), r#"Nil {"n":2} 2"#);
+    assert_eq!(fixture.read("MGET s:a s:b n"), r#"nil {"n":2} 2"#);
     assert_eq!(fixture.read("ZRANGE z 0 -1"), "b");
     assert_eq!(
         Fixture::new("[{ command = 'set', key = '${key}' }]").bad(&["a => "]).await,
