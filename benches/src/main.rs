@@ -17,6 +17,7 @@ mod pairs;
 mod peers;
 mod process;
 mod psql;
+mod redis;
 mod report;
 mod shapes;
 mod timed;
@@ -151,6 +152,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     }
     for pair in pairs::ASKED.iter().filter(|pair| asked.wants(pair.name)) {
         figures.push(pair.measure(kafka().await, &postgres, rows, asked.rounds()).await);
+    }
+    if asked.wants(redis::NAME) {
+        figures.push(redis::measure(kafka().await, rows * 5, asked.rounds()).await);
     }
     for shape in shapes::ALL.iter().filter(|shape| asked.wants(shape.name)) {
         figures.push(shape.measure(kafka().await, &postgres, rows, asked.rounds()).await);
