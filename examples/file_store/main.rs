@@ -1,13 +1,6 @@
 //! A new kind of target. It writes each record exactly once, as a line in a directory of files.
 //!
-//! All commands work as they do for the built-in targets. Start with `cargo run --example file_store --
-//! check` and this configuration:
-//!
-//! ```toml
-//! [sinks.archive]
-//! topics = ["orders"]
-//! target = { kind = "lines", url = "lines:///srv/archive", largest_line = 100_000 }
-//! ```
+//! `docs/guides/adding-a-target.md` explains the code, and shows how to configure and run it.
 
 mod directory;
 #[cfg(test)]

@@ -5,8 +5,12 @@ use oncesink_test_support::process::Launch;
 
 use crate::harness::PATIENCE;
 
-/// The blocks of these pages are for custom connectors. `example::docs` and `example::decoding` run them.
-const APART: [&str; 2] = ["docs/guides/writing-a-connector.md", "docs/guides/decoding-records.md"];
+/// The blocks of these pages are for custom connectors. The tests in `example::` run them.
+const APART: [&str; 3] = [
+    "docs/guides/writing-a-connector.md",
+    "docs/guides/adding-a-target.md",
+    "docs/guides/decoding-records.md",
+];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_configuration_of_the_documents_is_one() {

@@ -168,32 +168,3 @@ async fn tls_verifies_the_server_and_presents_a_client_certificate() {
     fixture.write(&[RECORD]).await;
     assert_eq!(fixture.target.check().await.unwrap().encryption.as_deref(), Some("TLS"));
 }
-
-/// Prints how long the largest batch keeps the server busy, to calibrate the estimates of the target.
-#[tokio::test]
-#[ignore = "a measurement, which needs an idle machine"]
-async fn measure_the_duration_of_a_script() {
-    for options in [
-        "command = 'incrby'",
-        "command = 'incrby', expire = '1 h'",
-        "command = 'set'",
-        "command = 'hincrby', field = 'f'",
-        "command = 'zadd', member = 'm', score = 1",
-        "command = 'zincrby', member = 'm'",
-        "command = 'hset'",
-        "command = 'xadd'",
-    ] {
-        let fixture = Fixture::new(&format!("[{{ key = 'key:${{value.k}}', {options} }}]"));
-        let count = fixture.target.batch_records_max().unwrap();
-        let fields = String::from_iter((1..10).map(|nth| format!(r#","field{nth}":"value {nth}""#)));
-        let records = Vec::from_iter((0..count).map(|nth| format!(r#"{{"k":{nth}{fields}}}"#)));
-        fixture.run("CONFIG SET slowlog-log-slower-than 500");
-        let mut micros = Vec::new();
-        for _ in 0..21 {
-            fixture.write(&records).await;
-            micros.push(fixture.read("SLOWLOG GET 1").split(' ').nth(2).unwrap().parse::<u64>().unwrap());
-        }
-        micros.sort_unstable();
-        println!("{options}: {count} records, least {} µs, median {} µs", micros[0], micros[10]);
-    }
-}

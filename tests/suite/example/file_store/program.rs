@@ -99,6 +99,14 @@ async fn says(process: &Process, words: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_configuration_in_the_guide_is_valid() {
+    let guide = std::fs::read_to_string("docs/guides/adding-a-target.md").unwrap();
+    let file = guide.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    let launch = Launch::new(super::super::example("file_store")).file("oncesink.toml", file);
+    assert!(ended(launch.args(["config", "--resolved"]).run(PATIENCE).await).done().contains("largest_line"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn lines_are_there_once_through_kills() {
     const KILLS: usize = 8;
     let mut stage = Stage::new("filekills", 3).await;
