@@ -128,6 +128,7 @@ async fn strike(
         Fault::ServerCrash | Fault::PowerFailure => {
             side.server.kill9();
             damage.lossy_restarts += usize::from(fault == Fault::PowerFailure && file.lose_tail());
+            file.repair(&side.server);
             side.server.restart();
             damage.restarts += 1;
         }

@@ -19,7 +19,7 @@ use crate::contender::Kind;
 /// With fewer records, some partitions would receive none around a fault.
 pub(crate) const ROWS_MIN: i64 = 1_000;
 
-/// Runs the control and then oncesink, prints the results, and judges them.
+/// Runs oncesink and then the control, prints the results, and judges them.
 pub(crate) async fn run(kafka: &Kafka, rows: i64) -> ExitCode {
     let contend = async |kind| {
         let mut side = Side::start(kafka, kind).await;
@@ -28,8 +28,8 @@ pub(crate) async fn run(kafka: &Kafka, rows: i64) -> ExitCode {
         eprintln!("{kind}: {damage}; {books}");
         (damage, books)
     };
-    let (naive_damage, naive) = contend(Kind::Naive).await;
     let (damage, result) = contend(Kind::Oncesink).await;
+    let (naive_damage, naive) = contend(Kind::Naive).await;
     println!("damage: {damage}");
     println!("control naive: {naive}");
     println!("result: {result}");

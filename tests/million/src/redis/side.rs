@@ -1,7 +1,9 @@
 //! The instances of oncesink or of the control, with their own topic, Redis server and proxy.
 
 use std::fs::{self, File};
+use std::io::Write;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::kafka::{GroupOffsets, Kafka};
@@ -38,7 +40,8 @@ impl<'k> Side<'k> {
         let topic = format!("increments-{kind}");
         kafka.create_topic(&topic, PARTITIONS, &[]).await;
         // Without rewrites, all commands are in one append-only file.
-        let server = RedisServer::start_with(&[("auto-aof-rewrite-percentage", "0")]);
+        let server =
+            RedisServer::start_with(&[("auto-aof-rewrite-percentage", "0"), ("aof-load-truncated", "no")]);
         let proxy = Proxy::new(server.port());
         let ports = std::array::from_fn(|instance| proxy.listen(instance));
         let offsets = kafka.group_offsets(&topic);
@@ -175,5 +178,20 @@ impl AppendOnlyFile {
         let file = File::options().write(true).open(&self.path).expect("opening the append-only file");
         file.set_len(kept as u64).expect("truncating the append-only file");
         String::from_utf8_lossy(&bytes[kept..]).contains(PREFIX)
+    }
+
+    /// Removes an incomplete transaction from the end with `redis-check-aof`, as the guide recommends. The
+    /// server's own repair can leave a part of it in the file, which the next restart would apply.
+    pub(super) fn repair(&self, server: &RedisServer) {
+        let cli = server.cli_program();
+        let name = cli.file_name().expect("a program name").to_string_lossy().replace("-cli", "-check-aof");
+        let mut command = Command::new(cli.with_file_name(name));
+        command.arg("--fix").arg(self.path.with_file_name("appendonly.aof.manifest"));
+        let mut child =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("starting redis-check-aof");
+        // The program asks for confirmation only if the file is damaged, so it may have ended already.
+        let _ = child.stdin.take().expect("a pipe").write_all(b"y\n");
+        let output = child.wait_with_output().expect("waiting for redis-check-aof");
+        assert!(output.status.success(), "redis-check-aof: {}", String::from_utf8_lossy(&output.stdout));
     }
 }
