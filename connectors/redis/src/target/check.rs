@@ -58,6 +58,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
     let (appendfsync, save) =
         (setting(&mut connection, "appendfsync").await?, setting(&mut connection, "save").await?);
     info.explain_risks(appendfsync.as_deref(), save.as_deref(), check);
+    info.explain_torn_file(setting(&mut connection, "aof-load-truncated").await?.as_deref(), check);
 
     let own_key = &target.own.entries;
     let missing = denied(&mut connection, &ON_OWN_KEYS, own_key).await?;

@@ -100,6 +100,21 @@ impl ServerInfo {
             ));
         }
     }
+
+    /// Warns if the server would repair a torn append-only file by itself. It then leaves the beginning of the
+    /// last batch in the file, and a later restart applies those commands without their offsets.
+    pub(super) fn explain_torn_file(&self, load_truncated: Option<&str>, check: &mut TargetCheck) {
+        const RISK: &str = "if a crash cuts off the append-only file within a batch, a later restart can apply \
+             a part of that batch twice";
+        match load_truncated {
+            _ if self.get("aof_enabled") != Some("1") => {}
+            Some("no") => {}
+            Some(_) => check.warnings.push(format!(
+                "aof-load-truncated is yes: {RISK}. Set it to no, and repair such a file with redis-check-aof --fix"
+            )),
+            None => check.notes.push(format!("make sure that aof-load-truncated is no. Otherwise, {RISK}")),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -90,14 +90,15 @@ async fn a_cancelled_commit_is_not_sent_again_and_its_reply_reaches_nobody() {
 #[tokio::test]
 async fn check_explains_the_persistence() {
     for (settings, expected, warns) in [
-        (&[("appendfsync", "always")][..], "loses no committed batch", false),
-        (&[], "appendfsync everysec: a crash can lose the latest batches", false),
+        (&[("appendfsync", "always"), ("aof-load-truncated", "no")][..], "loses no committed batch", false),
+        (&[("aof-load-truncated", "no")], "appendfsync everysec: a crash can lose the latest batches", false),
+        (&[], "aof-load-truncated is yes", true),
         (&[("appendonly", "no"), ("save", "60 1")], "snapshots only", false),
         (&[("appendonly", "no")], "no persistence", true),
     ] {
         let check = with_settings(settings).target.check().await.unwrap();
         assert!(check.problems.is_empty() && check.warnings.is_empty() != warns, "{check:?}");
-        assert!([check.notes, check.warnings].concat()[0].contains(expected), "{expected}");
+        assert!([check.warnings, check.notes].concat()[0].contains(expected), "{expected}");
     }
 }
 
