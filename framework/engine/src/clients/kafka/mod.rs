@@ -68,7 +68,7 @@ mod store;
 pub use producer::{Header, OutgoingRecord};
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub use store::trial::ConformanceFixture;
+pub use store::trial::{ConformanceFixture, ConformanceFixture as Trial};
 pub(crate) use store::{GROUP_OFFSETS, ONLY_EARLIEST};
 pub use store::{Kafka, Session, TopicConfig, TopicSink, Tx};
 #[doc(hidden)]
@@ -84,10 +84,9 @@ pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;
 // These names were released, and must keep working.
 #[doc(hidden)]
 pub use self::{
-    AssignmentEpoch as Tenure, ConformanceFixture as Trial, ConsumerCommand as Command,
-    ConsumerEvent as Event, FatalErrorKind as FatalKind, FetchStart as Start, MemberAssignment as Holder,
-    OutgoingRecord as Outgoing, OversizedResponse as Oversized, PartitionBounds as Ends,
-    ProducerPermission as Right, QueueItem as Item, SharedGroupMembership as Seat,
-    TopicWritability as Output, TransactionalIdResponse as IdAnswer, WriterQueueReader as DrainQueue,
-    WriterWaker as WriterWake,
+    AssignmentEpoch as Tenure, ConsumerCommand as Command, ConsumerEvent as Event,
+    FatalErrorKind as FatalKind, FetchStart as Start, MemberAssignment as Holder, OutgoingRecord as Outgoing,
+    OversizedResponse as Oversized, PartitionBounds as Ends, ProducerPermission as Right, QueueItem as Item,
+    SharedGroupMembership as Seat, TopicWritability as Output, TransactionalIdResponse as IdAnswer,
+    WriterQueueReader as DrainQueue, WriterWaker as WriterWake,
 };

@@ -22,6 +22,9 @@ use crate::model::sink::Statements;
 #[cfg(feature = "sqlx")]
 mod driver;
 #[cfg(feature = "sqlx")]
+#[doc(hidden)]
+pub use driver::ErrorClassifier as Translation;
+#[cfg(feature = "sqlx")]
 pub use driver::{ErrorClassifier, translate_errors_of};
 mod mark;
 pub use mark::Mark;
@@ -36,7 +39,7 @@ pub mod pauses;
 pub(crate) mod seat;
 /// These module names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{ErrorClassifier as Translation, claim_rules as judge, operator_rules as operate};
+pub use self::{claim_rules as judge, operator_rules as operate};
 
 /// The kind of an event that says why a partition could not be claimed.
 pub const UNCLAIMED: &str = "blocked";
