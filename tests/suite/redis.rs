@@ -119,7 +119,7 @@ async fn nothing_is_counted_twice_by_a_first_start_or_a_reset() {
     let rig = RedisRig::new("redis_twice", "").await;
     rig.produce("home", 0..10).await;
     rig.redis.execute(&["SET", "views:home", "10"]);
-    rig.expect("run --until-end", false, &["into_rows = \"accept\""]).await;
+    rig.expect("run --until-end", false, &["holds rows already", "into_rows"]).await;
     rig.redis.execute(&["DEL", "views:home"]);
     rig.expect("run --until-end", true, &[]).await;
     let reset = format!("reset views {} --to earliest --reason again", rig.topic);

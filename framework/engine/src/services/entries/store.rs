@@ -68,7 +68,11 @@ impl<T: EntryTarget> Store for EntryStore<T> {
     type Tx = EntryTx<T>;
 
     async fn connect(&self) -> Result<(), Failure> {
-        self.entries.require_format().await
+        // A fatal failure prevents a start. A running sink waits after any failure of this method.
+        self.entries.require_format().await.map_err(|failure| match failure.refused {
+            true => Failure { class: Class::Fatal, ..failure },
+            false => failure,
+        })
     }
 
     async fn verify(&self) -> Result<String, Failure> {

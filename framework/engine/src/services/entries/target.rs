@@ -20,7 +20,9 @@ use crate::model::error::{BadRecord, Class, Failure};
 /// # Errors
 ///
 /// The [`Class`] of a [`Failure`] decides what the framework does. Use [`Class::Transient`] for a problem
-/// that may go away, and [`Class::Fatal`] for one that retrying cannot fix.
+/// that may go away, and [`Class::Fatal`] for one that retrying cannot fix. For one that an operator
+/// can fix on the server, such as a rejected login, use `Transient` and set [`Failure::refused`]. It then
+/// prevents a start, but a running sink waits.
 #[async_trait]
 pub trait EntryTarget: Sized + Send + Sync + 'static {
     /// The schemes of `url` in `[sinks.<name>.target]`, with the most common one first.
