@@ -133,7 +133,7 @@ impl Table for ValueTable {
 
 /// Receives the rows that an [`Extractor`] finds.
 pub trait RowConsumer {
-    /// AcceptedValueKind one row of the current record. An error makes the record bad.
+    /// Takes one row of the current record. An error makes the record bad.
     fn row(&mut self, row: &ExtractedRow<'_, '_>) -> Result<(), Box<BadRecord>>;
 
     /// Ends the current record. If it is bad, its rows must be discarded.
