@@ -76,7 +76,7 @@ impl Proxy {
     }
 }
 
-/// A write whose connection stands still. Dropping it closes the connection on both sides.
+/// A write that the proxy is holding back. Dropping it closes the connection on both sides.
 pub(super) struct CaughtWrite {
     session: Session,
     request: Message,
