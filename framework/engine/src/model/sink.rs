@@ -58,6 +58,19 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// and `[sinks.<name>.tables."topic"]` declares them as the fields `table` and `tables`.
     type Config: DeserializeOwned + Send;
 
+    /// Returns [`Sink::KIND`]. Only the runtime's own adapter overrides this, because that one type stands
+    /// for every connector.
+    #[doc(hidden)]
+    fn kind_on(_store: &S) -> &'static str {
+        Self::KIND
+    }
+
+    /// Returns [`Sink::STATEMENTS`]. It exists for the same reason as [`Sink::kind_on`].
+    #[doc(hidden)]
+    fn statements_on(_store: &S) -> Statements {
+        Self::STATEMENTS
+    }
+
     /// Creates the sink and inspects its target in `tx`, which is rolled back afterwards. `topics` are the
     /// topics that the sink reads. A missing table should fail here, with an error that names it.
     ///

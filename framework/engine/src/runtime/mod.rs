@@ -1,6 +1,7 @@
 //! A running sink: the supervisor that decides about partitions, the writers that commit transactions, and
 //! their metrics.
 
+mod erased;
 #[cfg(test)]
 pub(crate) mod growing_numbers;
 pub mod metrics;

@@ -306,10 +306,14 @@ pub trait Store: Send + Sync + 'static {
     }
 
     /// Returns the server's id of a session.
-    fn session_id(session: &Self::Session) -> Self::SessionId;
+    fn session_id(session: &Self::Session) -> Self::SessionId
+    where
+        Self: Sized;
 
     /// Returns the server's id of a transaction's session.
-    fn tx_session_id(tx: &Self::Tx) -> Self::SessionId;
+    fn tx_session_id(tx: &Self::Tx) -> Self::SessionId
+    where
+        Self: Sized;
 
     /// Terminates a session whose connection was dropped during a statement. The server may otherwise keep
     /// its locks until the statement ends. The store must first check that the session is still ours. Returns

@@ -12,6 +12,7 @@ mod registration;
 mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
 use std::sync::Arc;
 
 pub(crate) use self::brokers::cluster_id;
@@ -28,6 +29,7 @@ use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Identity, Store};
+use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
 use crate::runtime::supervisor::handover::{HandoverGuard, note_mirrored, was_mirrored};
@@ -82,7 +84,8 @@ pub async fn check<S: Store, K: Sink<S>>(
     wait: bool,
 ) -> Result<StartupCheckReport, Failure> {
     let live = wait.then(|| LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
-    check_for::<S, K>(&SinkConfig::from(settings.clone()), store, config, live.as_ref()).await
+    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config));
+    check_erased(SinkConfig::from(settings.clone()), connector, live).await
 }
 
 /// Runs the startup checks for a sink of a configuration file, including those for `start` and
@@ -96,7 +99,17 @@ pub async fn rehearse<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     config: &ConfigSource<K::Config>,
 ) -> Result<StartupCheckReport, Failure> {
-    check_for::<S, K>(&SinkConfig::from_section(kafka, sink), store, config, None).await
+    let connector = ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config));
+    check_erased(SinkConfig::from_section(kafka, sink), connector, None).await
+}
+
+/// Returns a boxed future, so that the checks are compiled in this crate and not again in each caller's.
+fn check_erased(
+    settings: SinkConfig,
+    ErasedConnector { store, config }: ErasedConnector,
+    live: Option<LiveSink>,
+) -> Pin<Box<dyn Future<Output = Result<StartupCheckReport, Failure>> + Send>> {
+    Box::pin(async move { check_for::<_, ErasedSink>(&settings, &store, &config, live.as_ref()).await })
 }
 
 /// Runs the startup checks. If `live` is given, temporary problems are waited for and reported there.

@@ -14,6 +14,7 @@ use crate::model::record::TopicPartition;
 use crate::model::settings::{BadRecordsMax, SinkSettings};
 use crate::model::sink::Sink;
 use crate::model::store::Store;
+use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
@@ -53,19 +54,16 @@ impl SinkTask {
         store: Arc<S>,
         config: ConfigSource<K::Config>,
     ) -> Self {
-        Self::from_config::<S, K>(settings.into(), store, config)
+        Self::from_config(settings.into(), ErasedConnector::new::<S, K>(store, config))
     }
 
-    fn from_config<S: Store, K: Sink<S>>(
-        settings: SinkConfig,
-        store: Arc<S>,
-        config: ConfigSource<K::Config>,
-    ) -> Self {
+    /// This function is not generic, so the supervisor is compiled only once, in this crate.
+    fn from_config(settings: SinkConfig, ErasedConnector { store, config }: ErasedConnector) -> Self {
         let live = Arc::new(LiveSink::new(Arc::clone(&settings.name), Arc::clone(&settings.group)));
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
         let start = Box::new(move |settings, shutdown| -> SinkFuture {
-            Box::pin(supervise::<S, K>(settings, store, config, shared, shutdown))
+            Box::pin(supervise::<_, ErasedSink>(settings, store, config, shared, shutdown))
         });
         Self { name, live, settings, start }
     }
@@ -81,7 +79,7 @@ impl SinkTask {
         let config: ConfigSource<K::Config> = Arc::new(move || {
             section.sink_config::<K::Config>().map_err(|error| Failure::configuration(error.to_string()))
         });
-        Self::from_config::<S, K>(SinkConfig::from_section(kafka, sink), store, config)
+        Self::from_config(SinkConfig::from_section(kafka, sink), ErasedConnector::new::<S, K>(store, config))
     }
 
     /// Sets whether the sink ends once it has stored everything that its topics held when it started.

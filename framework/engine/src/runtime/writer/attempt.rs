@@ -38,11 +38,13 @@ pub struct OpenedSink<K> {
     pub sink: Arc<K>,
     pub topics: Arc<BTreeSet<String>>,
     pub number: u64,
+    /// The name of the connector, for messages.
+    pub kind: &'static str,
 }
 
 impl<K> Clone for OpenedSink<K> {
     fn clone(&self) -> Self {
-        Self { sink: Arc::clone(&self.sink), topics: Arc::clone(&self.topics), number: self.number }
+        Self { sink: Arc::clone(&self.sink), topics: Arc::clone(&self.topics), ..*self }
     }
 }
 
@@ -59,7 +61,7 @@ impl<K> OpenedSink<K> {
         // connector.
         let encoding = AssertUnwindSafe(|| self.sink.encode(batch));
         let encoded = catch_unwind(encoding).unwrap_or_else(|_| {
-            Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", K::KIND))
+            Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", self.kind))
                 .into())
         });
         if are_unfetched(batch.parts()) {
@@ -237,8 +239,12 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 return Err(Failure::new(Class::Timeout, "connect: the database did not answer in time"));
             }
         };
-        let sink =
-            OpenedSink { sink: Arc::new(sink), topics: Arc::new(topics.clone()), number: self.next_number };
+        let sink = OpenedSink {
+            sink: Arc::new(sink),
+            topics: Arc::new(topics.clone()),
+            number: self.next_number,
+            kind: K::kind_on(&self.store),
+        };
         Ok(SinkConnection { session, sink })
     }
 }
@@ -260,7 +266,7 @@ async fn open_reusing<S: Store, K: Sink<S>>(
     config: K::Config,
     topics: &BTreeSet<String>,
 ) -> Result<(S::Session, K), Failure> {
-    let mut tx = store.begin(session, K::STATEMENTS).await?;
+    let mut tx = store.begin(session, K::statements_on(store)).await?;
     let topics: Vec<String> = topics.iter().cloned().collect();
     let opened = match before {
         Some(before) => before.open_more(config, &topics, &mut tx).await,

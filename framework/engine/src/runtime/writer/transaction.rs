@@ -218,9 +218,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 return Err(TransactionAbortReason::Write(TransactionOutcome::Bad(records)));
             }
             Err(SinkError::Failed(failure)) => {
-                return Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(Self::during(
-                    "write", failure,
-                ))));
+                return Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(
+                    self.during("write", failure),
+                )));
             }
         };
         self.keep_dead_letters(tx).await?;
@@ -231,7 +231,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             self.call("guard", self.store.guard(tx)).await.map_err(TransactionAbortReason::Dropped)?;
         took.guard = began.elapsed();
         guarded.map_err(|failure| {
-            TransactionAbortReason::Write(TransactionOutcome::RolledBack(Self::during("guard", failure)))
+            TransactionAbortReason::Write(TransactionOutcome::RolledBack(self.during("guard", failure)))
         })?;
         self.balance(&written)
     }
@@ -261,15 +261,15 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 )
             }
             Some(CommitRefusal::Bad(records)) => TransactionOutcome::Bad(records.clone()),
-            _ => TransactionOutcome::RolledBack(Self::during("COMMIT", failure)),
+            _ => TransactionOutcome::RolledBack(self.during("COMMIT", failure)),
         }
     }
 
     /// Adds the phase to a failure from writing records. A fatal one also names the connector.
-    fn during(phase: &str, failure: Failure) -> Failure {
+    fn during(&self, phase: &str, failure: Failure) -> Failure {
         let failure = failure.caused_by_writing();
         match failure.class {
-            Class::Fatal => failure.context(&format!("the connector {:?}: {phase}", K::KIND)),
+            Class::Fatal => failure.context(&format!("the connector {:?}: {phase}", K::kind_on(&self.store))),
             _ => failure.context(phase),
         }
     }
@@ -306,7 +306,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         written.reconcile(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
                 "the record counts do not add up: the connector {:?} {difference}. Its write method must count each record once",
-                K::KIND
+                K::kind_on(&self.store)
             );
             TransactionAbortReason::Write(TransactionOutcome::RolledBack(Failure::fatal(message)))
         })

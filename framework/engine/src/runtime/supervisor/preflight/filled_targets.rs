@@ -68,7 +68,7 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         store.may_begin(table).await?;
         let tx = match &mut looking {
             Some(tx) => tx,
-            None => looking.insert(store.begin(store.connect().await?, K::STATEMENTS).await?),
+            None => looking.insert(store.begin(store.connect().await?, K::statements_on(store)).await?),
         };
         let holds = sink.holds_rows(tx, topic).await;
         let name = &settings.name;

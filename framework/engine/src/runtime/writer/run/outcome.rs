@@ -46,7 +46,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Ends the sink because the task that ran the connector has failed.
     pub(super) fn panicked(&mut self, error: &tokio::task::JoinError) {
-        self.fatal(Failure::fatal(format!("the connector {:?} panicked or was cancelled: {error}", K::KIND)));
+        self.fatal(Failure::fatal(format!(
+            "the connector {:?} panicked or was cancelled: {error}",
+            K::kind_on(&self.store)
+        )));
         self.step(WriterEvent::RolledBack { class: Class::Fatal });
     }
 
@@ -183,7 +186,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
         self.fatal(Failure::fatal(format!(
             "the connector {:?} reported bad records that are not in its batch: {named}",
-            K::KIND
+            K::kind_on(&self.store)
         )));
         WriterEvent::RolledBack { class: Class::Fatal }
     }

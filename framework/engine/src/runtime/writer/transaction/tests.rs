@@ -429,6 +429,7 @@ async fn a_session_that_its_server_closed_while_it_rested_is_replaced_before_the
             sink: Arc::new(script.clone()),
             topics: Arc::new(["t".to_owned()].into()),
             number: 0,
+            kind: "script",
         };
         let attempt = script.attempt(Batch::new(parts), steps);
         let (_, _, outcome) = attempt.run(Some(SinkConnection { session: (), sink })).await;
@@ -451,7 +452,8 @@ async fn a_batch_whose_session_was_closed_while_it_was_encoded_is_out_of_time() 
         };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink = OpenedSink { sink: Arc::new(script.clone()), topics: Arc::default(), number: 0 };
+        let sink =
+            OpenedSink { sink: Arc::new(script.clone()), topics: Arc::default(), number: 0, kind: "script" };
         let mut attempt = script.attempt(Batch::new(parts), steps);
         match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.0 {
             TransactionOutcome::Committed(_) => assert!(there),
@@ -471,6 +473,7 @@ async fn a_new_topic_opens_a_successor_of_the_sink_unless_its_tables_are_to_be_r
             sink: Arc::new(script.clone()),
             topics: Arc::new(["old".to_owned()].into()),
             number: 0,
+            kind: "script",
         };
         let attempt = WriteAttempt { reread, ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new()) };
         let connected = attempt.connected(Some(SinkConnection { session: (), sink })).await;

@@ -1,0 +1,45 @@
+//! Adapters that hide the concrete types of a store and a sink.
+//!
+//! The supervisor and the writers are generic, and the compiler would generate their code again for every
+//! connector. Instead, every connector runs as [`ErasedStore`] and [`ErasedSink`], so that this code is
+//! generated only once. The cost is a few allocations for each transaction, and nothing for each record.
+//!
+//! An adapter must forward every method, including those with a default. Clippy checks this.
+
+mod sink;
+mod store;
+
+use std::any::Any;
+use std::sync::Arc;
+
+pub(crate) use self::sink::{ErasedConfig, ErasedSink};
+pub(crate) use self::store::ErasedStore;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::runtime::writer::ConfigSource;
+
+/// A store, and the configuration of the sink that writes to it.
+pub(crate) struct ErasedConnector {
+    pub(crate) store: Arc<ErasedStore>,
+    pub(crate) config: ConfigSource<ErasedConfig>,
+}
+
+impl ErasedConnector {
+    pub(crate) fn new<S: Store, K: Sink<S>>(store: Arc<S>, config: ConfigSource<K::Config>) -> Self {
+        Self {
+            store: Arc::new(ErasedStore::new(store, K::KIND, K::STATEMENTS)),
+            config: Arc::new(move || config().map(ErasedConfig::new::<S, K>)),
+        }
+    }
+}
+
+/// Takes the value out of a box that the same connector has filled.
+fn unbox<T: Any>(value: Box<dyn Any>) -> T {
+    *value.downcast().unwrap_or_else(|_| wrong_connector())
+}
+
+/// This cannot happen, because only [`ErasedConnector::new`] pairs a store with a sink, and the runtime
+/// never passes their values to another pair.
+fn wrong_connector() -> ! {
+    unreachable!("a connector received a value that another connector created")
+}

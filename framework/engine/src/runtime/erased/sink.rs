@@ -1,0 +1,244 @@
+//! A [`Sink`] whose concrete type is hidden.
+
+use std::any::Any;
+use std::marker::PhantomData;
+
+use async_trait::async_trait;
+use serde::{Deserialize, Deserializer};
+
+use super::store::{ErasedHandle, ErasedStore};
+use super::wrong_connector;
+use crate::model::accounting::Written;
+use crate::model::answers::{Account, MappingSummary, Origin, Preview, Touches};
+use crate::model::batch::{Batch, Encoded};
+use crate::model::error::{Failure, SinkError};
+use crate::model::record::Record;
+use crate::model::sink::{Sink, Statements};
+use crate::model::store::Store;
+use crate::model::tables::{Foreseen, Managed};
+
+/// The configuration of any sink. It knows the type of the sink, and so it can open one.
+pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
+
+impl ErasedConfig {
+    pub(super) fn new<S: Store, K: Sink<S>>(config: K::Config) -> Self {
+        Self(Box::new(TypedConfig::<S, K>(config)))
+    }
+}
+
+// The trait `Sink` requires this, but only the connector's own configuration is ever deserialized.
+impl<'de> Deserialize<'de> for ErasedConfig {
+    fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
+        Err(serde::de::Error::custom("a configuration cannot be read without the type of its connector"))
+    }
+}
+
+#[async_trait]
+trait SinkOpener: Send {
+    /// Calls [`Sink::open_more`] on `before` if it is given, and [`Sink::open`] otherwise.
+    async fn open(
+        self: Box<Self>,
+        before: Option<&ErasedSink>,
+        topics: &[String],
+        tx: &mut ErasedHandle,
+    ) -> Result<ErasedSink, SinkError>;
+}
+
+struct TypedConfig<S: Store, K: Sink<S>>(K::Config);
+
+#[async_trait]
+impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
+    async fn open(
+        self: Box<Self>,
+        before: Option<&ErasedSink>,
+        topics: &[String],
+        tx: &mut ErasedHandle,
+    ) -> Result<ErasedSink, SinkError> {
+        let opened = match before {
+            Some(before) => before.get::<S, K>().open_more(self.0, topics, tx.get_mut()).await,
+            None => K::open(self.0, topics, tx.get_mut()).await,
+        };
+        opened.map(ErasedSink::new)
+    }
+}
+
+/// Any open sink.
+pub(crate) struct ErasedSink(Box<dyn OpenSink>);
+
+impl ErasedSink {
+    fn new<S: Store, K: Sink<S>>(sink: K) -> Self {
+        Self(Box::new(TypedSink::<S, K>(sink, PhantomData)))
+    }
+
+    fn get<S: Store, K: Sink<S>>(&self) -> &K {
+        let sink: &dyn Any = &*self.0;
+        &sink.downcast_ref::<TypedSink<S, K>>().unwrap_or_else(|| wrong_connector()).0
+    }
+}
+
+/// The methods of an open [`Sink`], in a form that a trait object can have.
+#[async_trait]
+trait OpenSink: Any + Send + Sync {
+    fn statements(&self) -> Statements;
+    fn target(&self, topic: &str) -> String;
+    async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
+    fn origin(&self, topic: &str) -> Option<Origin>;
+    fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError>;
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>>;
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary>;
+    fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account>;
+    fn touches(&self, record: &Record<'_>) -> Touches;
+    fn managed(&self, topic: &str) -> Vec<Managed>;
+    fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<ErasedSink>>, Failure>;
+    fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError>;
+    async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError>;
+}
+
+struct TypedSink<S, K>(K, PhantomData<S>);
+
+#[async_trait]
+impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
+    fn statements(&self) -> Statements {
+        self.0.statements()
+    }
+
+    fn target(&self, topic: &str) -> String {
+        self.0.target(topic)
+    }
+
+    async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
+        self.0.holds_rows(tx.get_mut(), topic).await
+    }
+
+    fn origin(&self, topic: &str) -> Option<Origin> {
+        self.0.origin(topic)
+    }
+
+    fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
+        self.0.preview(record)
+    }
+
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        self.0.previews(record)
+    }
+
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        self.0.sums(record)
+    }
+
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
+        self.0.outlook(topic, fields)
+    }
+
+    fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
+        self.0.account(topic, records)
+    }
+
+    fn touches(&self, record: &Record<'_>) -> Touches {
+        self.0.touches(record)
+    }
+
+    fn managed(&self, topic: &str) -> Vec<Managed> {
+        self.0.managed(topic)
+    }
+
+    fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<ErasedSink>>, Failure> {
+        let foreseen = self.0.foresee(records)?;
+        Ok(foreseen
+            .map(|Foreseen { alterations, sink }| Foreseen { alterations, sink: ErasedSink::new(sink) }))
+    }
+
+    fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
+        self.0.encode(batch)
+    }
+
+    async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError> {
+        self.0.write(tx.get_mut(), batch).await
+    }
+}
+
+#[async_trait]
+#[deny(clippy::missing_trait_methods)]
+impl Sink<ErasedStore> for ErasedSink {
+    /// The runtime never reads this constant. It calls [`Sink::kind_on`] instead.
+    const KIND: &'static str = "erased";
+    type Config = ErasedConfig;
+
+    fn kind_on(store: &ErasedStore) -> &'static str {
+        store.sink_kind
+    }
+
+    fn statements_on(store: &ErasedStore) -> Statements {
+        store.sink_statements
+    }
+
+    async fn open(config: ErasedConfig, topics: &[String], tx: &mut ErasedHandle) -> Result<Self, SinkError> {
+        config.0.open(None, topics, tx).await
+    }
+
+    async fn open_more(
+        &self,
+        config: ErasedConfig,
+        topics: &[String],
+        tx: &mut ErasedHandle,
+    ) -> Result<Self, SinkError> {
+        config.0.open(Some(self), topics, tx).await
+    }
+
+    fn statements(&self) -> Statements {
+        self.0.statements()
+    }
+
+    fn target(&self, topic: &str) -> String {
+        self.0.target(topic)
+    }
+
+    async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
+        self.0.holds_rows(tx, topic).await
+    }
+
+    fn origin(&self, topic: &str) -> Option<Origin> {
+        self.0.origin(topic)
+    }
+
+    fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
+        self.0.preview(record)
+    }
+
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        self.0.previews(record)
+    }
+
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        self.0.sums(record)
+    }
+
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
+        self.0.outlook(topic, fields)
+    }
+
+    fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
+        self.0.account(topic, records)
+    }
+
+    fn touches(&self, record: &Record<'_>) -> Touches {
+        self.0.touches(record)
+    }
+
+    fn managed(&self, topic: &str) -> Vec<Managed> {
+        self.0.managed(topic)
+    }
+
+    fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
+        self.0.foresee(records)
+    }
+
+    fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
+        self.0.encode(batch)
+    }
+
+    async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError> {
+        self.0.write(tx, batch).await
+    }
+}
