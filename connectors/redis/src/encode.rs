@@ -172,21 +172,22 @@ impl<'b> RowEncoder<'_, '_, 'b> {
     fn render(&self, template: &Template) -> Checked<Vec<u8>> {
         let mut name = Vec::with_capacity(template.prefix.len() + 24);
         name.extend_from_slice(template.prefix.as_bytes());
-        for (nth, placeholder) in (1..).zip(&template.placeholders) {
+        for placeholder in &template.placeholders {
             let value = self.required(placeholder.value, Reason::NoKey, Reason::NullInKey)?;
-            let (start, separator) = (name.len(), placeholder.suffix.as_bytes());
+            let start = name.len();
             if placeholder.escapes {
                 name.extend(percent_encode(&value, NON_ALPHANUMERIC).flat_map(str::bytes));
             } else {
                 name.extend_from_slice(&value);
             }
             let end = name.len();
-            name.extend_from_slice(separator);
-            if nth < template.placeholders.len() && (start..end).any(|at| name[at..].starts_with(separator)) {
+            name.extend_from_slice(placeholder.suffix.as_bytes());
+            if let Some(separator) = &placeholder.separator
+                && (start..end).any(|at| name[at..].starts_with(separator.as_bytes()))
+            {
                 let what = format!(
-                    "a value that contains the separator {:?}, so other values could give the same name; add \
-                     |escape to the placeholder, or use another separator",
-                    placeholder.suffix
+                    "a value that contains the separator {separator:?}, so other values could give the same \
+                     name; add |escape to the placeholder, or use another separator"
                 );
                 return Err(self.bad_value(placeholder.value, &Fault::new(Reason::Rejected, what)));
             }

@@ -29,7 +29,7 @@ use crate::value::{self, Fault, Form, Reading, Value};
 pub enum ValueKind {
     /// Text, JSON or binary data, whichever the record has.
     Any,
-    /// Binary data. A record key, value or header is taken as it is.
+    /// Binary data. A record key, value or header is taken as it is, unless `as` names an encoding.
     Bytes,
     /// A number.
     Number,
@@ -91,10 +91,15 @@ impl Selection {
 }
 
 impl<T: Table> Mapping<T> {
+    /// Returns whether the mapping was compiled from a [`Selection`], and not for a real table.
+    pub(crate) fn is_selection(&self) -> bool {
+        self.converters.last().is_some_and(|converter| converter.takes_any)
+    }
+
     /// Returns whether the whole value is stored under a key that does not depend on it. If an array were
     /// split, its elements would overwrite each other.
     pub(crate) fn stores_arrays_whole(&self) -> bool {
-        self.converters.last().is_some_and(|converter| converter.takes_any)
+        self.is_selection()
             && self.mode.folds()
             && self.has(&ColumnSource::Value(Vec::new()))
             && self.key.iter().flat_map(|column| &self.sources[*column]).all(ColumnSource::is_outside_value)
@@ -160,7 +165,7 @@ impl Extractor {
     ) -> Result<(), Failure> {
         let topic = self.0.topic(topic)?;
         loop {
-            let arena = RecordArena::default();
+            let arena = RecordArena::keeping_nanoseconds();
             let mut reader = RecordReader::new(topic, &arena);
             while !arena.is_full() {
                 let Some(record) = records.next() else { return Ok(()) };
@@ -278,7 +283,12 @@ impl<'b> ExtractedRow<'_, 'b> {
         let (raw, reading) = match converter.untyped(cell, self.row.arena) {
             Value::Json(raw) => (raw, converter.form.reading),
             Value::Formatted { json, reading, .. } => (json, reading),
-            Value::RawBytes(bytes) => return Ok(Extracted::Bytes(bytes.into())),
+            Value::RawBytes(bytes) => match converter.form.reading {
+                reading @ Some(Reading::Base64 | Reading::Hex) => {
+                    (self.row.arena.print(&Value::Text(&String::from_utf8_lossy(bytes))), reading)
+                }
+                _ => return Ok(Extracted::Bytes(bytes.into())),
+            },
             Value::Invalid(fault) => return Err(fault.clone()),
             Value::NonFinite(_) => return Err(no_non_finite()),
             _ => return Ok(Extracted::Null),

@@ -130,6 +130,11 @@ impl OperationMapping {
             (Command::Incrby | Command::Hincrby | Command::Zincrby, _) => {
                 values.add("amount", options.amount.as_ref().unwrap_or(&json!(1)), ValueKind::Number, "")?
             }
+            // Taking the value as bytes means that it is not parsed. An empty array would otherwise stand for
+            // no records at all, and its key would not be deleted.
+            (Command::Del, _) if options.format.is_none() && options.rows.is_none() => {
+                values.add("value", &json!({ "from": "value", "optional": true }), ValueKind::Bytes, "")?
+            }
             (_, Some(score)) => values.add("score", score, ValueKind::Number, "")?,
             _ => 0,
         };

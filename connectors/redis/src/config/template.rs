@@ -11,8 +11,10 @@ pub(crate) struct Placeholder {
     pub(crate) value: usize,
     /// Whether the value is percent-encoded.
     pub(crate) escapes: bool,
-    /// The literal text up to the next placeholder, or up to the end.
+    /// The text up to the next placeholder of this type, or up to the end. It includes the topic's name.
     pub(crate) suffix: String,
+    /// The text that the value must not contain, or `None` if no other placeholder follows.
+    pub(crate) separator: Option<String>,
 }
 
 /// A parsed template: literal text, followed by placeholders.
@@ -31,32 +33,47 @@ impl Template {
         mut register: impl FnMut(&str, Option<&str>) -> Result<usize, String>,
     ) -> Result<Self, String> {
         let (mut template, mut rest) = (Self::default(), text);
+        // What the previous placeholder expanded to, if it was for the topic.
+        let mut topic_text: Option<String> = None;
         while let Some((before, from)) = rest.split_once("${") {
-            template.append(before);
             let (inside, after) = from.split_once('}').ok_or("\"${\" has no closing \"}\"")?;
+            if before.is_empty() && rest.len() < text.len() {
+                return Err(format!(
+                    "${{{inside}}} directly follows another placeholder, so different values could give the \
+                     same name; put a separator such as \":\" between them"
+                ));
+            }
+            match (topic_text.take(), template.placeholders.last_mut()) {
+                (Some(name), _) if format!("{name}{before}").find(before) != Some(name.len()) => {
+                    return Err(format!(
+                        "{name:?} from the topic's name contains the separator {before:?}, so different topics \
+                         could give the same name; use another separator, such as \":\""
+                    ));
+                }
+                (None, Some(previous)) => previous.separator = Some(before.to_owned()),
+                _ => {}
+            }
+            template.append(before);
             rest = after;
             let mut words = inside.split('|').map(str::trim);
             let path = words.next().unwrap_or_default();
             if path == "topic" || path.starts_with("topic[") {
                 let name = topic.map(|topic| plan::expand(&format!("${{{inside}}}"), topic)).transpose()?;
-                template.append(&name.map_or("topic".to_owned(), |name| name.display()));
+                let name = name.map(|name| name.display());
+                template.append(name.as_deref().unwrap_or("topic"));
+                topic_text = Some(name.unwrap_or_default());
                 continue;
             }
             let (escapes, conversions): (Vec<_>, Vec<_>) = words.partition(|word| *word == "escape");
             if conversions.len() > 1 {
                 return Err(format!("${{{inside}}} has more than one conversion; remove one"));
             }
-            if template.placeholders.last().is_some_and(|last| last.suffix.is_empty()) {
-                return Err(format!(
-                    "${{{inside}}} directly follows another placeholder, so different values could give the \
-                     same name; put a separator such as \":\" between them"
-                ));
-            }
             let value = register(path, conversions.first().copied())?;
             template.placeholders.push(Placeholder {
                 value,
                 escapes: !escapes.is_empty(),
                 suffix: String::new(),
+                separator: None,
             });
         }
         template.append(rest);

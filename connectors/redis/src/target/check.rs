@@ -57,7 +57,8 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
     info.require_ready()?;
     let (appendfsync, save) =
         (setting(&mut connection, "appendfsync").await?, setting(&mut connection, "save").await?);
-    info.explain_risks(appendfsync.as_deref(), save.as_deref(), check);
+    let no_sync_on_rewrite = setting(&mut connection, "no-appendfsync-on-rewrite").await?;
+    info.explain_risks(appendfsync.as_deref(), no_sync_on_rewrite.as_deref(), save.as_deref(), check);
     info.explain_torn_file(setting(&mut connection, "aof-load-truncated").await?.as_deref(), check);
 
     let own_key = &target.own.entries;

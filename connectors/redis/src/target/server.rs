@@ -65,11 +65,12 @@ impl ServerInfo {
         Ok(())
     }
 
-    /// Explains what a crash or a full memory would do. `appendfsync` and `save` are the settings of these
-    /// names, or `None` if the user may not read them.
+    /// Explains what a crash or a full memory would do. The arguments are the settings `appendfsync`,
+    /// `no-appendfsync-on-rewrite` and `save`, or `None` if the user may not read them.
     pub(super) fn explain_risks(
         &self,
         appendfsync: Option<&str>,
+        no_sync_on_rewrite: Option<&str>,
         save: Option<&str>,
         check: &mut TargetCheck,
     ) {
@@ -78,6 +79,10 @@ impl ServerInfo {
         const ALL_LOST: &str = "a restart of the server loses the data together with the offsets, and the sink \
              then starts again as its option start says. Set appendonly yes to keep them";
         match (self.get("aof_enabled") == Some("1"), appendfsync, save) {
+            (true, Some("always"), _) if no_sync_on_rewrite == Some("yes") => check.notes.push(format!(
+                "append-only file with no-appendfsync-on-rewrite yes: a crash during a rewrite or a snapshot can \
+                 lose the latest batches {READ_AGAIN}"
+            )),
             (true, Some("always"), _) => check
                 .notes
                 .push("append-only file with appendfsync always: a crash loses no committed batch".to_owned()),
@@ -101,7 +106,7 @@ impl ServerInfo {
         }
     }
 
-    /// Warns if the server would repair a torn append-only file by itself. It then leaves the beginning of the
+    /// Warns if the server would repair a torn append-only file by itself. It then leaves the start of the
     /// last batch in the file, and a later restart applies those commands without their offsets.
     pub(super) fn explain_torn_file(&self, load_truncated: Option<&str>, check: &mut TargetCheck) {
         const RISK: &str = "if a crash cuts off the append-only file within a batch, a later restart can apply \

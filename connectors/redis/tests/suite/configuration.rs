@@ -1,5 +1,7 @@
 //! Mistakes in the options are found when the file is read.
 
+use oncesink_redis::RedisSink;
+
 use crate::fixture::{COUNT, section};
 
 #[test]
@@ -11,6 +13,8 @@ fn a_mistake_in_an_operation_is_named_with_its_line() {
         ("command = 'set', key = 'a', amount = 1", "does not use amount"),
         ("command = 'set', key = 'oncesink:${key}'", "is reserved"),
         ("command = 'set', key = '${value.a}${value.b}'", "put a separator"),
+        ("command = 'set', key = '${topic}${value.b}'", "put a separator"),
+        ("command = 'set', key = '${value.a}${topic}'", "put a separator"),
         ("command = 'set', key = '${vlaue.a}'", "unknown path"),
         ("command = 'set', key = '${value.a}', delete = 'tombstone'", "a delete has no value for ${value.a}"),
         ("command = 'set', key = 'a', expire = '0 s'", "expire must be between"),
@@ -21,6 +25,16 @@ fn a_mistake_in_an_operation_is_named_with_its_line() {
         let error = section("url = 'redis://localhost'", &format!("[{{ {options} }}]")).unwrap_err();
         assert!(error.starts_with("test.toml:5") && error.contains(expected), "{options}: {error}");
     }
+}
+
+#[test]
+fn a_topic_that_contains_the_separator_is_refused() {
+    let section =
+        section("url = 'redis://localhost'", "[{ command = 'incrby', key = '${topic}-${key}' }]").unwrap();
+    let open = |topic: &str| RedisSink::new(&section.sink_config().unwrap(), &[topic.to_owned()]);
+    assert!(open("a").is_ok());
+    let error = open("a-b").err().unwrap().to_string();
+    assert!(error.contains("contains the separator \"-\""), "{error}");
 }
 
 #[test]

@@ -100,6 +100,8 @@ async fn different_records_never_share_a_key() {
         assert_eq!(codes, [(0, "no_key"), (1, "null_in_key"), (2, "rejected"), (4, "rejected")]);
         assert_eq!(bad[0].message, format!("{command} ${{value.a}}:${{value.b}}: ${{value.b}} is missing"));
     }
+    let before_topic = Fixture::new("[{ command = 'incrby', key = '${key}-${topic}' }]");
+    assert_eq!(before_topic.bad(&["a => {}", "a-b => {}"]).await, [(1, "rejected")]);
     let escaped = Fixture::new("[{ command = 'incrby', key = '${value.a|escape}:${value.b}' }]");
     escaped.write(&[r#"{"a":"1:2%","b":"3"}"#]).await;
     assert_eq!(escaped.read("KEYS *"), "1%3A2%25:3");
@@ -160,6 +162,54 @@ async fn a_change_stream_keeps_a_cache_of_hashes() {
     documents.write(&[&event(1, "c", r#""name":"Alma""#), truncate[0]]).await;
     assert_eq!(documents.read("GET 1"), r#"{"id":1,"name":"Alma"}"#);
     assert_eq!(documents.bad(&[event(1, "u", partial)]).await, [(0, "rejected")]);
+
+    let flattened = Fixture::new(
+        "[{ format = 'debezium', command = 'set', key = '${value.id}', value = 'value', delete = 'none' }]",
+    );
+    flattened.write(&[r#"{"id":1,"log":"long"}"#]).await;
+    assert_eq!(flattened.bad(&[format!(r#"{{"id":1,{partial}}}"#)]).await, [(0, "rejected")]);
+
+    let history = Fixture::new(
+        "[{ format = 'debezium', command = 'xadd', key = 'log', all_fields = true, fields.op = 'value.op' }]",
+    );
+    history.write(&[r#"{"id":2} => {"op":"d","before":{"id":2},"after":null}"#]).await;
+    assert!(history.read("XRANGE log - +").ends_with(" id 2 op d"));
+}
+
+#[tokio::test]
+async fn del_deletes_its_key_whatever_the_value_is() {
+    let fixture = Fixture::new("[{ command = 'del', key = '${key}' }]");
+    fixture.run("MSET a 1 b 1 c 1 d 1 e 1 kept 1");
+    fixture.write(&["a => []", "b => [1,2]", "c => 7", "d => not json", "e => {}"]).await;
+    assert_eq!(fixture.read("KEYS *"), "kept");
+
+    let by_field = Fixture::new("[{ command = 'del', key = '${value.id}' }]");
+    by_field.run("MSET 1 x 2 x 3 x kept x");
+    by_field.write(&[r#"{"id":1}"#, r#"[{"id":2},{"id":3}]"#]).await;
+    assert_eq!(by_field.read("KEYS *"), "kept");
+}
+
+#[tokio::test]
+async fn an_encoded_key_or_value_is_decoded() {
+    let fixture = Fixture::new("[{ command = 'set', key = 'k:${key|hex}', value = { as = 'base64' } }]");
+    fixture.write(&["6869 => aG8="]).await;
+    assert_eq!(fixture.read("GET k:hi"), "ho");
+    assert_eq!(fixture.bad(&["xy => aG8=", "6869 => ***"]).await.len(), 2);
+}
+
+#[tokio::test]
+async fn a_time_keeps_its_nanoseconds() {
+    let record = |nanos: u32| {
+        format!(
+            r#"{{"schema":{{"type":"struct","fields":[{{"field":"t","type":"int64",
+            "name":"io.debezium.time.NanoTimestamp"}}]}},"payload":{{"t":1796026500123456{nanos}}}}}"#
+        )
+    };
+    let fixture = Fixture::new("[{ command = 'hset', key = '${value.t}' }]");
+    fixture.write(&[record(100), record(900)]).await;
+    for time in ["2026-11-30T08:15:00.123456100", "2026-11-30T08:15:00.123456900"] {
+        assert_eq!(fixture.read(&format!("HGET {time} t")), time);
+    }
 }
 
 #[tokio::test]
@@ -175,10 +225,15 @@ async fn a_schema_says_what_a_value_means() {
     let fixture = Fixture::new(
         "[{ command = 'hset', key = 'h' }, { command = 'zadd', key = 'z', member = 'm', score = 'value.price' }]",
     );
-    fixture.write(&[record]).await;
+    fixture.write(&[&record]).await;
     assert_eq!(fixture.read("HMGET h price day inner"), r#"42.50 2026-11-30 {"price":42.50}"#);
     assert_eq!(fixture.server.query::<Vec<u8>>(&["HGET", "h", "raw"]), [0xff, 0]);
     assert_eq!(fixture.read("ZSCORE z m"), "42.5");
+
+    // The envelope is also opened if `set` is the only operation.
+    let alone = Fixture::new("[{ command = 'set', key = '${value.day}' }]");
+    alone.write(&[record]).await;
+    assert!(alone.read("GET 2026-11-30").starts_with(r#"{"price":42.50,"#));
 }
 
 #[tokio::test]

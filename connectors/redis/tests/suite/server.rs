@@ -92,6 +92,11 @@ async fn check_explains_the_persistence() {
     for (settings, expected, warns) in [
         (&[("appendfsync", "always"), ("aof-load-truncated", "no")][..], "loses no committed batch", false),
         (&[("aof-load-truncated", "no")], "appendfsync everysec: a crash can lose the latest batches", false),
+        (
+            &[("appendfsync", "always"), ("no-appendfsync-on-rewrite", "yes"), ("aof-load-truncated", "no")],
+            "during a rewrite or a snapshot can lose",
+            false,
+        ),
         (&[], "aof-load-truncated is yes", true),
         (&[("appendonly", "no"), ("save", "60 1")], "snapshots only", false),
         (&[("appendonly", "no")], "no persistence", true),

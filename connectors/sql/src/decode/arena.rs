@@ -22,12 +22,12 @@ pub(crate) struct RecordArena {
     /// The buffer into which a value is printed before it is kept.
     scratch: RefCell<Vec<u8>>,
     size: Cell<usize>,
-    /// Whether times keep their nanoseconds. No column stores them, but the types of a custom sink can.
+    /// Whether times keep their nanoseconds. No column stores them, but Redis and custom sinks can.
     pub(crate) keeps_nanoseconds: bool,
 }
 
 impl RecordArena {
-    pub(super) fn keeping_nanoseconds() -> Self {
+    pub(crate) fn keeping_nanoseconds() -> Self {
         Self { keeps_nanoseconds: true, ..Self::default() }
     }
 

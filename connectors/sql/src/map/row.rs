@@ -222,7 +222,7 @@ impl<'b> RowBuilder<'b> {
             self.cells[*column].get_or_insert(Value::Null);
         }
         if mapping.section.is_debezium && mapping.mode.folds() {
-            self.check_documents_are_complete(mapping)?;
+            self.check_documents_are_complete(step)?;
         }
         let has_outer_fields = mapping.checks_nested_fields && mapping.section.rows.is_some();
         if mapping.unknown == UnknownFieldPolicy::Ignore
@@ -234,11 +234,17 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Rejects a row whose JSON column would receive Debezium's placeholder in place of a large value.
-    fn check_documents_are_complete<T: Table>(&self, mapping: &Mapping<T>) -> Result<(), RecordError> {
+    fn check_documents_are_complete<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+        let mapping = step.mapping;
+        // In a flattened event, the value is the row.
+        let stores_row = || {
+            mapping.has(&ColumnSource::Row)
+                || (step.is_at_top() && mapping.has(&ColumnSource::Value(Vec::new())))
+        };
         let is_placeholder = |(_, rest): &(_, UnmappedFieldPart<'_>)| matches!(rest, UnmappedFieldPart::Whole(raw) if is_unavailable(raw));
         let is_unmapped = self.fields.unmapped.iter().any(is_placeholder);
         if (is_unmapped && matches!(mapping.unknown, UnknownFieldPolicy::Column(_)))
-            || ((is_unmapped || self.is_partial) && mapping.has(&ColumnSource::Row))
+            || ((is_unmapped || self.is_partial) && stores_row())
         {
             let message = "the source omitted a large value, which would be lost from the JSON document that \
                  contains it; map that field to its own column, or set REPLICA IDENTITY FULL on the \

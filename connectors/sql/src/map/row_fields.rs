@@ -75,6 +75,7 @@ impl<'b> FieldSlotAssignment<'b> {
         if mapping.unknown == UnknownFieldPolicy::Ignore
             && mapping.flatten.is_none()
             && !mapping.has(&ColumnSource::Row)
+            && !(mapping.section.is_debezium && mapping.has(&ColumnSource::Value(Vec::new())))
             && self.fields.iter().any(Option::is_some)
         {
             let is_filled = |slot: usize| self.fields[slot].is_some();

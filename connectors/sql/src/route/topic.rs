@@ -73,7 +73,7 @@ impl<T: Table> TopicRoutes<T> {
     fn opens_envelopes(&self) -> (bool, bool) {
         const MEMBERS: [&str; 2] = ["schema", "payload"];
         let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return (true, true) };
-        if !mapping.section.is_plain() {
+        if !mapping.section.is_plain() || mapping.is_selection() {
             return (true, true);
         }
         let known = MEMBERS.into_iter().filter(|name| mapping.slot_for(name).is_some()).count();
