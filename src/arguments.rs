@@ -26,7 +26,7 @@ fn examples(lines: &[&str]) -> String {
     lines.iter().fold("Examples:".to_owned(), |text, line| format!("{text}\n  oncesink {line}"))
 }
 
-/// Stream Kafka topics into Postgres, MySQL, MariaDB or SQLite exactly once.
+/// Stream Kafka topics into Postgres, MySQL, MariaDB, SQLite or Redis exactly once.
 #[derive(Debug, Parser)]
 #[command(name = "oncesink", version = VERSION, max_term_width = 110)]
 #[command(after_help = examples(&["init orders --target postgres://app@localhost/shop --create", "run"]))]

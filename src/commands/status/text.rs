@@ -110,17 +110,14 @@ fn wide_pause(entry: &(String, TopicOrSinkPause), lines: &[PartitionStatusLine])
 
 /// Returns a note for each topic that has pending dead letters.
 fn dead_letters(lines: &[PartitionStatusLine]) -> Vec<String> {
-    let mut topics: BTreeMap<(&str, &str, &str), i64> = BTreeMap::new();
+    let mut topics: BTreeMap<(&str, &str), i64> = BTreeMap::new();
     for line in lines.iter().filter(|line| line.new_dead_letters > 0) {
-        *topics.entry((&line.sink, &line.group, &line.topic)).or_default() += line.new_dead_letters;
+        *topics.entry((&line.sink, &line.topic)).or_default() += line.new_dead_letters;
     }
-    let notes = topics.into_iter().map(|((sink, group, topic), count)| {
+    let notes = topics.into_iter().map(|((sink, topic), count)| {
         let count = counted(count, "new dead letter");
-        with_sink(
-            sink,
-            topic,
-            &format!("{topic}: {count} in oncesink_dead_letters (consumer_group {group:?})"),
-        )
+        let list = oncesink::command_hints::command(format_args!("dead-letters list {sink}"));
+        with_sink(sink, topic, &format!("{topic}: {count}, see: {list}"))
     });
     notes.collect()
 }
@@ -214,7 +211,7 @@ mod tests {
         let text = rendered((0..3).map(|partition| line(partition, Some("two"))).collect());
         let notes = "s: t/0 and 2 more are refused.\n  \
                      To start over, run: oncesink reset s t --to earliest --reason \"...\"\n\
-                     s: t: 3 new dead letters in oncesink_dead_letters (consumer_group \"g\")";
+                     s: t: 3 new dead letters, see: oncesink dead-letters list s";
         assert!(text.ends_with(notes) && !text.contains("resume"), "{text}");
         assert_eq!(lag(&line(0, Some("two"))), "?");
     }

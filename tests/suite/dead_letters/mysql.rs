@@ -46,7 +46,7 @@ async fn c065_a_field_that_does_not_fit_is_kept_with_its_reason_and_told_without
     assert!(!process.text().contains("TOP-SECRET-4711"), "{}", process.text());
     let (code, lines) = rig.command(&["status"]).run(PATIENCE).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
-    let told = format!("{}: 1 new dead letter in oncesink_dead_letters", rig.topic);
+    let told = format!("{}: 1 new dead letter, see: oncesink dead-letters list", rig.topic);
     assert!(code == 0 && text.contains(&told), "{text}");
 }
 

@@ -54,12 +54,13 @@ async fn c065_a_field_that_does_not_fit_is_kept_with_its_reason_and_told_without
         assert!(line.contains(told), "{told}: {line}");
     }
     assert!(!process.text().contains("TOP-SECRET-4711"), "{}", process.text());
-    assert!(process.text().contains("a bad record is kept in oncesink_dead_letters"), "{}", process.text());
+    assert!(process.text().contains("a bad record is saved as a dead letter"), "{}", process.text());
 
     let (code, lines) = rig.command(&["status"]).run(PATIENCE).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     assert!(
-        code == 0 && text.contains(&format!("{}: 1 new dead letter in oncesink_dead_letters", rig.topic)),
+        code == 0
+            && text.contains(&format!("{}: 1 new dead letter, see: oncesink dead-letters list", rig.topic)),
         "{text}"
     );
 }

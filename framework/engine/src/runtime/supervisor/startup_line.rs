@@ -58,7 +58,7 @@ impl DeliveryGuarantee<'_> {
             OnBadRecord::DeadLetter if self.is_to_kafka() => {
                 format!("a bad record is kept in {}", crate::clients::kafka::dead_letter_topic(self.sink))
             }
-            OnBadRecord::DeadLetter => "a bad record is kept in oncesink_dead_letters".to_owned(),
+            OnBadRecord::DeadLetter => "a bad record is saved as a dead letter".to_owned(),
             OnBadRecord::Skip => "a bad record is SKIPPED, and only counted and logged".to_owned(),
         }
     }
