@@ -32,7 +32,6 @@ pub use crate::config::naming::snake_case;
 pub use crate::config::router::{RegexRouter, ReplacementPart};
 pub use crate::config::template::{TableName, expand};
 pub use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
-#[doc(hidden)]
 pub use crate::decode::schema_file::check_schema_files;
 #[doc(hidden)]
 pub use crate::expression::ColumnExpression;

@@ -15,9 +15,12 @@ const PLAUSIBLE_IDS: std::ops::Range<u32> = 1..1 << 20;
 
 /// Checks that the schema files of a sink can be compiled.
 ///
+/// The command does this when it reads the configuration. A program that starts its own
+/// [`SinkTask`](oncesink_engine::SinkTask) should call this first. Otherwise, an invalid file makes every
+/// record a bad record.
+///
 /// # Errors
 /// Returns one message for each file that cannot, with the place of its option.
-#[doc(hidden)]
 pub fn check_schema_files(schemas: &Schemas) -> Result<(), String> {
     let problem = |schema: &RegisteredSchema| {
         let file = schema.file()?;
