@@ -76,8 +76,8 @@ pub(crate) struct DiscardArgs {
 
     /// An explanation, which is recorded in the table oncesink_events
     ///
-    /// This flag has a second meaning for compatibility. Together with `--why`, it selects dead letters by
-    /// their reason code, like `--code`.
+    /// This flag has a second meaning for compatibility. If you also give `--why`, then `--why` is the
+    /// explanation, and this option works like `--code`.
     #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
     pub(crate) reason: Option<String>,
 

@@ -2,8 +2,8 @@
 //!
 //! The demo starts its own executable as `demo child`. That process asks the kernel for SIGKILL when its
 //! parent dies, and then executes the given command. The request survives `exec`. The kernel treats the
-//! *thread* that forked as the parent, so the thread that starts a child must also wait for it. Only Linux has
-//! this signal. Other systems use `watchdog.rs`.
+//! *thread* that forked as the parent, so the thread that starts a child must also wait for it. Only Linux
+//! has this signal. Other systems use `watchdog.rs`.
 
 use std::convert::Infallible;
 use std::fs::File;

@@ -1,7 +1,7 @@
 //! Kills a child of the demo when the demo dies, on systems that have no parent-death signal.
 //!
-//! A shell waits for the end of a pipe to which only the demo could write. The kernel closes that pipe however
-//! the demo ends. A thread in the child would not do, because the demo suspends its children.
+//! A shell waits for the end of a pipe to which only the demo could write. The kernel closes that pipe
+//! however the demo ends. A thread in the child would not work, because the demo suspends its children.
 
 use std::io;
 use std::os::unix::process::CommandExt;

@@ -41,7 +41,9 @@ fn option(option: &OptionDescription) -> Vec<String> {
 }
 
 fn alternatives(types: &[OptionValueType]) -> String {
-    types.iter().map(name).collect::<Vec<_>>().join(" or ")
+    let names: Vec<String> = types.iter().map(name).collect();
+    let has_inner_choice = names.iter().any(|name| name.contains(" or "));
+    names.join(if has_inner_choice { "; or " } else { " or " })
 }
 
 fn name(kind: &OptionValueType) -> String {

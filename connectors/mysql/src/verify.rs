@@ -1,4 +1,4 @@
-//! Creates the scratch tables of `oncesink verify` on MySQL and MariaDB, and writes the SQL of the comparison.
+//! Creates the scratch tables of `oncesink verify` on MySQL and MariaDB, and writes the comparison's SQL.
 //!
 //! Invariant: a real table is read only by a plain SELECT. A statement that also writes, such as
 //! `INSERT ... SELECT`, would lock its rows and would read past the snapshot.

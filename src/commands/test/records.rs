@@ -13,8 +13,8 @@ use super::TestArgs;
 use crate::exit::CliError;
 use crate::json_file::JsonFileEntry;
 
-const WHOLE: &str = "with --whole, each line must be an object with the member value or value_hex and, \
-     optionally, key, key_hex, headers (an object), topic, partition, offset and timestamp (milliseconds)";
+const WHOLE: &str = "with --whole, each line must be an object whose members are among value, value_hex, \
+     key, key_hex, headers (an object), topic, partition, offset and timestamp (milliseconds)";
 
 /// One line of the `--records` file, in the format of `--whole`.
 #[derive(Default, Deserialize)]

@@ -10,7 +10,7 @@ cases!(
     versions_of_every_kind_compare_as_in_the_table,
     an_older_delete_deletes_nothing,
     a_soft_delete_leaves_its_version_behind,
-    an_older_record_leaves_every_type_as_it_is only mysql "only MySQL and MariaDB update each column under a separate condition",
+    an_older_record_leaves_every_type_as_it_is only mysql "an upsert on MySQL and MariaDB repeats the version check for each column, and the others check it once",
 );
 
 fn each_amount_is_added_once_and_exactly() -> Case {
@@ -36,7 +36,7 @@ fn a_sum_that_outgrows_its_column_is_bad() -> Case {
     .records(vec![kv("1", r#"{"n":30000}"#); 3])
     .rows("SELECT n FROM t", ["30000"])
     .bad([("t", 0, 2, "out_of_range", None)])
-    .differs(Database::Mysql, "the server reports the column", |case| {
+    .differs(Database::Mysql, "the server's error names the column that overflowed", |case| {
         case.bad([("t", 0, 2, "out_of_range", Some("n"))])
     })
     .differs(Database::Sqlite, "an overflow has no specific error code", |case| {
@@ -78,9 +78,11 @@ fn versions_of_every_kind_compare_as_in_the_table() -> Case {
         .then_on(Database::Sqlite, "INSERT INTO i VALUES (2, '2026-11-30 23:00:00', 0)")
         .records([kv("2", r#"{"v":"2026-11-30T12:00:00Z","a":0}"#).at("i", 0)])
         .rows("SELECT d.a, s.a, i.a FROM d, s, i WHERE i.id = 1", ["2|2|2"])
-        .differs(Database::Sqlite, "a stored time may have a space between the date and the time", |case| {
-            case.rows("SELECT v FROM i WHERE id = 2", ["2026-11-30 23:00:00"])
-        })
+        .differs(
+            Database::Sqlite,
+            "SQLite stores timestamps as text, which may have a space instead of the letter T",
+            |case| case.rows("SELECT v FROM i WHERE id = 2", ["2026-11-30 23:00:00"]),
+        )
 }
 
 fn an_older_delete_deletes_nothing() -> Case {

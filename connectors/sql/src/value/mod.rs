@@ -1,4 +1,4 @@
-//! One JSON value, read for a column without losing or changing anything: what every table sink shares, whatever its database.
+//! Converts a value for a column without losing or changing anything. All table sinks share these rules.
 //!
 //! Invariant: what a column would give back means exactly what the record says; else there is a
 //! [`ConversionError`]. Must not: quote a value in a message.

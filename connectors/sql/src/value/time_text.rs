@@ -47,7 +47,7 @@ pub fn date_and_time(micros: i64, between: u8, digits: u8, out: &mut Vec<u8>) ->
 pub(super) fn civil(days: i32) -> (i64, i64, i64) {
     const MARCH_0000_TO_1970: i64 = 719_468;
     const DAYS_OF_400_YEARS: i64 = 146_097;
-    // A year that begins in March has its leap day at the end, and its months then follow a line of slope 153/5.
+    // A year that begins in March has its leap day at the end, and every five months then have 153 days.
     let days = i64::from(days) + MARCH_0000_TO_1970;
     let (era, day) = (days.div_euclid(DAYS_OF_400_YEARS), days.rem_euclid(DAYS_OF_400_YEARS));
     let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;

@@ -89,7 +89,7 @@ pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
 
 /// Returns the days since 1970-01-01 of a date in the Gregorian calendar.
 pub(super) fn days_since_epoch(year: i32, month: i8, day: i8) -> i64 {
-    // A year that begins in March has its leap day at the end, and its months then follow a line of slope 153/5.
+    // A year that begins in March has its leap day at the end, and every five months then have 153 days.
     let (year, month, day) = (i64::from(year), i64::from(month), i64::from(day));
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);

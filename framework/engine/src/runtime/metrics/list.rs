@@ -163,8 +163,8 @@ pub const LIST: &[Metric] = &[
     counter(
         names::FENCED,
         &["group", "topic"],
-        "Times that a partition's records in a batch were not written, because another process or an \
-         operator had taken over the partition.",
+        "Writes that were rejected because another process or an operator had taken over the partition. \
+         Each partition of a rejected batch counts once.",
     ),
     counter(
         names::REWOUND,

@@ -2,9 +2,9 @@
 //! all of that is unchanged.
 //!
 //! A busy writer changes a partition's entry with every batch, so a slower client would never find it
-//! unchanged. Such a client therefore *locks* the partition by writing a lock entry. A writer expects the lock
-//! entry to be unchanged, and waits while it is recent. Locks only ensure progress. Correctness never depends
-//! on them, so they can expire, and clocks may differ.
+//! unchanged. Such a client therefore *locks* the partition by writing a lock entry. A writer expects the
+//! lock entry to be unchanged, and waits while it is recent. Locks only ensure progress. Correctness never
+//! depends on them, so they can expire, and clocks may differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -86,7 +86,8 @@ impl GroupEntries {
         let mut change = self.change();
         for mark in marks {
             let key = self.keys.topic(&mark.topic);
-            // A reset changes the topic's entry, so it is read before the offsets. They can otherwise only grow.
+            // A reset changes the topic's entry, so it is read before the offsets. Without a reset,
+            // offsets only grow.
             while let Some(topic) = change.read::<TopicEntry>(&key).await? {
                 if self.has_reached(mark).await? {
                     change.put(key.clone(), &TopicEntry { complete_until: Some(mark.time), ..topic })?;

@@ -239,7 +239,8 @@ impl DeadLetterStore for GroupEntries {
                 let letters = self.next_letters(selection, &place, &mut within).await?;
                 let offsets = Vec::from_iter(letters.iter().map(|letter| letter.offset));
                 total += loop {
-                    // A writer may be changing the counts too. Loading the partition locks it after a conflict.
+                    // A writer may be changing the counts too. After a conflict, loading the partition also
+                    // locks it.
                     change.load_partitions(std::slice::from_ref(&place)).await?;
                     let closed = change.close_letters(&place, &offsets, DISCARDED).await?;
                     if closed > 0 {

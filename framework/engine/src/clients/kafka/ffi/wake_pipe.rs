@@ -37,7 +37,7 @@ impl WakePipe {
         let _ = (&self.writer).write(&WAKE_UP);
     }
 
-    /// Makes the pipe unreadable until the next write. Call this before checking for the work that it signals.
+    /// Makes the pipe unreadable until the next write. Call this before checking for new work.
     pub(in crate::clients::kafka) fn clear(&self) {
         let mut bytes = [0; 256];
         // A short read has emptied the pipe.
