@@ -170,6 +170,16 @@ async fn what_cannot_work_is_rejected_at_the_start<P: Home>() {
         rig.sink_lines = format!("table = {{ table = 't', {options} }}");
         folder(&rig).says("! oncesink check", 0, expected).await;
     }
+    // In MySQL, double quotes enclose a string.
+    if P::KIND != "mysql" {
+        rig.sink_lines = r#"table = { table = 't', columns.n = { sql = 'abs("v")' } }"#.to_owned();
+        folder(&rig).says("! oncesink check", 0, "the database rejects the expression").await;
+    }
+
+    rig.kafka.produce(&rig.topic, vec![Record::to(0).value(r#"{"id":1,"amount":2}"#)]).await;
+    rig.sink_lines =
+        "table = { table = 't', exclude = ['amount'], columns.n = { sql = ':amuont + 1' } }".into();
+    folder(&rig).says("! oncesink check", 0, "amuont is in none of 1 record").await;
 }
 
 async fn verify_neither_runs_an_expression_nor_calls_its_table_equal<P: Home>() {

@@ -67,7 +67,7 @@ async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
     rig.schema.execute("CREATE TABLE orders (a bigint, e text)").await;
     rig.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
     let good: &[u8] = b"\x02\x02\x02\x02\x02x";
-    let values: [&[u8]; 6] = [
+    let values: [&[u8]; 7] = [
         good,
         b"\x02\x02\x02\x02\x02xy",
         b"\x02\x02\x02\x02\x04x",
@@ -75,6 +75,8 @@ async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
         // With the schema id 12, the whole record is also a value: four zeros and a string of six bytes.
         b"\0\0\0\0\x0c\x02\x02\x02\x02\x02x",
         br#"{"a":1,"e":"x"}"#,
+        // As Avro, this is four numbers and a string of 17 bytes, whose length is the second quote.
+        br#"{"ab":"0123456789abc"}"#,
     ];
     let mut records = Vec::from(values.map(|value| Record::to(0).value(value.to_vec())));
     records.push(Record::to(0).value(good.to_vec()).header("__value_schema_id", Some(&b"\0\0\0\0\x07"[..])));
@@ -86,7 +88,7 @@ async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
     let folder = folder(&rig.config()).await;
     folder.write("conf/wide.avsc", schema).says(&format!("{COMMAND} run --until-end"), 0, "").await;
     assert_eq!(rig.schema.texts("SELECT concat(a, e) FROM orders").await, ["1x"]);
-    let bad: Vec<String> = (1..=6).map(|offset| format!("{offset} invalid_record")).collect();
+    let bad: Vec<String> = (1..=7).map(|offset| format!("{offset} invalid_record")).collect();
     assert_eq!(rig.schema.texts(DEAD_LETTERS).await, bad);
 }
 

@@ -331,7 +331,10 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                 for expression in ParsedExpression::all(&section, &*table, D::TARGET).map_err(wrong)? {
                     sink.statements = Statements::Foreign;
                     let rejected = |failure: Failure| {
-                        wrong(expression.mistake(&format!("the database rejects the expression: {failure}")))
+                        wrong(expression.mistake(&format!(
+                            "the database rejects the expression: {failure}. Use the SQL dialect of this \
+                             database, and write a field of the record as :name"
+                        )))
                     };
                     let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
                     expressions.push((expression, parameters));

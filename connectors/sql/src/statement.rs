@@ -121,7 +121,7 @@ impl Statement {
                 }
                 SqlTokenKind::Unnamed => {
                     return Err(format!(
-                        "parameter {token} is positional; use named parameters, such as :amount"
+                        "parameter {token} is not supported; write a colon and a name, such as :amount"
                     ));
                 }
                 // In Postgres, a colon directly after a name or number belongs to an array slice, as in
@@ -266,8 +266,8 @@ mod tests {
             (Target::Postgres, "UPDATE t SET a = :a; COMMIT", "more than one"),
             (Target::Mysql, "TRUNCATE t", "must begin with"),
             (Target::Sqlite, " ", "must begin with"),
-            (Target::Postgres, "SELECT $1", "$1 is positional"),
-            (Target::Sqlite, "SELECT @a", "@a is positional"),
+            (Target::Postgres, "SELECT $1", "$1 is not supported"),
+            (Target::Sqlite, "SELECT @a", "@a is not supported"),
             (Target::Mysql, "SELECT 'a", "not closed"),
         ] {
             assert!(numbered(text, target).is_err_and(|error| error.contains(expected)), "{text}");

@@ -18,7 +18,7 @@ impl TransformChain {
         let fields = options.list("fields");
         let replacement = options.get("replacement").ok_or(
             "without replacement, the mask depends on the type of each field. Remove the transform, and mask \
-             a string after the import with sql = \"left(:field, 0)\" in columns",
+             a string after the import with sql = \"substr(:field, 1, 0)\" in columns",
         )?;
         if fields.is_empty() {
             return Err("its setting fields is missing".to_owned());
@@ -40,8 +40,8 @@ impl TransformChain {
                 let sql = cast_expression(self.database, &target).ok_or_else(|| {
                     format!(
                         "a cast to {target} is not supported on {}, because its result depends on the type \
-                         of the field. Remove it if the column accepts the field as it is, or set sql in \
-                         columns after the import",
+                         of the field. Remove it if the column accepts the field as it is, or add an \
+                         expression such as columns.n = {{ sql = \"CAST(:n AS ...)\" }} after the import",
                         self.database
                     )
                 })?;

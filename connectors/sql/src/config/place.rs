@@ -31,8 +31,8 @@ impl TryFrom<String> for FieldPath {
             (_, Some(Ok(Path::Value(names)))) => Ok(Self::Row(names)),
             _ => {
                 let more = if text.contains(['(', ' ']) {
-                    ". Expressions and scripts are not supported in a field path; compute the value in your own statement \
-     (sql), a view, a generated column or a custom connector"
+                    ". Expressions and scripts are not supported in a field path. To compute a column, write \
+                     for instance columns.NAME = { sql = \"lower(:email)\" }"
                 } else {
                     ", row.<field>, index, schema"
                 };

@@ -7,6 +7,7 @@ use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaFile, Schemas};
 use super::arena::RecordArena;
 use super::decoder::{CompiledSchema, TypeDecoder};
 use super::error::RecordError;
+use super::json;
 use super::json_writer::JsonWriter;
 use super::registry::with_references;
 
@@ -80,6 +81,13 @@ impl CompiledSchema for UnframedSchema {
             return Err(RecordError::invalid_record(
                 "it begins with a schema id, but a schema file is for records without one; to read it with \
                  the registry, set [schema_registry] and remove the file from the sink",
+            ));
+        }
+        // Avro has no marker, so a short JSON object can be a valid record by chance.
+        if bytes.len() > 2 && bytes.starts_with(b"{") && str::from_utf8(bytes).is_ok_and(json::is_value) {
+            return Err(RecordError::invalid_record(
+                "it is a JSON object, but the sink has a schema file for it; send binary records, or remove \
+                 the file from the sink",
             ));
         }
         self.types.select(bytes, None)

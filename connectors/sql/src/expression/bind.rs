@@ -157,7 +157,8 @@ impl<T: Table> Mapping<T> {
                     "To pass NULL instead, set optional = true in columns.<parameter>"
                 };
                 let message = format!(
-                    "{}: the record has no value for this parameter, but has others of the expression. {fix}",
+                    "{}: the record has no value for this parameter, while another parameter of the expression \
+                     has a value or is optional. {fix}",
                     self.table.columns()[missing].name
                 );
                 return Err(Box::new(self.bad_record(record, Reason::MissingField, message, Some(*column))));

@@ -125,7 +125,13 @@ fn single_expression(text: &str, target: Target) -> Result<String, String> {
             _ => {}
         }
         let is_comment = matches!(kind, SqlTokenKind::Blank) && !word.trim().is_empty();
-        expression.push_str(if is_comment { " " } else { word });
+        match word.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
+            // SQLite takes an unknown name in double quotes as a string, but rejects one in backticks.
+            Some(name) if target == Target::Sqlite => {
+                expression += &format!("`{}`", name.replace("\"\"", "\"").replace('`', "``"));
+            }
+            _ => expression.push_str(if is_comment { " " } else { word }),
+        }
     }
     match expression.trim() {
         "" => Err("sql is empty; write for instance sql = \"lower(:email)\"".to_owned()),

@@ -129,8 +129,17 @@ impl<T: Table> Mapping<T> {
                 // applies to the key columns even with `by_name = false`.
                 _ if by_name || named.is_some() || is_key => {
                     // A parameter of an expression can read the same field as a column.
-                    let slot =
-                        self.slot_of(named.and_then(|keys| keys.field.as_ref()).unwrap_or(&column.name));
+                    let parameter = named.and_then(|keys| keys.field.as_ref());
+                    let slot = self.slot_of(parameter.unwrap_or(&column.name));
+                    // A misspelled parameter must be reported like a misspelled field path. This is only
+                    // possible if the field has exactly the parameter's name.
+                    if let Some(field) = parameter
+                        && named.is_some_and(|keys| !keys.optional)
+                        && section.naming == FieldNaming::Exact
+                        && section.flatten.is_none()
+                    {
+                        self.places.push((index, vec![FieldPath::Row(vec![field.clone()])]));
+                    }
                     if (section.naming != FieldNaming::Exact || column.takes != AcceptedValueKind::Generated)
                         && !named_slots.contains(&slot)
                     {

@@ -92,7 +92,7 @@ impl SchemaParser {
                 let find = |name: &str| self.own.get(name).or_else(|| self.referred.get(name)).copied();
                 return find(&full(name, space)).or_else(|| find(name)).ok_or_else(|| {
                     format!(
-                        "uses the type {}, which neither it nor its references define",
+                        "uses the type {}, which neither it nor its references or imports define",
                         names::field(name)
                     )
                 });

@@ -79,10 +79,7 @@ fn unread(error: &Error, lacks_reference: Option<String>) -> String {
     // Only the `Debug` form of the error has the line number.
     let (with_line, words) = (format!("{error:?}"), error.to_string());
     if error.is_parse() || error.is_io() {
-        return format!(
-            "is neither proto2 nor proto3: {:.300}",
-            if error.is_io() { words } else { with_line }
-        );
+        return format!("has a syntax error: {:.300}", if error.is_io() { words } else { with_line });
     }
     match lacks_reference {
         Some(message) => format!("{message} ({words:.300})"),
