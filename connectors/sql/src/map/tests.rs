@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
+use oncesink_engine::schemas::{Language, RegisteredSchema, RegistrySettings, SchemaId, Schemas};
 use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -93,12 +93,11 @@ fn encode(section: &Value, records: &[KeyAndValue], schemas: &Schemas) -> (Encod
     encode_with_headers(section, records, schemas, &[])
 }
 
-fn encode_with_headers(
+fn mappings_and_batch(
     section: &Value,
     records: &[KeyAndValue],
-    schemas: &Schemas,
     headers: &[(&str, &[u8])],
-) -> (EncodeOutcome, usize) {
+) -> (Arc<EchoTable>, TopicMappings<EchoTable>, Batch) {
     let columns = ["id", "a", "b", "raw"].map(|name| Column {
         name: name.to_owned(),
         type_name: "any".to_owned(),
@@ -118,7 +117,16 @@ fn encode_with_headers(
         let headers = headers.iter().map(|(name, value)| (name.as_bytes(), Some(*value)));
         slice.push(offset, None, None, key.as_deref(), value.as_deref(), headers);
     }
-    let batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
+    (table, mappings, Batch::new(vec![Part::whole(Arc::new(slice.build()))]))
+}
+
+fn encode_with_headers(
+    section: &Value,
+    records: &[KeyAndValue],
+    schemas: &Schemas,
+    headers: &[(&str, &[u8])],
+) -> (EncodeOutcome, usize) {
+    let (table, mappings, batch) = mappings_and_batch(section, records, headers);
     schemas.serve(batch.parts());
     let mut outcome = EncodeOutcome::default();
     match mappings.encode(&batch) {
@@ -279,6 +287,19 @@ fn a_key_that_is_taken_as_bytes_names_no_schema() {
         assert_eq!(encode(&section, &records, &schemas()).0.rows, [row], "{section}");
     }
     assert_eq!(encode(&json!({"columns": {"id": "key"}}), &records, &schemas()).0.bad[0].1, "unknown_schema");
+}
+
+#[tokio::test]
+async fn the_registry_is_not_asked_about_a_key_that_is_taken_as_bytes() {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let settings = RegistrySettings::new(&format!("http://{}", silent.local_addr().unwrap())).unwrap();
+    let schemas = Schemas::registry(settings).unwrap();
+    let records = [(avro(9, &[0xff]), Some(br#"{"a":5}"#.to_vec()))];
+    let (_, mappings, batch) = mappings_and_batch(&json!({"columns": {"raw": "key"}}), &records, &[]);
+    let records = Vec::from_iter(batch.records());
+    // The answer is ready at once unless a schema has to be fetched.
+    let answer = schemas.answer(&records, || mappings.encode(&batch).is_ok());
+    assert!(matches!(tokio::time::timeout(std::time::Duration::ZERO, answer).await, Ok(Ok(true))));
 }
 
 #[test]
