@@ -48,6 +48,8 @@ async fn a_pause_waits_for_a_transaction_that_stores_first_offsets<P: Place>() {
     P::run(&mut other, &register).await;
     let finish = async {
         eventually_within(PATIENCE, || rig.schema.count("oncesink_events"), |events| *events == 1).await;
+        let waits = |open: &Vec<Open>| open.iter().any(|open| open.state == "waiting");
+        eventually_within(PATIENCE, || rig.schema.transactions(topic), waits).await;
         let insert = format!(
             "INSERT INTO kafka_offsets (consumer_group, topic, partition_id, last_offset)
              VALUES ('{topic}', '{topic}', 0, 0); COMMIT"
