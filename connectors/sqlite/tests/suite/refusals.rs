@@ -87,8 +87,8 @@ async fn a_type_that_is_not_known_is_named_once_a_record_brings_a_value_on_sqlit
     assert_eq!(
         said,
         [
-            "field \"s\": column t.s STRING is of a type that this version does not write: SQLite converts text that looks like a number in such a column, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
-            "field \"a\": column t.a ANY is of a type that this version does not write: SQLite converts text that looks like a number in such a column, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
+            "field \"s\": column t.s STRING is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
+            "field \"a\": column t.a ANY is of a type that this version does not write: in such a column, SQLite converts numeric text to a number, so \"007\" would be stored as 7. Declare the column as TEXT or without a type",
             "field \"p\": column t.p POINT is of a type that this version does not write",
         ]
     );

@@ -261,7 +261,7 @@ pub const fn written(class: Class) -> CapabilityRow {
         Class::Misread => row(
             Absent("use a text column"),
             Absent("use a text column"),
-            No("SQLite converts text that looks like a number in such a column, so \"007\" would be stored \
+            No("in such a column, SQLite converts numeric text to a number, so \"007\" would be stored \
                  as 7. Declare the column as TEXT or without a type"),
         ),
     }
