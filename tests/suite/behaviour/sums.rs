@@ -10,7 +10,7 @@ cases!(
     versions_of_every_kind_compare_as_in_the_table,
     an_older_delete_deletes_nothing,
     a_soft_delete_leaves_its_version_behind,
-    an_older_record_leaves_every_type_as_it_is only mysql "an upsert on MySQL and MariaDB repeats the version check for each column, and the others check it once",
+    an_older_record_leaves_every_type_as_it_is only mysql "an upsert on MySQL and MariaDB repeats the version check for each column, while Postgres and SQLite check it once per row",
 );
 
 fn each_amount_is_added_once_and_exactly() -> Case {

@@ -35,7 +35,7 @@ Postgres, MySQL and SQLite, from events with and without a schema. The tables ha
 | Schema | The type of the field in the event's schema. The type is the same in JSON and Avro events. |
 | Sent as | The example value as it appears in a JSON event. |
 | Options | The options that you must set in the table mapping. Set `as` in the column's entry in `columns`, as in the example above. |
-| Notes | Exceptions and losses of information. In a note, "the source" is the Debezium source connector. "On MySQL" and similar phrases refer to the target database. Such a note appears only in the first row of an example, but it applies to all its rows. |
+| Notes | Exceptions and losses of information. In a note, "the source" is the Debezium source connector. "On MySQL" and similar phrases refer to the target database. A note that applies to all rows of an example appears only in its first row. |
 
 | Connector property | Affects | Default |
 |---|---|---|
