@@ -124,7 +124,7 @@ fn c119_a_null_character_is_no_end_of_text() -> Case {
         })
         .differs(
             Database::Sqlite,
-            "SQLite stores U+0000 within a text, though its own functions stop there",
+            "SQLite stores text that contains U+0000, although its string functions stop at that character",
             |case| {
                 case.no_rows().bad([]).rows(
                     "SELECT id, hex(note) FROM t ORDER BY id",
