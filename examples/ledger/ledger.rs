@@ -49,8 +49,8 @@ impl Sink<Postgres> for Ledger {
         Ok(sqlx::query_scalar("SELECT EXISTS (SELECT FROM movements)").fetch_one(tx.sql()).await?)
     }
 
-    /// Writes the rows of a batch. The framework may call this again with some or all of the same records in
-    /// a new transaction, so it must not keep state outside `tx`.
+    /// Writes the rows of a batch. The framework may call this again with some or all of the same records in a
+    /// new transaction, so it must not keep state outside `tx`.
     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
         let (mut accounts, mut cents) = (Vec::new(), Vec::new());
         for record in batch.records() {
