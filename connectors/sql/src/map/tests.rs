@@ -294,8 +294,11 @@ async fn the_registry_is_not_asked_about_a_key_that_is_taken_as_bytes() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let settings = RegistrySettings::new(&format!("http://{}", silent.local_addr().unwrap())).unwrap();
     let schemas = Schemas::registry(settings).unwrap();
-    let records = [(avro(9, &[0xff]), Some(br#"{"a":5}"#.to_vec()))];
-    let (_, mappings, batch) = mappings_and_batch(&json!({"columns": {"raw": "key"}}), &records, &[]);
+    let records = [(avro(9, &[0, 0, 0xff]), Some(br#"{"a":5}"#.to_vec()))];
+    // The key of a change event is read even if no column needs its fields.
+    let number = json!({"id": {"from": "key", "as": "big-endian"}});
+    let section = json!({"format": "debezium", "key": ["id"], "columns": number});
+    let (_, mappings, batch) = mappings_and_batch(&section, &records, &[]);
     let records = Vec::from_iter(batch.records());
     // The answer is ready at once unless a schema has to be fetched.
     let answer = schemas.answer(&records, || mappings.encode(&batch).is_ok());
