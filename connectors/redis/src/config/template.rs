@@ -11,7 +11,8 @@ pub(crate) struct Placeholder {
     pub(crate) value: usize,
     /// Whether the value is percent-encoded.
     pub(crate) escapes: bool,
-    /// The text up to the next placeholder of this type, or up to the end. It includes the topic's name.
+    /// The fixed text up to the next value from the record, or up to the end. `${topic}` counts as fixed
+    /// text, because a template is parsed for one topic.
     pub(crate) suffix: String,
     /// The text that the value must not contain, or `None` if no other placeholder follows.
     pub(crate) separator: Option<String>,
@@ -37,6 +38,7 @@ impl Template {
         let mut topic_text: Option<String> = None;
         while let Some((before, from)) = rest.split_once("${") {
             let (inside, after) = from.split_once('}').ok_or("\"${\" has no closing \"}\"")?;
+            // `rest` is shorter than `text` once the first placeholder has been read.
             if before.is_empty() && rest.len() < text.len() {
                 return Err(format!(
                     "${{{inside}}} directly follows another placeholder, so different values could give the \

@@ -83,7 +83,7 @@ impl CompiledSchema for UnframedSchema {
                  the registry, set [schema_registry] and remove the file from the sink",
             ));
         }
-        // Avro has no marker, so a short JSON object can be a valid record by chance.
+        // Avro records have no header that identifies them, so a short JSON object can be valid Avro.
         if bytes.len() > 2 && bytes.starts_with(b"{") && str::from_utf8(bytes).is_ok_and(json::is_value) {
             return Err(RecordError::invalid_record(
                 "it is a JSON object, but the sink has a schema file for it; send binary records, or remove \

@@ -69,7 +69,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns whether Kafka Connect envelopes are opened around values, and around keys. They stay closed
-    /// for a single plain mapping that has columns for the fields of the envelope itself.
+    /// for a single plain mapping of a real table that has columns for the fields of the envelope itself.
     fn opens_envelopes(&self) -> (bool, bool) {
         const MEMBERS: [&str; 2] = ["schema", "payload"];
         let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return (true, true) };
