@@ -236,15 +236,10 @@ impl<'b> RowBuilder<'b> {
     /// Rejects a row whose JSON column would receive Debezium's placeholder in place of a large value.
     fn check_documents_are_complete<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
         let mapping = step.mapping;
-        // In a flattened event, the value is the row.
-        let stores_row = || {
-            mapping.has(&ColumnSource::Row)
-                || (step.is_at_top() && mapping.has(&ColumnSource::Value(Vec::new())))
-        };
         let is_placeholder = |(_, rest): &(_, UnmappedFieldPart<'_>)| matches!(rest, UnmappedFieldPart::Whole(raw) if is_unavailable(raw));
         let is_unmapped = self.fields.unmapped.iter().any(is_placeholder);
         if (is_unmapped && matches!(mapping.unknown, UnknownFieldPolicy::Column(_)))
-            || ((is_unmapped || self.is_partial) && stores_row())
+            || ((is_unmapped || self.is_partial) && mapping.stores_whole_row(step.is_at_top()))
         {
             let message = "the source omitted a large value, which would be lost from the JSON document that \
                  contains it; map that field to its own column, or set REPLICA IDENTITY FULL on the \

@@ -8,7 +8,6 @@ use std::rc::Rc;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{UnmappedFieldPart, UnmappedFields};
-use super::source::ColumnSource;
 use crate::compat::column::Table;
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
@@ -74,8 +73,8 @@ impl<'b> FieldSlotAssignment<'b> {
     fn drop_ignored<T: Table>(&mut self, mapping: &Mapping<T>) {
         if mapping.unknown == UnknownFieldPolicy::Ignore
             && mapping.flatten.is_none()
-            && !mapping.has(&ColumnSource::Row)
-            && !(mapping.section.is_debezium && mapping.has(&ColumnSource::Value(Vec::new())))
+            // The value of a change event may be the row, which is then checked for placeholders.
+            && !mapping.stores_whole_row(mapping.section.is_debezium)
             && self.fields.iter().any(Option::is_some)
         {
             let is_filled = |slot: usize| self.fields[slot].is_some();

@@ -345,6 +345,12 @@ impl<T: Table> Mapping<T> {
         self.sources.iter().flatten().any(|source| source.each().contains(wanted))
     }
 
+    /// Returns whether a column stores the whole row as a document. A column for the whole record value does
+    /// so if the value is the row, as in a flattened change event.
+    pub(crate) fn stores_whole_row(&self, value_is_row: bool) -> bool {
+        self.has(&ColumnSource::Row) || (value_is_row && self.has(&ColumnSource::Value(Vec::new())))
+    }
+
     /// Returns whether the record value is only stored as bytes, so that it does not have to be parsed.
     pub(crate) fn stores_value_raw(&self) -> bool {
         let (section, whole) = (&self.section, ColumnSource::Value(Vec::new()));
