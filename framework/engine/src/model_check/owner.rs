@@ -349,7 +349,7 @@ impl ModelProcess {
         Some(event)
     }
 
-    /// Passes the result of a successful claim to the state machine, as `supervisor/run.rs` does.
+    /// Passes the result of a successful claim to the state machine, as `supervisor/run/messages.rs` does.
     pub(super) fn claimed(
         &mut self,
         partition: usize,

@@ -8,6 +8,7 @@
 //!   that it is overdue.
 
 mod events;
+mod failures;
 pub(crate) use events::{
     AfterRelease, HaltCategory, PartitionEffect, PartitionEvent, PartitionHalt, PartitionState, StartPosition,
 };
@@ -20,13 +21,6 @@ use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::Fence;
 use crate::runtime::writer::{GiveUpReason, ReadInterruption};
-
-/// A partition whose queue delivers errors instead of records is retried for this long without progress
-/// before it stops.
-const NO_PROGRESS_MAX: Duration = Duration::from_secs(600);
-/// A partition that is fenced more often than this within a minute has two owners, and stops.
-const FENCED_MAX: usize = 10;
-const FENCED_WITHIN: Duration = Duration::from_secs(60);
 
 /// The state of one assigned partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -472,100 +466,6 @@ impl PartitionMachine {
                     effects.push(PartitionEffect::Halted { place, halt });
                 }
             }
-        }
-    }
-
-    fn gone(
-        &mut self,
-        place: &TopicPartition,
-        claim: ClaimNumber,
-        why: GiveUpReason,
-        effects: &mut Vec<PartitionEffect>,
-    ) {
-        let now = self.now;
-        let Some(partition) = self.current(place, claim) else { return };
-        partition.attempts = partition.attempts.saturating_add(1);
-        if matches!(why, GiveUpReason::Broken(_)) {
-            partition.broken_since.get_or_insert(now);
-        }
-        let then = match why {
-            GiveUpReason::NotMine => {
-                partition.fenced.retain(|at| now.saturating_sub(*at) < FENCED_WITHIN);
-                partition.fenced.push(now);
-                if partition.fenced.len() > FENCED_MAX {
-                    partition.fenced.clear();
-                    let other = partition.other.as_deref().unwrap_or("another process");
-                    AfterRelease::Halt(PartitionHalt::in_place(format!(
-                        "fenced more than {FENCED_MAX} times within a minute, by {other}: two processes are \
-                         competing for this partition"
-                    )))
-                } else {
-                    AfterRelease::Claim
-                }
-            }
-            GiveUpReason::Contended => AfterRelease::Claim,
-            GiveUpReason::Rewound { .. } | GiveUpReason::UnexpectedOffset { .. } => {
-                // The change has already been reported, so the next claim must not report it again.
-                partition.stored = None;
-                AfterRelease::Claim
-            }
-            GiveUpReason::TableFailed
-            | GiveUpReason::MissingParentRow { .. }
-            | GiveUpReason::Waiting { .. } => {
-                partition.alone = true;
-                AfterRelease::Claim
-            }
-            GiveUpReason::Broken(ReadInterruption::OutOfRange | ReadInterruption::Error) => {
-                AfterRelease::Claim
-            }
-            // The next claim finds out whether any truncated records were stored. If they were only read, the
-            // partition continues.
-            GiveUpReason::Broken(ReadInterruption::Truncated { intact: Some(intact) }) => {
-                partition.intact = Some(intact);
-                AfterRelease::Claim
-            }
-            GiveUpReason::Broken(ReadInterruption::Missing { from, to }) => {
-                AfterRelease::Halt(PartitionHalt::in_place(format!(
-                    "because of a bug in oncesink, records between offsets {from} and {to} were read but did \
-                 not reach the database, so nothing from {from} on is written. A restart reads them again \
-                 from the stored offset; please report this bug"
-                )))
-            }
-            GiveUpReason::Broken(ReadInterruption::Truncated { intact: None }) => {
-                AfterRelease::Halt(PartitionHalt::truncated(None))
-            }
-            GiveUpReason::TooManyBadRecords { bad, records } => {
-                AfterRelease::Halt(PartitionHalt::too_many_bad_records(&bad, records))
-            }
-            GiveUpReason::Stopped { bad, leader_epoch } => {
-                AfterRelease::Halt(PartitionHalt::at_bad_record(bad.message, leader_epoch))
-            }
-        };
-        self.take_out(place, then, effects);
-    }
-
-    /// Advances the time, and stops the partitions that have been retried for too long without progress.
-    fn tick(&mut self, now: Duration, effects: &mut Vec<PartitionEffect>) {
-        self.now = now;
-        let overdue = |since: Duration| now.saturating_sub(since) >= NO_PROGRESS_MAX;
-        let stuck: Vec<TopicPartition> = self
-            .map
-            .iter_mut()
-            .filter(|(_, partition)| partition.broken_since.is_some_and(overdue))
-            .map(|(place, partition)| {
-                partition.broken_since = None;
-                place.clone()
-            })
-            .collect();
-        for place in stuck {
-            let at = self.map.get(&place).and_then(|partition| partition.stored);
-            let at = at.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
-            let halt = PartitionHalt::in_place(format!(
-                "nothing could be read at {at} for {} minutes: the broker returns something other than \
-                 records there, such as a corrupt batch. To skip it, reset to a later offset",
-                NO_PROGRESS_MAX.as_secs() / 60
-            ));
-            self.take_out(&place, AfterRelease::Halt(halt), effects);
         }
     }
 
