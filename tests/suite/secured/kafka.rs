@@ -58,7 +58,7 @@ async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
         row(
             "wrong CA",
             &file.with_ca(&secured.strange_ca()),
-            &[password, "Kafka", "authority", "ssl.ca.location"],
+            &[password, "Kafka", "a CA that is not in the file", "ssl.ca.location"],
         ),
         row(
             "system CAs",
@@ -74,7 +74,7 @@ async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
         row(
             "no client certificate",
             &only,
-            &[by_certificate, "Kafka", "demands", "ssl.certificate.location"],
+            &[by_certificate, "Kafka", "requires a client certificate", "ssl.certificate.location"],
         ),
         row(
             "strange client certificate",
