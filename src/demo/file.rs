@@ -59,6 +59,11 @@ impl DemoFiles {
                 return Err(foreign_file_error(name));
             }
         }
+        // The log has no mark of its own. It belongs to a demo if the demo's other files are there too.
+        let has_earlier_demo = !text.is_empty() || Path::new(DATABASE).exists();
+        if has_log_content() && !has_earlier_demo {
+            return Err(foreign_file_error(LOG));
+        }
         let lock = OpenOptions::new().create(true).append(true).open(CONFIGURATION);
         let lock = lock.map_err(|error| failed(CONFIGURATION, &error))?;
         lock.try_lock().map_err(|_| CliError::preflight("another demo is running in this directory"))?;
@@ -68,7 +73,10 @@ impl DemoFiles {
             }
             tables::create(Path::new(name), table)?;
         }
-        remove(LOG)?;
+        // An empty log is kept, because the shell may have just redirected the demo's own output to it.
+        if has_log_content() {
+            remove(LOG)?;
+        }
         Ok(Self { _lock: lock })
     }
 
@@ -112,6 +120,10 @@ batch = {{ rows = {batch} }}
 target = {{ kind = \"sqlite\", url = \"sqlite:{DATABASE}\" }}
 {section}"
     )
+}
+
+fn has_log_content() -> bool {
+    std::fs::metadata(LOG).is_ok_and(|log| log.len() > 0)
 }
 
 fn remove(name: &str) -> Result<(), CliError> {

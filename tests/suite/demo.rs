@@ -71,7 +71,8 @@ async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sqlite_a_file_that_no_demo_made_is_left_alone() {
-    for (name, text) in [("demo.db", "mine"), ("demo-naive.db", "mine"), ("demo.toml", "[kafka]\n")] {
+    let text = "[kafka]\n";
+    for name in ["demo.db", "demo-naive.db", "demo.toml", "demo.log"] {
         let launch = demo(&[]).file(name, text);
         let process = launch.start();
         assert_eq!(process.wait_exit(PATIENCE).await, 3, "{}", process.text());
