@@ -1,9 +1,10 @@
 //! Processes that are killed or frozen at each request of a transaction, and commits without an answer.
 
-use oncesink::kafka::GroupProtocol;
+use oncesink::kafka::producer::{CommitOutcome, Producer};
+use oncesink::kafka::{GroupProtocol, OutgoingRecord};
 use oncesink::store::Store;
-use oncesink_test_support::kafka::ApiKey::{EndTxn, Produce, TxnOffsetCommit};
-use oncesink_test_support::kafka::{Cut, KafkaCluster, KafkaOptions};
+use oncesink_test_support::kafka::ApiKey::{AddPartitionsToTxn, EndTxn, Produce, TxnOffsetCommit};
+use oncesink_test_support::kafka::{Cut, KafkaCluster, KafkaOptions, Loss, Network, Reply};
 
 use super::by_hand::Hand;
 use super::{CLASSIC, CONSUMER, Pipe, end, says};
@@ -96,4 +97,33 @@ async fn connections_that_die_without_a_word_cost_one_timeout() {
     hand.store.rows(&places).await.expect_err("no answer");
     hand.store.recorded(&[pipe.input.as_str().into()]).await.expect("a new monitor");
     hand.write(&steps).await.expect("a new producer");
+}
+
+/// librdkafka fails an assertion if an abort completes while an earlier request is still unanswered. Whether
+/// that happens depends on its timers, so this test checks that no abort is sent.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_next_producer_aborts_a_transaction_that_timed_out() {
+    const CLIENT: &str = "timed-out";
+    let pipe = Pipe::new("k_timed_out").await;
+    let network = Network::in_front_of(&pipe.brokers);
+    let properties = [("bootstrap.servers", network.bootstrap()), ("client.id", CLIENT.to_owned())];
+    let properties = properties.map(|(key, value)| (key.to_owned(), value)).into();
+    let commit = async |value: &[u8]| {
+        let mut transaction = Producer::open(&properties, &pipe.input).await.unwrap().begin().unwrap();
+        transaction.look_up(&pipe.output).await.unwrap();
+        transaction.send(&OutgoingRecord { topic: &pipe.output, value: Some(value), ..Default::default() });
+        transaction.commit().await
+    };
+
+    let reply = Reply { api: AddPartitionsToTxn, containing: Vec::new(), nth: 1 };
+    let lost = network.lose_reply(CLIENT, reply, Loss::Swallow);
+    let (outcome, producer) = commit(b"first").await;
+    assert!(lost.has_happened());
+    assert!(matches!(outcome, CommitOutcome::Aborted(_)), "{outcome:?}");
+    assert_eq!(network.requests(CLIENT, EndTxn), 0);
+    assert!(producer.is_none(), "a producer with an unanswered request must not be reused");
+
+    assert_eq!(commit(b"second").await.0, CommitOutcome::Committed);
+    let records = pipe.decided(&pipe.output).await;
+    assert_eq!(Vec::from_iter(records.iter().map(|record| record.value_text())), ["second"]);
 }

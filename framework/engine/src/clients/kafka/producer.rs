@@ -226,7 +226,15 @@ impl Transaction {
     }
 
     /// Aborts like [`abort`](Self::abort), and fails unless the brokers confirm it.
+    ///
+    /// After a timeout, this fails without asking the brokers, and the next producer ends the transaction. A
+    /// request may still be unanswered then. If that request failed after a completed abort, librdkafka would
+    /// end the process with a failed assertion.
     pub(crate) async fn try_abort(mut self) -> Result<Option<Producer>, ProducerError> {
+        let timeout = self.producer.client.reports().trouble.clone().filter(ProducerError::is_timeout);
+        if let Some(timeout) = timeout {
+            return Err(timeout);
+        }
         self.timed(|native| Ok(native.abort_transaction(TRANSACTION_TIMEOUT)?)).await?;
         // A deleted topic may have caused the abort, so look the topics up again.
         self.producer.found.clear();

@@ -86,6 +86,12 @@ impl ProducerError {
         )
     }
 
+    /// Returns whether librdkafka stopped waiting for a call or a record.
+    pub(super) fn is_timeout(&self) -> bool {
+        use ErrorCode::*;
+        matches!(self.code, OperationTimedOut | MessageTimedOut | TimedOutQueue)
+    }
+
     pub(super) fn of_record(number: usize, code: ErrorCode) -> Self {
         let trouble = Self::from(code);
         Self { record: trouble.is_refusal().then_some(number), ..trouble }
