@@ -144,11 +144,16 @@ async fn torture(schedule: Schedule, mut report: Report) -> ExitCode {
     };
     let producers =
         arena.outbox.is_none().then(|| Producers::start(arena.kafka.bootstrap(), arena.ledgers()));
-    for planned in schedule.0 {
+    let extra = if report.is_whole { schedule.extra_freezes() } else { Vec::new() };
+    for (index, planned) in schedule.0.iter().chain(&extra).enumerate() {
+        if index >= schedule.0.len() {
+            let Some(control) = arena.rivals.without_duplicate_rows().await else { break };
+            arena.say(&format!("the control {control} has no duplicates yet, so the freeze is repeated"));
+        }
         tokio::time::sleep(planned.at.saturating_sub(arena.elapsed())).await;
         arena.outbox.iter().for_each(Outbox::burst);
         let blow = planned.blow;
-        match carry_out(&planned, &mut arena).await {
+        match carry_out(planned, &mut arena).await {
             Ok(()) => blow.kinds().for_each(|kind| report.carried_out(kind.name())),
             Err(missed) => report.failed(format!("the planned {blow} was not carried out: {missed}")),
         }

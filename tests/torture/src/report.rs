@@ -24,7 +24,7 @@ pub(crate) struct Report {
     seed: u64,
     pub(crate) run: Run,
     /// All common kinds of damage are done, so that the controls have to fail.
-    is_whole: bool,
+    pub(crate) is_whole: bool,
     carried_out: BTreeMap<&'static str, usize>,
     failures: Vec<String>,
     records: usize,

@@ -269,6 +269,19 @@ impl Rivals {
         }
     }
 
+    /// Returns the name of a control that a freeze can harm, and that has not written a row twice yet.
+    pub(crate) async fn without_duplicate_rows(&self) -> Option<&'static str> {
+        let [all, distinct] = database::CONTROL;
+        // The controls are still writing, so both counts must come from one statement.
+        let duplicates = format!("SELECT ({all}) - ({distinct})");
+        for rival in self.pairs() {
+            if rival.rows(&duplicates).await == 0 {
+                return Some(rival.kind);
+            }
+        }
+        None
+    }
+
     /// Ends them and counts their rows.
     pub(crate) async fn end(&mut self, kafka: &Kafka) -> Vec<Account> {
         for task in self.tending.drain(..) {

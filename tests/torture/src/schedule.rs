@@ -15,6 +15,7 @@ const FIRST: Duration = Duration::from_secs(5);
 /// Overlapping faults come in runs from this length on.
 const OVERLAPS_FROM_MINUTES: u32 = 10;
 const FREEZE: &str = "sigstop";
+const EXTRA_FREEZES: usize = 4;
 
 /// A fault, and one that strikes while it is in force.
 #[derive(Clone, Copy)]
@@ -115,6 +116,16 @@ impl Schedule {
             planned
         });
         Self(planned.collect())
+    }
+
+    /// Returns repetitions of the first freeze, for a run in which a control has no duplicates at the end.
+    ///
+    /// A schedule may have only one freeze. That does no harm to the unfenced control if the frozen process
+    /// has no records left to write, or holds a lock that blocks its successor.
+    pub(crate) fn extra_freezes(&self) -> Vec<Planned> {
+        let freeze = self.0.iter().find(|planned| planned.blow.kind.name() == FREEZE);
+        let Some(Planned { at, blow, mut dice }) = freeze.cloned() else { return Vec::new() };
+        (0..EXTRA_FREEZES).map(|_| Planned { at, blow, dice: Dice::new(dice.number()) }).collect()
     }
 }
 
