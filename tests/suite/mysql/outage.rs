@@ -39,7 +39,8 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     ] {
         rig.schema.database.execute_as_root(sql).await;
     }
-    let mut lost = 0;
+    let rewound = "SELECT count(*) FROM oncesink_events WHERE kind = 'rewound'";
+    let (mut lost, mut was_recorded) = (0, false);
     for _ in 0..5 {
         rig.produce(1_000).await;
         rig.rows_reach(rig.expected() - 1_000).await;
@@ -50,10 +51,11 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
         lost += (before - rig.schema.count(&rig.topic).await).max(0);
         process.thaw();
         rig.all_once().await;
+        // The next crash can lose this event too.
+        was_recorded |= rig.schema.number(rewound).await > 0;
     }
     assert!(lost > 0, "nothing was lost in five crashes");
-    let rewound = "SELECT count(*) FROM oncesink_events WHERE kind = 'rewound'";
-    eventually_within(PATIENCE, || rig.schema.number(rewound), |events| *events > 0).await;
+    eventually_within(PATIENCE, || rig.schema.number(rewound), |events| was_recorded || *events > 0).await;
 }
 
 /// Longer than our timeout of a statement, and than the server's patience with a silent session.
