@@ -7,7 +7,7 @@ use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::bookkeeping;
 
-use super::tx::{Tx, blame_connector, storable};
+use super::tx::{RECORD_TIMESTAMP, Tx, blame_connector, storable};
 
 /// The target size of the keys and values in one statement. A larger dead letter gets a statement of its own.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -48,7 +48,7 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
     let statement = format!(
         "INSERT INTO {} AS d (consumer_group, topic, partition_id, record_offset, record_timestamp, record_key, record_value, record_headers,
                               class, reason, sql_state, target_table, target_column)
-         SELECT $1, w.topic, w.partition_id, w.record_offset, TIMESTAMPTZ 'epoch' + w.milliseconds * INTERVAL '1 millisecond',
+         SELECT $1, w.topic, w.partition_id, w.record_offset, {RECORD_TIMESTAMP},
                 w.record_key, w.record_value, w.record_headers, w.class, w.reason, w.sql_state, w.target_table, w.target_column
          FROM UNNEST($2::text[], $3::integer[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bytea[], $8::bytea[], $9::text[], $10::text[],
                      $11::text[], $12::text[], $13::text[])

@@ -76,7 +76,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         "UPDATE {} AS o
          SET last_offset = w.to_offset,
              leader_epoch = w.leader_epoch,
-             record_timestamp = COALESCE(TIMESTAMPTZ 'epoch' + w.milliseconds * INTERVAL '1 millisecond', o.record_timestamp),
+             record_timestamp = COALESCE({RECORD_TIMESTAMP}, o.record_timestamp),
              updated_at = CURRENT_TIMESTAMP
          FROM UNNEST($2::text[], $3::integer[], $4::bigint[], $5::uuid[], $6::bigint[], $7::bigint[], $8::integer[], $9::bigint[])
               AS w (topic, partition_id, epoch, token, from_offset, to_offset, leader_epoch, milliseconds)
@@ -109,10 +109,16 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }
 
-/// Returns a record's timestamp if it is between 4713 BC and AD 2262, which `timestamptz` can hold. Producers
-/// can write any number, and that must not prevent an offset from advancing.
+/// Converts `w.milliseconds` to a `timestamptz`. Postgres multiplies an interval in floating point, so a single
+/// product would not be exact for distant years.
+pub(super) const RECORD_TIMESTAMP: &str = "TIMESTAMPTZ 'epoch' + w.milliseconds / 1000 * INTERVAL '1 second' \
+                                           + w.milliseconds % 1000 * INTERVAL '1 millisecond'";
+
+/// Returns a record's timestamp if it is between 4713 BC, where `timestamptz` begins, and the last days of the
+/// year 9999, where our own times end. Producers can write any number, and that must not prevent an offset from
+/// advancing.
 pub(super) fn storable(milliseconds: i64) -> Option<i64> {
-    (-210_866_803_200_000..9_224_318_016_000).contains(&milliseconds).then_some(milliseconds)
+    (-210_866_803_200_000..253_402_207_200_000).contains(&milliseconds).then_some(milliseconds)
 }
 
 /// Checks that this is still the transaction that [`begin`] opened, and that none of its statements failed.
@@ -204,7 +210,7 @@ mod tests {
         assert_eq!(storable(0), Some(0));
         assert_eq!(storable(i64::MAX), None);
         assert_eq!(storable(i64::MIN), None);
-        assert_eq!(storable(9_224_318_015_999), Some(9_224_318_015_999));
-        assert_eq!(storable(9_224_318_016_000), None);
+        assert_eq!(storable(253_402_207_199_999), Some(253_402_207_199_999));
+        assert_eq!(storable(253_402_207_200_000), None);
     }
 }

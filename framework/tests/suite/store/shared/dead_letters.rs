@@ -54,11 +54,12 @@ async fn letters(bench: &Bench) -> Vec<String> {
 
 #[tokio::test]
 async fn dead_letters_commit_with_their_offset_or_not_at_all() {
+    const YEAR_9999: i64 = 253_402_207_199_999;
     let bench = Bench::registered("letters_with", 2).await;
     let store = bench.store();
     let empty: &[u8] = b"";
     let first = [
-        (Some(&b"key"[..]), Some(&b"\x00\xFF"[..]), Some(1), Some((&b"h"[..], Some(&b"v"[..])))),
+        (Some(&b"key"[..]), Some(&b"\x00\xFF"[..]), Some(YEAR_9999), Some((&b"h"[..], Some(&b"v"[..])))),
         (None, None, None, None),
         // Neither is nothing; and a time that no column holds.
         (Some(empty), Some(empty), Some(i64::MAX), Some((empty, None))),

@@ -179,8 +179,9 @@ async fn what_stands_beside_the_offset_is_the_last_records() {
     odd.end.timestamp = Some(i64::MAX);
     assert!(write(&store, &odd).await);
     odd.interval = oncesink::position::Interval { from: 13, to: 14 };
-    odd.end.timestamp = Some(9_224_318_015_999);
+    odd.end.timestamp = Some(253_402_207_199_999);
     assert!(write(&store, &odd).await);
+    assert_eq!(time().await, odd.end.timestamp, "a time in the year 9999 is kept");
     odd.interval = oncesink::position::Interval { from: 14, to: 15 };
     odd.end.timestamp = Some(-210_866_803_200_000);
     assert!(write(&store, &odd).await);
