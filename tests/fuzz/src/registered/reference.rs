@@ -102,9 +102,28 @@ fn some<T, C: FromIterator<T>>(rng: &mut StdRng, one: impl Fn(&mut StdRng) -> T)
     (0..rng.random_range(0..5)).map(|_| one(rng)).collect()
 }
 
-/// As the manual says that it stands in a document.
+/// Formats a date of any year, which a damaged record can contain. The calendar repeats every 400 years.
+fn date(days: i64) -> String {
+    const DAYS_OF_400_YEARS: i64 = 146_097;
+    let nearby = written(days.rem_euclid(DAYS_OF_400_YEARS) * DAY, 0).unwrap();
+    let year = nearby[..4].parse::<i64>().unwrap() + 400 * days.div_euclid(DAYS_OF_400_YEARS);
+    let year = if (1..=9999).contains(&year) { format!("{year:04}") } else { format!("{year:+05}") };
+    year + &nearby[4..10]
+}
+
+/// Formats a time, which can be negative or exceed a day.
+fn time(micros: i64) -> String {
+    const HOUR: i64 = DAY / 24;
+    let sign = if micros < 0 { "-" } else { "" };
+    format!("{sign}{:02}{}", (micros / HOUR).abs(), &written((micros % HOUR).abs(), 6).unwrap()[13..])
+}
+
+fn timestamp(micros: i64) -> String {
+    format!("{}T{}", date(micros.div_euclid(DAY)), time(micros.rem_euclid(DAY)))
+}
+
+/// Returns the value as the manual says that it is written to a JSON column.
 fn document(value: &Avro) -> Value {
-    let time = |micros| written(micros, 6).unwrap();
     let parsed = |digits: serde_json::Result<String>| serde_json::from_str(&digits.unwrap()).unwrap();
     match value {
         Avro::Null => Value::Null,
@@ -119,10 +138,10 @@ fn document(value: &Avro) -> Value {
             parsed(Ok(apache_avro::BigDecimal::new(number.clone().into(), 2).to_plain_string()))
         }
         Avro::Uuid(uuid) => json!(uuid.to_string()),
-        Avro::Date(days) => json!(time(i64::from(*days) * DAY)[..10]),
-        Avro::TimeMicros(micros) => json!(time(*micros)[11..]),
-        Avro::TimestampNanos(nanos) => json!(time(nanos.div_euclid(1000)) + "Z"),
-        Avro::LocalTimestampMillis(millis) => json!(time(millis * 1000)),
+        Avro::Date(days) => json!(date(i64::from(*days))),
+        Avro::TimeMicros(micros) => json!(time(*micros)),
+        Avro::TimestampNanos(nanos) => json!(timestamp(nanos.div_euclid(1000)) + "Z"),
+        Avro::LocalTimestampMillis(millis) => json!(timestamp(millis * 1000)),
         Avro::Union(_, value) => document(value),
         Avro::Array(items) => items.iter().map(document).collect(),
         Avro::Map(entries) => entries.iter().map(|(key, value)| (key, document(value))).collect(),
