@@ -111,11 +111,8 @@ fn date(days: i64) -> String {
     year + &nearby[4..10]
 }
 
-/// Formats a time, which can be negative or exceed a day.
 fn time(micros: i64) -> String {
-    const HOUR: i64 = DAY / 24;
-    let sign = if micros < 0 { "-" } else { "" };
-    format!("{sign}{:02}{}", (micros / HOUR).abs(), &written((micros % HOUR).abs(), 6).unwrap()[13..])
+    written(micros, 6).unwrap()[11..].to_owned()
 }
 
 fn timestamp(micros: i64) -> String {
