@@ -388,6 +388,16 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             "oncesink.toml:8: sinks.o.target.password: cannot read /nonexistent/x: ",
         ),
         (
+            target(r#"password = "${a\nb:x}""#),
+            &[],
+            r#"oncesink.toml:8: sinks.o.target.password: unknown source "a\nb" in "${a\nb:...}"; expected file or env"#,
+        ),
+        (
+            target(r#"password = "${file:/nonexistent/\u001b}""#),
+            &[],
+            r"oncesink.toml:8: sinks.o.target.password: cannot read /nonexistent/\u{1b}: ",
+        ),
+        (
             target("password = \"${vault:x}\""),
             &[],
             "oncesink.toml:8: sinks.o.target.password: unknown source \"vault\" in \"${vault:...}\"; expected file or env",
