@@ -195,7 +195,12 @@ impl<S: Site> Stage<S> {
         .await;
         assert_eq!(self.rig.schema.count(&self.rig.topic).await, self.rig.expected() - self.lost, "{way:?}");
         let escaped = says.replace('"', "\\\"");
-        let told = process.lines().iter().filter(|line| line.text.contains(&escaped)).count();
+        let log = process.lines();
+        let told = log.iter().filter(|line| line.text.contains(&escaped)).count();
+        // A batch can still fit into the free pages of a full table. The next failure is then a new stall.
+        let earlier = log.iter().rev().skip_while(|line| !line.text.contains(&escaped));
+        let recoveries = earlier.filter(|line| line.text.contains("recovered after")).count();
+        let lines = if way == Way::Disk { lines + recoveries } else { lines };
         assert!((1..=lines).contains(&told), "{way:?} is told {told} times:\n{}", process.text());
         assert!(process.is_running(), "{way:?}: without a restart");
     }
