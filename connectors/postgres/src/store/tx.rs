@@ -115,8 +115,8 @@ pub(super) const RECORD_TIMESTAMP: &str = "TIMESTAMPTZ 'epoch' + w.milliseconds 
                                            + w.milliseconds % 1000 * INTERVAL '1 millisecond'";
 
 /// Returns a record's timestamp if it is between 4713 BC, where `timestamptz` begins, and the last days of the
-/// year 9999, where our own times end. Producers can write any number, and that must not prevent an offset from
-/// advancing.
+/// year 9999, where `jiff::Timestamp` ends. Producers can write any number, and that must not prevent an
+/// offset from advancing.
 pub(super) fn storable(milliseconds: i64) -> Option<i64> {
     (-210_866_803_200_000..253_402_207_200_000).contains(&milliseconds).then_some(milliseconds)
 }
