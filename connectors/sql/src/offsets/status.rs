@@ -10,6 +10,17 @@ use super::{QueryParameter, SqlStore, SqlTransaction};
 /// by group, topic and partition.
 pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
     let mut transaction = store.begin_read().await?;
+    let rows = status_rows(store, &mut transaction, group).await?;
+    store.finish(transaction).await?;
+    Ok(rows)
+}
+
+/// Like [`status`], within a transaction of the caller.
+pub(super) async fn status_rows<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    group: Option<&str>,
+) -> Result<Vec<StatusRow>, Failure> {
     let [since, record, updated] =
         ["state_since", "record_timestamp", "updated_at"].map(S::Transaction::DIALECT.milliseconds);
     let statement = format!(
@@ -29,7 +40,6 @@ pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<S
     );
     let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
     let rows = transaction.fetch(&statement, &values).await?;
-    store.finish(transaction).await?;
     rows.iter()
         .map(|row| {
             let stored = StatusRow {

@@ -11,7 +11,8 @@ use oncesink_engine::store::pauses::Pauses;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::pause::pauses_by_group;
-use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events, status};
+use super::status::status_rows;
+use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
 
 /// How many of the latest events are read. One command may write an event for each partition.
 const EVENTS: usize = 200;
@@ -90,11 +91,12 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
     }
     if has("owner_token") {
         survey.dead_letters = dead_letters(&mut transaction, group).await?;
-        survey.pauses = pauses_by_group(&mut transaction, group).await?;
         // The rows are read afterwards, so that a first claim in between does not look like a deleted row.
         survey.recorded = recorded(&mut transaction, group).await?;
+        survey.rows = status_rows(store, &mut transaction, group).await?;
+        // The pauses are read after the rows, so that a row that was just paused comes with its pause.
+        survey.pauses = pauses_by_group(&mut transaction, group).await?;
         store.finish(transaction).await?;
-        survey.rows = status(store, group).await?;
         survey.events = recent_events(store, &EventFilter::of_group(group), EVENTS).await?;
         survey.events.retain(|event| !BOOKKEEPING.contains(&event.kind.as_str()));
     } else {

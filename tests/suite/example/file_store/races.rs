@@ -143,6 +143,55 @@ async fn a_slow_client_can_pause_a_busy_partition_and_reports_its_final_offset()
     assert!(matches!(refused, Ok(None)));
 }
 
+/// A reader whose sink is paused by another client just before the partitions are read.
+struct BehindPause {
+    directory: Directory,
+    operator: EntryStore<Directory>,
+}
+
+#[async_trait]
+impl EntryTarget for BehindPause {
+    const SCHEMES: &'static [&'static str] = &[];
+    const EXAMPLE: &'static str = "";
+    type Tx = Lines;
+
+    fn new(_: &SinkSection) -> Result<Self, Failure> {
+        Err(Failure::fatal("not configurable"))
+    }
+
+    async fn get(&self, keys: &[String]) -> Result<Vec<Option<String>>, Failure> {
+        self.directory.get(keys).await
+    }
+
+    async fn scan(&self, from: &str, to: &str, limit: usize) -> Result<Vec<(String, String)>, Failure> {
+        if from.starts_with("partition/") {
+            self.operator.entries().pause(&[PauseScope::Sink], &[], "migration").await?;
+        }
+        self.directory.scan(from, to, limit).await
+    }
+
+    async fn begin(&self) -> Result<Lines, Failure> {
+        self.directory.begin().await
+    }
+
+    async fn commit(&self, tx: Lines, update: &EntryUpdate) -> Result<CommitOutcome, Failure> {
+        self.directory.commit(tx, update).await
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partition_that_is_paused_during_a_survey_comes_with_the_pause_of_its_sink() {
+    let folder = tempfile::tempdir().unwrap();
+    let (operator, directory) = (store(folder.path()), Directory::at(folder.path().to_owned()));
+    claim(&operator).await;
+    let reader = EntryStore::new(BehindPause { directory, operator }, "g", "test");
+    let found = reader.entries().survey(None, 10).await.unwrap();
+
+    assert_eq!(found.rows[0].state.as_deref(), Some("paused"));
+    let reason = found.pauses.get("g").and_then(|pauses| pauses.reason(&PauseScope::Sink));
+    assert_eq!(reason, found.rows[0].state_reason.as_deref());
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn event_ids_expire_only_when_their_topic_is_complete() {
     let (kafka, folder) = (oncesink::kafka::MockCluster::start().unwrap(), tempfile::tempdir().unwrap());

@@ -1,6 +1,6 @@
 //! Reads what `status`, the status page and `monitor` show. It writes nothing, and reads no dead letter.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::controls::to_pauses;
 use super::stored::{LetterCountsEntry, PartitionEntry, TopicEntry};
@@ -46,18 +46,19 @@ impl GroupEntries {
             let topics = survey.recorded.entry(keys::group_of(&key)?).or_default();
             topics.insert(keys::topic_of(&key)?, topic.partitions);
         }
+        survey.recorded.retain(|found, _| is_wanted(found));
+        let mut groups = BTreeSet::from_iter(survey.recorded.keys().cloned());
+        for group in &groups {
+            self.of_group(group).survey_partitions(&mut survey).await?;
+        }
+        // The pauses are read after the partitions, so that one that was just paused comes with its pause.
         for (key, pauses) in self.read_range(keys::below(keys::PAUSES)).await? {
             survey.pauses.insert(keys::group_of(&key)?, to_pauses(pauses));
         }
-        survey.recorded.retain(|found, _| is_wanted(found));
         survey.pauses.retain(|found, _| is_wanted(found));
-        let mut groups = Vec::from_iter(survey.recorded.keys().chain(survey.pauses.keys()).cloned());
-        groups.sort();
-        groups.dedup();
+        groups.extend(survey.pauses.keys().cloned());
         for group in groups {
-            let entries = self.of_group(&group);
-            entries.survey_partitions(&mut survey).await?;
-            survey.events.extend(entries.recent_events(&EventFilter::default(), events).await?);
+            survey.events.extend(self.of_group(&group).recent_events(&EventFilter::default(), events).await?);
         }
         survey.events.sort_by_key(|event| std::cmp::Reverse(event.at_ms));
         survey.events.truncate(events);

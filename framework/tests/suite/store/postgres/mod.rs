@@ -16,6 +16,7 @@ mod pooled;
 mod register;
 mod sessions;
 mod settle;
+mod survey;
 
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::{Claimed, Identity, Store};

@@ -1,0 +1,33 @@
+//! What the status page reads while an operator changes the tables.
+
+use std::time::Duration;
+
+use oncesink::offsets::{SqlOperatorControls, survey};
+use oncesink::store::controls::OperatorControls;
+use oncesink::store::pauses::PauseScope;
+use oncesink_test_support::eventually_within;
+use sqlx::Executor;
+
+use super::Bench;
+
+#[tokio::test]
+async fn a_row_that_is_paused_during_a_survey_comes_with_the_pause_of_its_topic() {
+    let bench = Bench::registered("survey_pause", 1).await;
+    let (reader, operator, topic) = (bench.store(), bench.store(), [PauseScope::Topic("t".into())]);
+    // The lock holds the survey up just before it reads the rows.
+    let mut holder = bench.schema.connection().await;
+    holder.execute("BEGIN; LOCK TABLE oncesink_topics").await.unwrap();
+    let pausing = async {
+        let waiting = "pg_locks WHERE relation = 'oncesink_topics'::regclass AND NOT granted";
+        eventually_within(Duration::from_secs(60), || bench.schema.count(waiting), |count| *count > 0).await;
+        SqlOperatorControls(&operator).pause(&topic, &[], "migration").await.unwrap();
+        holder.execute("COMMIT").await.unwrap();
+    };
+    // On a busy machine, an attempt can reach its lock timeout.
+    let reading = eventually_within(Duration::from_secs(60), || survey(&reader, None), Result::is_ok);
+    let found = tokio::join!(reading, pausing).0.unwrap();
+
+    assert_eq!(found.rows[0].state.as_deref(), Some("paused"));
+    let reason = found.pauses.get(&bench.group).and_then(|pauses| pauses.reason(&topic[0]));
+    assert_eq!(reason, found.rows[0].state_reason.as_deref());
+}
