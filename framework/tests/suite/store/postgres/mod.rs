@@ -17,6 +17,7 @@ mod register;
 mod sessions;
 mod settle;
 mod survey;
+mod timestamps;
 
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::{Claimed, Identity, Store};
