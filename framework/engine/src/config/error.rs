@@ -7,6 +7,7 @@ use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::util::names::escape_controls;
 use crate::util::spelling::nearest;
 
 /// Where a value was written: a line of the configuration file, or an environment variable.
@@ -56,9 +57,7 @@ pub(crate) struct ConfigProblem {
 impl fmt::Display for ConfigProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // Both parts can quote the user's text, which must not break the line or control the terminal.
-        format!("{}: {}", self.at, self.message).chars().try_for_each(|c| {
-            if c.is_control() { write!(f, "{}", c.escape_default()) } else { write!(f, "{c}") }
-        })
+        f.write_str(&escape_controls(format!("{}: {}", self.at, self.message).chars()))
     }
 }
 

@@ -7,10 +7,12 @@ pub const SHOWN: usize = 20;
 /// after 100 characters.
 pub fn kept(name: &str) -> String {
     const KEPT: usize = 100;
-    name.chars()
-        .take(KEPT)
-        .flat_map(|c| if c.is_control() { c.escape_default().collect() } else { vec![c] })
-        .collect()
+    escape_controls(name.chars().take(KEPT))
+}
+
+/// Returns the characters as a string in which control characters are escaped.
+pub(crate) fn escape_controls(characters: impl Iterator<Item = char>) -> String {
+    characters.flat_map(|c| if c.is_control() { c.escape_default().collect() } else { vec![c] }).collect()
 }
 
 /// Returns a quoted and escaped name for a message. A very long name is truncated.
