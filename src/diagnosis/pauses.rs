@@ -33,8 +33,12 @@ impl TopicOrSinkPause {
 
     /// Returns whether this pause is why the partition is paused with this reason.
     pub(super) fn explains(&self, place: &TopicPartition, reason: Option<&str>) -> bool {
-        reason == Some(self.reason.as_str())
-            && self.topic.as_deref().is_none_or(|topic| topic == &*place.topic)
+        reason == Some(self.reason.as_str()) && self.covers(&place.topic)
+    }
+
+    /// Returns whether this is a pause of the topic or of its whole sink.
+    pub(crate) fn covers(&self, topic: &str) -> bool {
+        self.topic.as_deref().is_none_or(|paused| paused == topic)
     }
 
     /// Returns whether the advice for a partition is to end this pause.

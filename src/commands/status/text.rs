@@ -102,7 +102,15 @@ fn wide_pause(entry: &(String, TopicOrSinkPause), lines: &[PartitionStatusLine])
     let (sink, pause) = entry;
     let subject = pause.topic.as_ref().map_or_else(|| sink.clone(), |topic| format!("{sink}: topic {topic}"));
     if lines.iter().any(|line| is_paused_by(line, entry)) {
-        return format!("{subject} is paused.\n  {}", pause.advice("To continue"));
+        // Partitions can be resumed within a wider pause, and the reader must know that they may write.
+        let not_paused = lines.iter().filter(|line| {
+            line.sink == *sink && pause.covers(&line.topic) && line.effective_state != PartitionState::Paused
+        });
+        let exception = match not_paused.count() {
+            0 => String::new(),
+            count => format!(", except for {}", counted(count, "partition")),
+        };
+        return format!("{subject} is paused{exception}.\n  {}", pause.advice("To continue"));
     }
     let (reason, advice) = (escaped(&pause.reason), pause.advice("To end the pause"));
     format!("{subject} is paused for new partitions ({reason}).\n  {advice}")

@@ -68,6 +68,8 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: Home>() {
     let said = output(&rig, "pause @ --reason migration").await;
     assert_eq!(said, "ledger: topic @ is paused before its first run\nTo continue, run: oncesink resume @");
     assert_eq!(members(&rig, "status", "effective_state").await, json!(["paused", "paused"]));
+    let status = output(&rig, "status").await;
+    assert!(status.contains("ledger: topic @ is paused.\n"), "{status}");
     command(&rig, "run --until-end").await.failed(4, "paused: requested by");
     assert_eq!(rig.schema.count(&rig.topic).await, 0);
 
@@ -79,7 +81,9 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: Home>() {
     assert_eq!(rig.schema.count(&rig.topic).await, 5);
     let status = output(&rig, "status").await;
     assert!(
-        status.contains("ledger: topic @ is paused.\n  To continue, run: oncesink resume @\n"),
+        status.contains(
+            "ledger: topic @ is paused, except for 1 partition.\n  To continue, run: oncesink resume @\n"
+        ),
         "{status}"
     );
 
