@@ -84,7 +84,7 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
     if !["topic", "partition_id", "last_offset"].into_iter().all(has) {
         store.finish(transaction).await?;
         let cause = match columns.is_empty() {
-            true => "does not exist, or this account may not read it",
+            true => "does not exist, or this account may not read it. `oncesink migrate` creates it",
             false => "does not have the columns topic, partition_id and last_offset",
         };
         return Err(Failure::fatal(format!("the offsets table {} {cause}", survey.table)));
