@@ -225,6 +225,32 @@ mod tests {
     }
 
     #[test]
+    fn the_exceptions_to_a_pause_are_counted_within_its_topic_or_sink() {
+        let note = |topic: Option<&str>| {
+            let pause = TopicOrSinkPause {
+                topic: topic.map(Into::into),
+                reason: "r".into(),
+                command: "resume".into(),
+            };
+            let running = || PartitionStatusLine {
+                effective_state: PartitionState::Running,
+                advice: None,
+                ..line(1, None)
+            };
+            let advice = Some(pause.advice("To continue"));
+            let lines = [
+                PartitionStatusLine { effective_state: PartitionState::Paused, advice, ..line(0, None) },
+                running(),
+                PartitionStatusLine { topic: "other".into(), ..running() },
+                PartitionStatusLine { sink: "other".into(), ..running() },
+            ];
+            wide_pause(&("s".into(), pause), &lines).lines().next().unwrap().to_owned()
+        };
+        assert_eq!(note(Some("t")), "s: topic t is paused, except for 1 partition.");
+        assert_eq!(note(None), "s is paused, except for 2 partitions.");
+    }
+
+    #[test]
     fn ages_use_the_largest_unit_that_keeps_two_of_it() {
         let ages = [0, 119, 120, 7200, 172_800].map(|seconds| age(0, seconds * 1000));
         assert_eq!(ages, ["0 s ago", "119 s ago", "2 min ago", "2 h ago", "2 days ago"]);

@@ -10,13 +10,13 @@ use super::{QueryParameter, SqlStore, SqlTransaction};
 /// by group, topic and partition.
 pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
     let mut transaction = store.begin_read().await?;
-    let rows = status_rows(store, &mut transaction, group).await?;
+    let rows = status_within(store, &mut transaction, group).await?;
     store.finish(transaction).await?;
     Ok(rows)
 }
 
 /// Like [`status`], within a transaction of the caller.
-pub(super) async fn status_rows<S: SqlStore>(
+pub(super) async fn status_within<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     group: Option<&str>,

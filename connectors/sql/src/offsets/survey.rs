@@ -8,10 +8,10 @@ use oncesink_engine::entries::{EntrySurvey, GroupEntries};
 use oncesink_engine::store::controls::{EventFilter, StoredEvent};
 use oncesink_engine::store::operator_rules::StatusRow;
 use oncesink_engine::store::pauses::Pauses;
-use oncesink_engine::{Failure, TopicPartition};
+use oncesink_engine::{Failure, TopicPartition, command_hints};
 
 use super::pause::pauses_by_group;
-use super::status::status_rows;
+use super::status::status_within;
 use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
 
 /// How many of the latest events are read. One command may write an event for each partition.
@@ -84,8 +84,11 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
     if !["topic", "partition_id", "last_offset"].into_iter().all(has) {
         store.finish(transaction).await?;
         let cause = match columns.is_empty() {
-            true => "does not exist, or this account may not read it. `oncesink migrate` creates it",
-            false => "does not have the columns topic, partition_id and last_offset",
+            true => format!(
+                "does not exist, or this account may not read it. To create it, run: {}",
+                command_hints::command("migrate")
+            ),
+            false => "does not have the columns topic, partition_id and last_offset".to_owned(),
         };
         return Err(Failure::fatal(format!("the offsets table {} {cause}", survey.table)));
     }
@@ -93,7 +96,7 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
         survey.dead_letters = dead_letters(&mut transaction, group).await?;
         // The rows are read afterwards, so that a first claim in between does not look like a deleted row.
         survey.recorded = recorded(&mut transaction, group).await?;
-        survey.rows = status_rows(store, &mut transaction, group).await?;
+        survey.rows = status_within(store, &mut transaction, group).await?;
         // The pauses are read after the rows, so that a row that was just paused comes with its pause.
         survey.pauses = pauses_by_group(&mut transaction, group).await?;
         store.finish(transaction).await?;

@@ -1,4 +1,4 @@
-//! What the status page reads while an operator changes the tables.
+//! What the status page reads from tables that are missing or are being changed.
 
 use std::time::Duration;
 
@@ -9,6 +9,13 @@ use oncesink_test_support::eventually_within;
 use sqlx::Executor;
 
 use super::Bench;
+
+#[tokio::test]
+async fn a_missing_offsets_table_is_reported_with_the_command_that_creates_it() {
+    let bench = Bench::empty("survey_missing").await;
+    let failure = survey(&bench.store(), None).await.unwrap_err();
+    assert!(failure.message.ends_with("To create it, run: oncesink migrate"), "{failure}");
+}
 
 #[tokio::test]
 async fn a_row_that_is_paused_during_a_survey_comes_with_the_pause_of_its_topic() {
