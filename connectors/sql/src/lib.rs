@@ -26,6 +26,8 @@ mod read_tables;
 mod route;
 #[doc(hidden)]
 pub mod sink;
+#[doc(hidden)]
+pub mod url_parameters;
 pub use sink::{Database, TableSink};
 pub mod statement;
 pub mod value;

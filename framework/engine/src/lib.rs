@@ -22,6 +22,9 @@ mod model_check;
 mod layer_check;
 
 // The public paths do not name the layers, so an item can move to another layer without breaking anybody.
+#[cfg(feature = "sqlx")]
+#[doc(hidden)]
+pub use clients::ca_file;
 #[doc(hidden)]
 pub use clients::diagnose;
 pub use clients::{kafka, schemas};

@@ -1,5 +1,8 @@
 //! The clients for Kafka and the schema registry, and the probes that explain why a connection failed.
 
+#[cfg(feature = "sqlx")]
+#[doc(hidden)]
+pub mod ca_file;
 #[doc(hidden)]
 pub mod diagnose;
 pub mod kafka;

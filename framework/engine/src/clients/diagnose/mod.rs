@@ -20,7 +20,8 @@ pub use driver::flaw;
 pub use driver::{FailedConnection, cause};
 pub use files::TlsFiles;
 pub use tls_probe::{
-    TlsProbeResult, TlsVerification, ask, ask_unverified, probe_tls, reach, refuses_a_certificate,
+    TlsProbeResult, TlsVerification, ask, ask_unverified, certificate_flaw, probe_tls, reach, reach_within,
+    refuses_a_certificate,
 };
 
 /// The names of the TLS options in the configuration, for use in messages.

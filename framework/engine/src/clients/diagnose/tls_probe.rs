@@ -43,12 +43,18 @@ pub enum TlsProbeResult {
 
 /// Opens a TCP connection with connect, read and write timeouts.
 pub fn reach(host: &str, port: u16) -> io::Result<TcpStream> {
+    reach_within(host, port, PROBE_TIMEOUT)
+}
+
+/// Does the same as [`reach`], with this timeout.
+pub fn reach_within(host: &str, port: u16, timeout: Duration) -> io::Result<TcpStream> {
     let mut last = io::Error::from(io::ErrorKind::NotFound);
-    for address in (host, port).to_socket_addrs()? {
-        match TcpStream::connect_timeout(&address, PROBE_TIMEOUT) {
+    // A URL has an IPv6 address in brackets.
+    for address in (host.trim_matches(['[', ']']), port).to_socket_addrs()? {
+        match TcpStream::connect_timeout(&address, timeout) {
             Ok(stream) => {
-                stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
-                stream.set_write_timeout(Some(PROBE_TIMEOUT))?;
+                stream.set_read_timeout(Some(timeout))?;
+                stream.set_write_timeout(Some(timeout))?;
                 return Ok(stream);
             }
             Err(error) => last = error,
@@ -86,7 +92,7 @@ pub fn probe_tls(stream: TcpStream, host: &str, files: &TlsFiles, verify: TlsVer
         Ok(Err(HandshakeError::Failure(failed))) => {
             let verdict = failed.ssl().verify_result();
             if verdict != X509VerifyResult::OK && verify != TlsVerification::Nothing {
-                TlsProbeResult::Unverified(flaw(verdict))
+                TlsProbeResult::Unverified(certificate_flaw(verdict))
             } else if refuses(failed.error().ssl_error()) {
                 TlsProbeResult::Refused
             } else if disagrees(failed.error().ssl_error()) {
@@ -140,7 +146,8 @@ pub fn refuses_a_certificate(reason: &str) -> bool {
         && ["certificate", "unknown ca", "access denied"].iter().any(|word| reason.contains(word))
 }
 
-fn flaw(verdict: X509VerifyResult) -> CertificateFlaw {
+/// Returns the meaning of a failed verification.
+pub fn certificate_flaw(verdict: X509VerifyResult) -> CertificateFlaw {
     // The numbers are the error codes in OpenSSL's x509_vfy.h.
     match verdict.as_raw() {
         62..=64 => CertificateFlaw::WrongName,
