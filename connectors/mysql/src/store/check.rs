@@ -2,15 +2,17 @@
 //! accessible.
 
 use oncesink_engine::Failure;
+use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::store::operator_rules::{OffsetsTableProblem, StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, needed};
 use oncesink_sql::offsets::{self, OwnTableNames};
+use oncesink_sql::url_parameters::unused_note;
 use sqlx::{Executor, MySqlConnection};
 
 use super::control_transaction::ControlTransaction;
 use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
-use super::{Mysql, classify};
+use super::{Mysql, classify, encryption, url};
 
 /// Returns the GRANT statements that give an account the privileges of a sink on oncesink's tables.
 pub(super) fn grants(names: &OwnTableNames, account: &str) -> String {
@@ -22,6 +24,17 @@ pub(super) fn grants(names: &OwnTableNames, account: &str) -> String {
 }
 
 impl Mysql {
+    /// Returns the warnings and notes that `check` prints. A sink logs the warnings when it starts.
+    #[doc(hidden)]
+    pub fn advice(&self) -> Result<TargetCheck, Failure> {
+        let mut found = TargetCheck::default();
+        found.notes.extend(unused_note(&url::parameters(&self.config)?.unused));
+        if let Some(server) = url::servers(&self.config)?.first() {
+            encryption::report_limits(server, &mut found);
+        }
+        Ok(found)
+    }
+
     /// Checks oncesink's own tables without changing anything.
     ///
     /// # Errors

@@ -57,6 +57,7 @@ pub struct Timeouts {
     /// from a slow server.
     pub lock: Duration,
     /// The time allowed for connecting, the TLS handshake, and applying and checking the session settings.
+    /// The URL's `connect-timeout` overrides it.
     pub connect: Duration,
     /// How long a session may be idle, inside or outside a transaction. This releases the locks of a frozen
     /// client.

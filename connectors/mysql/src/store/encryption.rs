@@ -1,16 +1,19 @@
-//! Diagnoses a failed TLS connection to MySQL, and names the URL parameter to fix.
+//! Connects to MySQL with the verification that the URL asks for, and diagnoses a failed TLS connection.
 //!
 //! The diagnosis runs only after a failure. Like the driver, it reads the certificate, key and CA files again
 //! each time, so replaced files take effect. Its messages must not include the URL or any part of a key.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use oncesink_engine::ca_file::{CaFile, ConnectError};
 use oncesink_engine::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
-use sqlx::ConnectOptions;
+use oncesink_engine::entries::TargetCheck;
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
+use sqlx::{ConnectOptions, MySqlConnection};
 
 /// The names of the URL's TLS parameters, for messages.
 const KEYS: TlsOptionNames =
@@ -32,6 +35,47 @@ const SSL_REQUEST: [u8; 36] = {
 const GREETING_MAX: Duration = Duration::from_secs(5);
 /// The TLS bit in the lower half of the server's capability flags.
 const CAN_TLS: u16 = 0x800;
+
+/// Returns whether the server's certificate is verified.
+pub(super) fn verifies(options: &MySqlConnectOptions) -> bool {
+    matches!(options.get_ssl_mode(), MySqlSslMode::VerifyCa | MySqlSslMode::VerifyIdentity)
+}
+
+/// Opens a connection. If the server is verified against a CA file, every certificate in it is trusted.
+pub(super) async fn connect(
+    options: &MySqlConnectOptions,
+    timeout: Duration,
+) -> Result<MySqlConnection, ConnectError> {
+    let Some(path) = files(options).ca.filter(|_| verifies(options) && options.get_socket().is_none()) else {
+        return Ok(options.connect().await?);
+    };
+    let trusting = |root| async move { options.clone().ssl_ca_from_pem(root).connect().await };
+    CaFile::new(path, options.get_host(), options.get_port(), KEYS, request_tls)
+        .connect(timeout, trusting)
+        .await
+}
+
+/// Reports where the server is verified less strictly than the URL suggests.
+pub(super) fn report_limits(options: &MySqlConnectOptions, found: &mut TargetCheck) {
+    match (options.get_ssl_mode(), files(options).ca.is_some()) {
+        (MySqlSslMode::VerifyIdentity, true) => found.notes.push(
+            "the server's certificate is signed by a CA in ssl-ca; for this host name, the database driver \
+             also trusts the system's CAs"
+                .to_owned(),
+        ),
+        (MySqlSslMode::VerifyCa, _) => found.warnings.push(
+            "the server's host name is not verified, and the database driver trusts the system's CAs even \
+             with ssl-ca, so any public certificate could impersonate the server. Set \
+             ssl-mode=VERIFY_IDENTITY, or run oncesink on a system without CA certificates"
+                .to_owned(),
+        ),
+        (MySqlSslMode::Preferred | MySqlSslMode::Required, true) => found.warnings.push(
+            "ssl-ca has no effect with this ssl-mode, so the server is not verified. Set ssl-mode=VERIFY_IDENTITY"
+                .to_owned(),
+        ),
+        _ => {}
+    }
+}
 
 /// Returns the cause if it is a TLS problem that retrying cannot fix.
 pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) -> Option<String> {
@@ -72,7 +116,9 @@ pub(super) fn has_certificate(options: &MySqlConnectOptions) -> bool {
 /// Returns the TLS files from the URL. The driver exposes them only as part of a whole URL.
 fn files(options: &MySqlConnectOptions) -> TlsFiles {
     let mut files = TlsFiles::default();
-    for (name, value) in options.to_url_lossy().query_pairs() {
+    // The driver panics if the user or the host needs escaping.
+    let plain = options.clone().username("user").host("host");
+    for (name, value) in plain.to_url_lossy().query_pairs() {
         let file = match &*name {
             "ssl-ca" => &mut files.ca,
             "ssl-cert" => &mut files.certificate,
@@ -117,13 +163,21 @@ fn socket_fix(greeting: &[u8], is_disabled: bool) -> Option<&'static str> {
 
 fn probe_tls(host: &str, port: u16, files: &TlsFiles, verify: TlsVerification) -> TlsProbeResult {
     let Ok(mut stream) = diagnose::reach(host, port) else { return TlsProbeResult::NoAnswer };
-    match greeting(&mut stream).as_deref().and_then(flags) {
-        Some(flags) if flags & CAN_TLS != 0 => match stream.write_all(&SSL_REQUEST) {
-            Ok(()) => diagnose::probe_tls(stream, host, files, verify),
-            Err(_) => TlsProbeResult::NoAnswer,
-        },
-        Some(_) => TlsProbeResult::ProtocolMismatch,
-        None => TlsProbeResult::NoAnswer,
+    match request_tls(&mut stream) {
+        Ok(true) => diagnose::probe_tls(stream, host, files, verify),
+        Ok(false) => TlsProbeResult::ProtocolMismatch,
+        Err(_) => TlsProbeResult::NoAnswer,
+    }
+}
+
+fn request_tls(stream: &mut TcpStream) -> io::Result<bool> {
+    let packet = greeting(stream).unwrap_or_default();
+    match (flags(&packet), packet.as_slice()) {
+        (Some(flags), _) if flags & CAN_TLS == 0 => Ok(false),
+        (Some(_), _) => stream.write_all(&SSL_REQUEST).map(|()| true),
+        // A server that is full, or that has blocked this host, sends an error instead.
+        (None, [0xff, _, _, message @ ..]) => Err(io::Error::other(message.escape_ascii().to_string())),
+        (None, _) => Err(io::Error::other("the server sent no greeting")),
     }
 }
 

@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::{Failure, TopicPartition};
-use sqlx::{Executor, Row};
+use sqlx::Executor;
 use tracing::{debug, warn};
 
 use super::Mysql;
@@ -109,15 +109,15 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
     if !ours.is_some_and(|rest| rest.len() == 32 && rest.bytes().all(|byte| byte.is_ascii_hexdigit())) {
         return Ok(false);
     }
-    let row = session.connection.fetch_one(&*format!("SELECT IS_USED_LOCK('{name}')")).await?;
-    let Some(number): Option<u64> = row.try_get_unchecked(0)? else { return Ok(false) };
-    match session.connection.execute(&*format!("KILL {number}")).await {
+    // The server must look the session up itself. A proxy such as ProxySQL would take a literal number for one
+    // of its own sessions, and a number could also be reused after a failover.
+    match session.connection.execute(&*format!("KILL IS_USED_LOCK('{name}')")).await {
         Ok(_) => {
             store.count_terminated();
             Ok(true)
         }
-        // The session has already ended, or belongs to another account.
-        Err(error) if matches!(classify::number(&error), Some(1094 | 1095)) => Ok(false),
+        // The session has already ended or belongs to another account, or a proxy refuses this form of KILL.
+        Err(error) if matches!(classify::number(&error), Some(1094 | 1095 | 1064 | 1235)) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }

@@ -13,8 +13,10 @@ pub use config::{MysqlConfig, Timeouts};
 mod managed;
 mod names;
 mod url;
+mod url_parameters;
 pub use url::check_url;
 
+mod connect_failure;
 mod encryption;
 mod server;
 mod session_settings;
@@ -112,8 +114,9 @@ impl Mysql {
         let servers = url::servers(&config)?;
         let database = servers.first().and_then(|options| options.get_database());
         let names = names::parse(config.offsets.as_deref(), database)?;
+        let connect = url::parameters(&config)?.connect_timeout.unwrap_or(config.timeouts.connect);
         Ok(Self {
-            timeouts: config.timeouts,
+            timeouts: Timeouts { connect, ..config.timeouts },
             config,
             names: Arc::new(names),
             primary: CurrentPrimary::default(),
@@ -237,6 +240,9 @@ impl Store for Mysql {
     async fn verify(&self) -> Result<String, Failure> {
         let found = self.preflight().await?;
         if found.problems.is_empty() {
+            for warning in self.advice()?.warnings {
+                tracing::warn!("{warning}");
+            }
             return Ok(found.offsets);
         }
         Err(Failure::fatal(found.problems.join("\n")))

@@ -8,12 +8,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::{Class, Failure};
-use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
-use sqlx::{ConnectOptions, Connection, Executor, MySqlConnection, Row};
+use sqlx::mysql::{MySqlConnectOptions, MySqlRow, MySqlSslMode};
+use sqlx::{Connection, Executor, MySqlConnection, Row};
 use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
 use super::config::Timeouts;
+use super::connect_failure::{CHECK_ADDRESS, connect_failure};
 use super::server::{self, ServerInfo};
 use super::{encryption, session_settings};
 
@@ -69,7 +70,7 @@ pub(super) async fn connect(
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let turn = turn(options, &place, timeouts.connect).await;
     let connecting = async {
-        let connected = options.connect().await;
+        let connected = encryption::connect(options, timeouts.connect).await;
         drop(turn);
         match connected {
             Ok(connection) => initialize(connection, host_index, options, timeouts, group).await,
@@ -85,7 +86,7 @@ pub(super) async fn connect(
             Err(Failure::new(
                 Class::Transient,
                 format!(
-                    "connecting to MySQL at {place}: no answer in {waited:?}. Is this a server of MySQL or MariaDB? {CHECK_ADDRESS}"
+                    "connecting to MySQL at {place}: no answer in {waited:?}. Is this a server of MySQL or MariaDB? {CHECK_ADDRESS}, or add a longer connect-timeout to it"
                 ),
             ))
         }
@@ -184,67 +185,6 @@ async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionI
     }
 }
 
-const CHECK_ADDRESS: &str = "Check host and port in the target's url";
-
-/// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
-/// fatal, because retrying cannot fix it.
-async fn connect_failure(error: sqlx::Error, options: &MySqlConnectOptions) -> Failure {
-    let unreachable = matches!(&error, sqlx::Error::Io(_));
-    if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
-        && let Some(cause) = encryption::cause(&error, options).await
-    {
-        return Failure::fatal(cause);
-    }
-    let number = super::classify::number(&error);
-    let mut failure = Failure::from(error);
-    if matches!(number, Some(1045 | 1698))
-        && let Some(flaw) = encryption::flaw(options)
-    {
-        failure.message = format!("{}. {flaw}", failure.message);
-        return failure;
-    }
-    // To hide which accounts exist, MySQL may challenge an unknown user with a plugin that is not loaded.
-    if number == Some(1524) {
-        let user = options.get_username();
-        failure.message = format!(
-            "{}. Check the user in the target's url: the server has no account {user}, or the account's \
-             authentication plugin is not loaded. To change the plugin, run: ALTER USER {user} IDENTIFIED \
-             WITH caching_sha2_password BY ..",
-            failure.message
-        );
-        return failure;
-    }
-    // At login, a denied database (1044) needs an operator. So does an account that MariaDB has blocked or
-    // locked (4150, 4151). MySQL uses these two numbers for other errors, but never at login.
-    if matches!(number, Some(1044 | 4150 | 4151)) {
-        failure.class = Class::Fatal;
-    }
-    if number == Some(1045)
-        && let Some(way) = encryption::over_socket(options).await
-    {
-        failure.message = format!("{}. {way}", failure.message);
-        return failure;
-    }
-    let fix = match number {
-        Some(1045 | 1698) if encryption::has_certificate(options) => {
-            "Check the user and the password in the target's url, or the option password; the account may \
-             also require a different certificate than the one in ssl-cert"
-        }
-        Some(1045 | 1698) => {
-            "Check the user and the password in the target's url, or the option password; an account may \
-             also be restricted to a host, or require TLS or a certificate"
-        }
-        Some(3159) => "The server requires TLS: add ssl-mode=VERIFY_IDENTITY to the target's url",
-        Some(1049) => "Create it, or name another in the target's url",
-        Some(1130) => "Create an account for this host, or connect from another",
-        Some(4150 | 4151) => "Unlock it: ALTER USER .. ACCOUNT UNLOCK",
-        None if unreachable => CHECK_ADDRESS,
-        _ => return failure,
-    };
-    failure.message = format!("{}. {fix}", failure.message);
-    failure
-}
-
 impl Session {
     /// Rebuilds the session after the server has confirmed the end of its transaction.
     pub(super) fn from_parts(connection: MySqlConnection, id: SessionId, server: Arc<ServerInfo>) -> Self {
@@ -259,6 +199,21 @@ impl Session {
     /// Returns the facts about the session's server.
     pub fn server(&self) -> &ServerInfo {
         &self.server
+    }
+
+    /// Runs the statements that begin a transaction, and returns their rows. In the same round trip, it checks
+    /// that the server session is still ours. Another would have other settings and prepared statements.
+    pub(super) async fn begin(&mut self, text: &str) -> Result<Vec<MySqlRow>, sqlx::Error> {
+        let Some(name) = &self.id.name else { return self.connection.fetch_all(text).await };
+        let text = format!("{text}; SELECT IS_USED_LOCK('{name}') <=> CONNECTION_ID()");
+        let mut rows = self.connection.fetch_all(&*text).await?;
+        if rows.pop().ok_or(sqlx::Error::RowNotFound)?.try_get_unchecked::<i64, _>(0)? == 1 {
+            return Ok(rows);
+        }
+        Err(sqlx::Error::Io(std::io::Error::other(
+            "the server session was replaced or reset. If a proxy shares sessions between clients, turn off \
+             its multiplexing for this account, or connect directly",
+        )))
     }
 
     /// Returns whether the session has replied recently, or replies to a ping now.

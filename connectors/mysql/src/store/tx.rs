@@ -99,21 +99,21 @@ pub(super) async fn begin(
     statements: Statements,
 ) -> Result<Tx, Failure> {
     let name = random_name();
-    let connection = &mut session.connection;
     let protection = match statements {
         Statements::Known => {
             let text = format!("START TRANSACTION; SAVEPOINT {name}");
-            connection.execute(&*text).await.map_err(begin_failed)?;
+            session.begin(&text).await.map_err(begin_failed)?;
             TransactionProtection::Savepoint { savepoint: name }
         }
         Statements::Foreign => {
             let settings = session_settings::statement(&session.server, timeouts);
             let text = format!("{settings}; XA START '{name}'; {ROLLBACK_COUNT}");
-            match rollback_count(connection, &text).await {
+            match session.begin(&text).await.and_then(rollback_count) {
                 Ok(rollbacks) => TransactionProtection::Xa { name, rollbacks, ended: false },
                 Err(error) if classify::number(&error).is_some_and(refuses_xa) => {
                     let text = format!("{settings}; START TRANSACTION; SAVEPOINT {name}; {ROLLBACK_COUNT}");
-                    let rollbacks = rollback_count(connection, &text).await.map_err(begin_failed)?;
+                    let rollbacks =
+                        session.begin(&text).await.and_then(rollback_count).map_err(begin_failed)?;
                     TransactionProtection::SavepointAndCount { savepoint: name, rollbacks }
                 }
                 Err(error) => return Err(begin_failed(error)),
@@ -126,15 +126,15 @@ pub(super) async fn begin(
 
 /// Begins a transaction that reads from one snapshot, and allows its statements to run long and to sort wide
 /// rows. It cannot be committed, and its session must not be used again.
-pub(super) async fn begin_snapshot(session: Session, names: Arc<OwnTableNames>) -> Result<Tx, Failure> {
-    let Session { mut connection, id, server, .. } = session;
-    let time_limit = if server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
+pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableNames>) -> Result<Tx, Failure> {
+    let time_limit = if session.server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
     let text = format!(
         "SET SESSION {time_limit} = 0, wait_timeout = 600, net_write_timeout = 600, \
          sort_buffer_size = 67108864; \
          SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
     );
-    connection.execute(&*text).await.map_err(begin_failed)?;
+    session.begin(&text).await.map_err(begin_failed)?;
+    let Session { connection, id, server, .. } = session;
     let protection = TransactionProtection::Savepoint { savepoint: random_name() };
     Ok(Tx { sql: SqlExecutor::new(connection), id, server, names, protection, places: Vec::new() })
 }
@@ -143,9 +143,8 @@ fn begin_failed(error: sqlx::Error) -> Failure {
     Failure::from(error).context("begin")
 }
 
-/// Runs a script whose only result row is the count of rolled-back statements, and returns that count.
-async fn rollback_count(connection: &mut MySqlConnection, text: &str) -> Result<u64, sqlx::Error> {
-    let rows = connection.fetch_all(text).await?;
+/// Returns the count of rolled-back statements, which is the only result row of a script.
+fn rollback_count(rows: Vec<sqlx::mysql::MySqlRow>) -> Result<u64, sqlx::Error> {
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
     let count: String = row.try_get_unchecked(1)?;
     count.parse().map_err(|_| sqlx::Error::Decode("a count that is not a number".into()))
@@ -171,8 +170,12 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
             (format!("{ROLLBACK_COUNT}; XA END '{name}'"), *rollbacks)
         }
     };
-    let after =
-        rollback_count(tx.connection(), &text).await.map_err(|error| broken(error).context("guard"))?;
+    let after = tx
+        .connection()
+        .fetch_all(&*text)
+        .await
+        .and_then(rollback_count)
+        .map_err(|error| broken(error).context("guard"))?;
     if let TransactionProtection::Xa { ended, .. } = &mut tx.protection {
         *ended = true;
     }

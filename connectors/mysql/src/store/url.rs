@@ -1,8 +1,4 @@
-//! Validates the database URL before the driver parses it.
-//!
-//! The driver accepts any scheme and ignores unknown parameters. But a typo such as `ssl-mod=VERIFY_IDENTITY`
-//! must not be ignored. Parameters that our session settings override, such as `charset` and `timezone`, must
-//! not appear to work.
+//! Turns the database URL into the driver's connection options.
 
 use std::str::FromStr;
 
@@ -13,12 +9,11 @@ use sqlx::ConnectOptions;
 use sqlx::mysql::MySqlConnectOptions;
 
 use super::config::MysqlConfig;
+use super::encryption;
+use super::url_parameters::ParsedUrl;
 
 /// The accepted URL schemes, starting with the usual one.
 const SCHEMES: [&str; 2] = ["mysql", "mariadb"];
-
-/// The accepted URL parameters, under their usual names.
-const KNOWN: [&str; 5] = ["ssl-mode", "ssl-ca", "ssl-cert", "ssl-key", "socket"];
 
 const FORM: &str = "mysql://user@host:port/database?ssl-mode=...";
 
@@ -35,7 +30,10 @@ pub(super) fn servers(config: &MysqlConfig) -> Result<Vec<MySqlConnectOptions>, 
             Some(password) => options.password(password),
             None => options,
         };
+        // An IAM token is sent as a cleartext password, so only a verified server may ask for one.
+        let is_verified = encryption::verifies(&options);
         options
+            .enable_cleartext_plugin(is_verified)
             .disable_statement_logging()
             .pipes_as_concat(false)
             .no_engine_substitution(false)
@@ -44,6 +42,11 @@ pub(super) fn servers(config: &MysqlConfig) -> Result<Vec<MySqlConnectOptions>, 
             .set_names(false)
     });
     Ok(pinned.collect())
+}
+
+/// Parses the URL's parameters with the current secrets.
+pub(super) fn parameters(config: &MysqlConfig) -> Result<ParsedUrl, Failure> {
+    config.url.current().and_then(|url| ParsedUrl::parse(&url)).map_err(Failure::fatal)
 }
 
 /// Validates a URL without connecting, so that an error can be reported with the configuration.
@@ -61,27 +64,12 @@ fn parse(url: &str) -> Result<Vec<MySqlConnectOptions>, String> {
     if !SCHEMES.contains(&scheme) {
         return Err(format!("this is not a MySQL or MariaDB URL; write {FORM}"));
     }
-    if address::is_cut(url, |name| KNOWN.contains(&name)) {
-        return Err(format!(
-            "its user name or password contains an unescaped character: {}",
-            address::ESCAPING_FIX
-        ));
-    }
-    if let Some((_, query)) = url.split_once('?') {
-        for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-            let name = pair.split('=').next().unwrap_or_default();
-            if !KNOWN.contains(&name) {
-                return Err(format!(
-                    "the url has an unknown parameter {name:?}; expected one of: {} (character set, time \
-                     zone and modes of a session are set by oncesink)",
-                    KNOWN.join(", ")
-                ));
-            }
-        }
-    }
+    let url = ParsedUrl::parse(url)?.for_driver();
     // Drop the driver's message. It may quote the URL, and adds nothing to our description of the format.
-    let servers = hosts::split_url(url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
-    servers.collect::<Result<_, _>>().map_err(|_| format!("this is not of the form {FORM}, with an ssl-mode of DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY; {}", address::ESCAPING_FIX))
+    let servers = hosts::split_url(&url).into_iter().map(|url| MySqlConnectOptions::from_str(&url));
+    servers
+        .collect::<Result<_, _>>()
+        .map_err(|_| format!("this is not of the form {FORM}; {}", address::ESCAPING_FIX))
 }
 
 #[cfg(test)]

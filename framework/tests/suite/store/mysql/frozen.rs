@@ -172,3 +172,31 @@ async fn a_session_of_the_group_that_is_only_busy_is_not_ended() {
     assert_eq!(claimer.sessions_ended(), 0);
     assert!(busy.rollback(tx).await.is_some());
 }
+
+/// ProxySQL would take a literal number in KILL for one of its own sessions.
+#[tokio::test]
+async fn the_server_itself_looks_up_the_session_to_terminate() {
+    let bench = Bench::with_rows("frozen_lookup", 1).await;
+    let proxy = Proxy::start(bench.schema.url());
+    for digit in 1..=9 {
+        proxy.arm(Point::Statement(format!("KILL {digit}")), Action::CutBefore);
+    }
+    let store = store_with_idle(&bench, proxy.url(), 600);
+    let session = store.connect().await.unwrap();
+    assert!(store.end_session(session.id()).await.unwrap());
+    eventually(DEADLINE, || async { (!store.end_session(session.id()).await.unwrap()).then_some(()) }).await;
+    assert!(store.begin(session, Statements::Known).await.is_err());
+}
+
+#[tokio::test]
+async fn no_transaction_begins_in_a_session_that_a_proxy_has_reset() {
+    let bench = Bench::with_rows("frozen_reset", 1).await;
+    let store = bench.store();
+    for statements in [Statements::Known, Statements::Foreign] {
+        let mut tx = store.begin(store.connect().await.unwrap(), Statements::Known).await.unwrap();
+        tx.sql().execute("DO RELEASE_ALL_LOCKS()").await.unwrap();
+        let session = store.rollback(tx).await.unwrap();
+        let failure = store.begin(session, statements).await.err().unwrap();
+        assert!(failure.message.contains("turn off its multiplexing") && !failure.session_alive, "{failure}");
+    }
+}

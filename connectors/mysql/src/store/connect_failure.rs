@@ -1,0 +1,87 @@
+//! Explains why a connection could not be opened.
+
+use oncesink_engine::ca_file::ConnectError;
+use oncesink_engine::{Class, Failure};
+use sqlx::mysql::MySqlConnectOptions;
+
+use super::encryption;
+
+pub(super) const CHECK_ADDRESS: &str = "Check host and port in the target's url";
+
+/// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
+/// fatal, because retrying cannot fix it.
+pub(super) async fn connect_failure(error: ConnectError, options: &MySqlConnectOptions) -> Failure {
+    let ConnectError { error, refusal, .. } = error;
+    if let Some(refusal) = refusal {
+        return Failure::fatal(refusal);
+    }
+    match &error {
+        sqlx::Error::Protocol(message) if message.contains("mysql_cleartext_plugin") => {
+            return Failure::fatal(
+                "the server asks for a cleartext password, as it does for IAM tokens, LDAP and PAM. oncesink \
+                 sends one only to a verified server: add ssl-mode=VERIFY_IDENTITY and ssl-ca to the target's url",
+            );
+        }
+        sqlx::Error::Protocol(message) if message.contains("unknown authentication plugin") => {
+            return Failure::fatal(format!(
+                "{message}. Use an account with caching_sha2_password or mysql_native_password, or make the \
+                 server ask for mysql_clear_password"
+            ));
+        }
+        _ => {}
+    }
+    let unreachable = matches!(&error, sqlx::Error::Io(_));
+    if matches!(&error, sqlx::Error::Tls(_) | sqlx::Error::Io(_))
+        && let Some(cause) = encryption::cause(&error, options).await
+    {
+        return Failure::fatal(cause);
+    }
+    let number = super::classify::number(&error);
+    let mut failure = Failure::from(error);
+    if matches!(number, Some(1045 | 1698))
+        && let Some(flaw) = encryption::flaw(options)
+    {
+        failure.message = format!("{}. {flaw}", failure.message);
+        return failure;
+    }
+    // To hide which accounts exist, MySQL may challenge an unknown user with a plugin that is not loaded.
+    if number == Some(1524) {
+        let user = options.get_username();
+        failure.message = format!(
+            "{}. Check the user in the target's url: the server has no account {user}, or the account's \
+             authentication plugin is not loaded. To change the plugin, run: ALTER USER {user} IDENTIFIED \
+             WITH caching_sha2_password BY ..",
+            failure.message
+        );
+        return failure;
+    }
+    // At login, a denied database (1044) needs an operator. So does an account that MariaDB has blocked or
+    // locked (4150, 4151). MySQL uses these two numbers for other errors, but never at login.
+    if matches!(number, Some(1044 | 4150 | 4151)) {
+        failure.class = Class::Fatal;
+    }
+    if number == Some(1045)
+        && let Some(way) = encryption::over_socket(options).await
+    {
+        failure.message = format!("{}. {way}", failure.message);
+        return failure;
+    }
+    let fix = match number {
+        Some(1045 | 1698) if encryption::has_certificate(options) => {
+            "Check the user and the password in the target's url, or the option password; the account may \
+             also require a different certificate than the one in ssl-cert"
+        }
+        Some(1045 | 1698) => {
+            "Check the user and the password in the target's url, or the option password; an account may \
+             also be restricted to a host, or require TLS or a certificate"
+        }
+        Some(3159) => "The server requires TLS: add ssl-mode=VERIFY_IDENTITY to the target's url",
+        Some(1049) => "Create it, or name another in the target's url",
+        Some(1130) => "Create an account for this host, or connect from another",
+        Some(4150 | 4151) => "Unlock it: ALTER USER .. ACCOUNT UNLOCK",
+        None if unreachable => CHECK_ADDRESS,
+        _ => return failure,
+    };
+    failure.message = format!("{}. {fix}", failure.message);
+    failure
+}
