@@ -246,6 +246,10 @@ pub trait BundledStore: SinkTransactionSql + Sized {
 
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure>;
 
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        Ok(TargetCheck::default())
+    }
+
     async fn apply(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, Failure>;
 
     async fn print(&self) -> Result<String, Failure>;
@@ -290,6 +294,10 @@ impl<S: BundledStore> OperableStore for S {
 
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         BundledStore::preflight_with_cause(self).await
+    }
+
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        BundledStore::advice(self).await
     }
 
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
@@ -366,6 +374,10 @@ impl BundledStore for Postgres {
         Box::new(self.read_only())
     }
 
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        Self::advice(self).await
+    }
+
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
         Self::preflight_with_cause(self).await
     }
@@ -397,6 +409,10 @@ impl BundledStore for Mysql {
 
     fn into_observer(self) -> Box<dyn StoreObserver> {
         Box::new(self)
+    }
+
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        Self::advice(self)
     }
 
     async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
+use oncesink::entries::TargetCheck;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
@@ -38,6 +39,12 @@ impl CheckFinding {
         let ok = verdict.is_ok();
         let says = verdict.unwrap_or_else(|problem| problem);
         Self { what, place: place.into(), ok, warning: false, says }
+    }
+
+    /// Returns a finding for each note and each warning about a database.
+    pub(super) fn from_advice(what: &'static str, place: &str, advice: TargetCheck) -> Vec<Self> {
+        let notes = advice.notes.into_iter().map(|note| Self::new(what, place, Ok(note)));
+        notes.chain(advice.warnings.into_iter().map(|text| Self::warning(what, place, text))).collect()
     }
 
     pub(super) fn warning_if(self, is_doubtful: bool) -> Self {
@@ -345,12 +352,7 @@ async fn check_target(
             Err(error) => Err(error.to_string()),
         },
     ));
-    findings
-        .checks
-        .extend(advice.notes.into_iter().map(|note| CheckFinding::new("target", &shown, Ok(note))));
-    findings
-        .checks
-        .extend(advice.warnings.into_iter().map(|text| CheckFinding::warning("target", &shown, text)));
+    findings.checks.extend(CheckFinding::from_advice("target", &shown, advice));
     if promised.is_some() && targets.is_ok() {
         for topic in topics {
             findings.checks.extend(mapping(context, sink, topic).await);

@@ -20,6 +20,7 @@ async fn rig(stem: &str, sessions: u32) -> (Rig<Pooled>, Pooler) {
     let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
     let mut rig = Rig::<Pooled>::of(stem, 2).await;
     rig.url = pooler.url(rig.schema.schema.url());
+    rig.target_keys = ", pooler = true".into();
     (rig, pooler)
 }
 
@@ -31,14 +32,27 @@ async fn other(pooler: &Pooler) -> PgConnection {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_its_key_the_refusal_names_it() {
-    let mut rig = Rig::<Pooled>::of("pooler_key", 1).await;
-    rig.target_keys.clear();
-    ended(rig.command(&["run", "--until-end"]).run(PATIENCE).await)
-        .failed(3, "set pooler = true in the target");
-    rig.target_keys = Pooled::TARGET_KEYS.into();
-    let checked = ended(rig.command(&["check"]).run(PATIENCE).await);
-    checked.done();
+async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
+    const IGNORE: &str = "ignore_startup_parameters = extra_float_digits, options";
+    let postgres = Servers::shared().await.postgres();
+    let mut rig = Rig::new("pooler_detected", 1).await;
+    for settings in [
+        String::new(),
+        IGNORE.to_owned(),
+        format!("{IGNORE}\nserver_reset_query_always = 1\nserver_round_robin = 1"),
+        format!("{IGNORE}\npool_mode = session"),
+    ] {
+        let pooler = Pooler::start_with(postgres, 10, &settings, &[]).await;
+        rig.url = pooler.url(rig.schema.url());
+        rig.produce(10).await;
+        let checked = ended(rig.command(&["check"]).run(PATIENCE).await).done();
+        assert!(checked.contains("through a pooler"), "{settings}: {checked}");
+        rig.run_until_end().await;
+        rig.each_once().await;
+    }
+    let pooler = Pooler::start_with(postgres, 10, "pool_mode = statement", &[]).await;
+    rig.url = pooler.url(rig.schema.url());
+    ended(rig.command(&["run"]).run(PATIENCE).await).failed(3, "set the pooler's pool_mode to transaction");
 }
 
 /// What a session of the pool looks like to whoever gets it next, and which one it is.

@@ -29,6 +29,14 @@ pub(crate) async fn check(
         ledger.clone().map(|()| format!("group {}", sink.group)),
     ));
     found.checks.push(CheckFinding::new("source", &database, check_offsets(context, sink).await));
+    // The previous check has reported a database that cannot be used.
+    if found.ok() {
+        found.checks.extend(CheckFinding::from_advice(
+            "source",
+            &database,
+            context.store(sink)?.advice().await?,
+        ));
+    }
     let outbox = context.relay(sink)?.inspect(SAMPLED).await;
     match &outbox {
         Ok(outbox) => {

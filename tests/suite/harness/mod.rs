@@ -135,7 +135,7 @@ impl<P: Home> Rig<P> {
             url,
             kafka_lines: String::new(),
             sink_lines: String::new(),
-            target_keys: P::TARGET_KEYS.to_owned(),
+            target_keys: String::new(),
             more_topics: String::new(),
             library: None,
             produced: vec![0; partitions as usize],

@@ -18,9 +18,6 @@ pub(crate) trait Home: Sized + Send + Sync + 'static {
     /// The `kind` of its sink.
     const KIND: &'static str;
 
-    /// What the target needs beside the URL, with a comma in front.
-    const TARGET_KEYS: &'static str = "";
-
     /// A new one.
     async fn make(stem: &str) -> Self;
 

@@ -24,11 +24,12 @@ pub(crate) struct Pooled {
 
 impl Home for Pooled {
     const KIND: &'static str = Schema::KIND;
-    const TARGET_KEYS: &'static str = ", pooler = true";
 
     async fn make(stem: &str) -> Self {
         let postgres = Servers::shared().await.postgres();
-        let pooler = POOLER.get_or_init(|| Pooler::start(postgres, SESSIONS)).await;
+        // The pooler is not declared, and does not reveal itself by rejecting a startup parameter.
+        let settings = "ignore_startup_parameters = extra_float_digits, options";
+        let pooler = POOLER.get_or_init(|| Pooler::start_with(postgres, SESSIONS, settings, &[])).await;
         let schema = postgres.schema(stem).await;
         let url = pooler.url(schema.url());
         Self { schema, url }

@@ -79,9 +79,8 @@ impl<P: Home> Shop<P> {
         let Self { name, brokers, url, lines, .. } = self;
         let file = format!(
             "[kafka]\nbrokers = '{brokers}'\nsession.timeout.ms = 6000\n[http]\nlisten = '127.0.0.1:0'\n[relays.{name}]\n\
-             topic = '{name}.${{aggregate_type}}'\nsource = {{ kind = '{}', url = '{url}'{} }}\n{lines}\n",
-            P::KIND,
-            P::TARGET_KEYS
+             topic = '{name}.${{aggregate_type}}'\nsource = {{ kind = '{}', url = '{url}' }}\n{lines}\n",
+            P::KIND
         );
         Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &file).args(args.iter().copied())
     }

@@ -35,13 +35,23 @@ pub struct Identity {
 impl Authority {
     /// A new authority with a certificate of its own.
     pub fn new(common_name: &str) -> Self {
+        Self::signed_by(None, common_name)
+    }
+
+    /// Returns an intermediate authority whose certificate this one has signed.
+    pub fn intermediate(&self, common_name: &str) -> Self {
+        Self::signed_by(Some(self), common_name)
+    }
+
+    fn signed_by(issuer: Option<&Self>, common_name: &str) -> Self {
         let (name, key) = (name(common_name), key());
-        let mut builder = begun(&name, &name, &key, (-1, 2));
+        let (issuer_name, issuer_key) = issuer.map_or((&name, &key), |issuer| (&issuer.name, &issuer.key));
+        let mut builder = begun(&name, issuer_name, &key, (-1, 2));
         let ca = BasicConstraints::new().critical().ca().build().expect("an extension");
         let usage = KeyUsage::new().critical().key_cert_sign().crl_sign().build().expect("an extension");
         builder.append_extension(ca).expect("an extension");
         builder.append_extension(usage).expect("an extension");
-        builder.sign(&key, MessageDigest::sha256()).expect("signing a certificate");
+        builder.sign(issuer_key, MessageDigest::sha256()).expect("signing a certificate");
         Self { name, certificate: builder.build(), key }
     }
 

@@ -102,7 +102,7 @@ pub(crate) const FINGERPRINTS: &str = "
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, n.nspname) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relkind, n.nspname) f";
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]

@@ -4,13 +4,14 @@ use oncesink_engine::Failure;
 use oncesink_engine::store::operator_rules::{StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, needed};
 use oncesink_sql::offsets::{self, OwnTableNames};
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{PgConnection, Row};
 
 use super::control_transaction::ControlTransaction;
 use super::names::quote;
 use super::storage::storage;
 use super::tables::{DIALECT, MIGRATIONS};
-use super::{Postgres, unnamed};
+use super::{Postgres, unnamed, url};
 
 /// A query for the current role and for the encryption of the connection.
 const SESSION: &str = "
@@ -50,7 +51,13 @@ impl Postgres {
             role: Some(role),
             // The server sees only the pooler's connection, not ours.
             encryption: Some(if control.id().is_pooled() {
-                "through a pooler".to_owned()
+                let servers = url::servers(&self.config, self.group())?;
+                let encryption = match servers.first().map(PgConnectOptions::get_ssl_mode) {
+                    Some(PgSslMode::Require | PgSslMode::VerifyCa | PgSslMode::VerifyFull) => "TLS",
+                    Some(PgSslMode::Prefer) => "TLS not required",
+                    _ => "not encrypted",
+                };
+                format!("through a pooler; {encryption}")
             } else {
                 encryption
             }),

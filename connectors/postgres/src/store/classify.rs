@@ -62,8 +62,8 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
 }
 
 /// The likely reason why a prepared statement is missing, or why its name is taken.
-const POOLED: &str = "A transaction pooler hands out sessions that other clients have used. Write pooler = true into \
-                      the target, and make sure that no client of the pool leaves prepared statements behind";
+const POOLED: &str = "A pooler must keep each transaction in one server session, and a connector must not \
+                      deallocate the driver's statements or keep its own beyond a pooled transaction";
 
 /// The message that replaces the text of a RAISE.
 const RAISED: &str =

@@ -20,8 +20,8 @@ pub struct PostgresConfig {
     pub offsets: Option<String>,
     /// Whether a commit of rows waits for the disk. Claims always do.
     pub durability: Durability,
-    /// Whether the connection goes through a transaction pooler. If so, no session state outlives a
-    /// transaction, and each transaction applies the session settings itself.
+    /// Whether to work in pooled mode even if no pooler is detected. In that mode, no session state outlives
+    /// a transaction, and each transaction applies the session settings itself.
     pub pooler: bool,
     /// The timeouts for connections, statements and locks.
     pub timeouts: Timeouts,
@@ -68,7 +68,8 @@ pub struct Timeouts {
     /// The maximum wait for a lock. It should be below `statement`, so that a locked row can be distinguished
     /// from a slow server.
     pub lock: Duration,
-    /// The time allowed for connecting, the TLS handshake and the first query.
+    /// The time allowed for connecting, the TLS handshake and the first query. The URL's `connect_timeout`
+    /// overrides it.
     pub connect: Duration,
     /// How long a transaction may be idle. This releases the locks of a frozen client.
     pub idle_in_transaction: Duration,

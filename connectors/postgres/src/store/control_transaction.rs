@@ -19,7 +19,7 @@ pub struct ControlTransaction {
 
 impl ControlTransaction {
     /// Begins the transaction and applies the session settings in one round trip.
-    pub(super) async fn begin(mut session: Session, settings: &str) -> Result<Self, Failure> {
+    pub(super) async fn begin(mut session: Session, settings: String) -> Result<Self, Failure> {
         let begin = format!("{settings}{}", session.id.mark());
         session.connection.execute(&*begin).await.map_err(begin_failed)?;
         Ok(Self { session })
@@ -43,12 +43,14 @@ impl ControlTransaction {
 
     /// Commits. These transactions are idempotent, so the caller may start again after any failure.
     pub(super) async fn commit(mut self) -> Result<Session, Failure> {
+        self.session.clear_statements().await?;
         self.session.connection.execute("COMMIT").await?;
         Ok(self.session)
     }
 
     /// Rolls back and returns the session.
     pub(super) async fn rollback(mut self) -> Result<Session, Failure> {
+        self.session.clear_statements().await?;
         self.session.connection.execute("ROLLBACK").await?;
         Ok(self.session)
     }

@@ -1,6 +1,7 @@
 //! Terminates frozen sessions of our own consumer group that hold the lock on an offset row.
 //!
 //! Invariant: a session is terminated only if it has our application name **and** our role in our database.
+//! In pooled mode, its transaction must also hold an advisory lock of our group.
 //! The server rolls its transaction back, but a COMMIT that is already in progress is not undone.
 
 use std::collections::HashSet;
@@ -11,7 +12,6 @@ use oncesink_engine::Failure;
 use sqlx::Row;
 use tracing::{debug, warn};
 
-use super::control_transaction::ControlTransaction;
 use super::session::{Session, SessionId};
 use super::{Postgres, unnamed};
 
@@ -97,9 +97,10 @@ impl LockHolderWatcher<'_> {
             None => self.store.session().await?,
         };
         // Use a new transaction for each check, because `pg_stat_activity` is cached within one.
-        let mut control = ControlTransaction::begin(session, &self.store.settings.begin_control()).await?;
+        let mut control = self.store.begin_control_on(session).await?;
         let age_ms = i64::try_from(self.age.as_millis()).unwrap_or(i64::MAX);
-        let statement = format!("{END_BLOCKERS} AND {}", self.waiter.is("w"));
+        let is_ours = control.id().has_same_group("a");
+        let statement = format!("{END_BLOCKERS} AND {is_ours} AND {}", self.waiter.is("w"));
         let blockers = unnamed::query(&statement).bind(age_ms).fetch_all(control.sql()).await?;
         self.session = Some(control.commit().await?);
         for blocker in blockers {
@@ -117,7 +118,7 @@ impl LockHolderWatcher<'_> {
 /// Terminates this session if it still exists and is ours. Returns whether it was terminated.
 pub(super) async fn end_session(store: &Postgres, id: SessionId) -> Result<bool, Failure> {
     let mut control = store.begin_control().await?;
-    let statement = format!("{END_SESSION} AND {}", id.is("a"));
+    let statement = format!("{END_SESSION} AND {} AND {}", id.is("a"), control.id().has_same_group("a"));
     let found = unnamed::query(&statement).fetch_optional(control.sql()).await?;
     control.commit().await?.close().await;
     let ended = match found {

@@ -15,8 +15,11 @@ pub use left_open::left_open;
 mod managed;
 mod names;
 mod url;
+mod url_parameters;
 pub use url::check_url;
 
+mod connect;
+mod connect_failure;
 mod encryption;
 mod session;
 mod session_settings;
@@ -44,6 +47,7 @@ mod storage;
 #[doc(hidden)]
 pub use storage::{TableDurability, storage_of};
 
+mod advice;
 mod check;
 
 mod classify;
@@ -57,7 +61,7 @@ use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
-use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
+use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::{bookkeeping, offsets};
@@ -76,6 +80,8 @@ pub use self::TableDurability as Storage;
 pub struct Postgres {
     config: PostgresConfig,
     settings: SessionSettings,
+    /// The settings for pooled sessions. They are present once a pooler is declared or detected.
+    pooled_settings: OnceLock<SessionSettings>,
     table: OffsetsTableName,
     names: OnceLock<Arc<OwnTableNames>>,
     primary: CurrentPrimary,
@@ -98,14 +104,23 @@ impl Postgres {
     ///
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
-    pub fn new(config: PostgresConfig, group: &str) -> Result<Self, Failure> {
+    pub fn new(mut config: PostgresConfig, group: &str) -> Result<Self, Failure> {
         register_error_classifier();
         let table = OffsetsTableName::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
         // Validate the URL now. The connection options are built again for each connection.
         url::servers(&config, group)?;
+        let url = url::parse(&config)?;
+        config.pooler |= url.is_pooled;
+        config.timeouts.connect = url.connect_timeout.unwrap_or(config.timeouts.connect);
+        let settings = SessionSettings::new(&config);
         Ok(Self {
-            settings: SessionSettings::new(&config, group)?,
+            pooled_settings: if config.pooler {
+                settings.pooled(&config, group)?.into()
+            } else {
+                OnceLock::new()
+            },
+            settings,
             config,
             table,
             names: OnceLock::new(),
@@ -130,6 +145,9 @@ impl Postgres {
     #[must_use]
     pub fn read_only(mut self) -> Self {
         self.settings.is_read_only = true;
+        if let Some(settings) = self.pooled_settings.get_mut() {
+            settings.is_read_only = true;
+        }
         self
     }
 
@@ -174,35 +192,63 @@ impl Postgres {
         bookkeeping::same_group(&self.group, group)
     }
 
-    /// Opens a new session. The first session resolves the table names, and later ones reuse them.
-    async fn session(&self) -> Result<Session, Failure> {
-        let servers = url::servers(&self.config, &self.group)?;
-        let connect = |server, options| async move {
-            let (timeouts, pooler) = (&self.config.timeouts, self.config.pooler.then_some(&self.settings));
-            let must_write = !self.settings.is_read_only;
-            session::connect(server, &options, timeouts, pooler, &self.table, self.names.get(), must_write)
-                .await
-        };
-        let mut session = self.primary.find(servers, connect).await?;
-        session.names = Arc::clone(self.names.get_or_init(|| Arc::clone(&session.names)));
-        Ok(session)
+    /// Returns whether a session is on the current primary, and in the current mode.
+    fn is_current(&self, session: &Session) -> bool {
+        self.primary.is(session.server) && session.id.is_pooled() == self.is_pooled()
+    }
+
+    /// Calls `begin` with the statements that `start` returns for the session's mode. If a direct session
+    /// turns out to be shared, the store switches to pooled mode.
+    async fn begin_on<T, Beginning>(
+        &self,
+        session: Session,
+        start: impl Fn(&SessionSettings) -> String,
+        begin: impl Fn(Session, String) -> Beginning,
+    ) -> Result<T, Failure>
+    where
+        Beginning: Future<Output = Result<T, Failure>>,
+    {
+        const SHARED: &str =
+            "a pooler has replaced or reset the database session, so oncesink switches to pooled mode";
+        if session.id.is_pooled() {
+            return begin(session, start(self.enter_pooled_mode()?)).await;
+        }
+        let was_used = session.was_used;
+        match begin(session, start(&self.settings)).await {
+            // The statement that marks the session does not exist.
+            Err(failure) if failure.sql_state.as_deref() == Some("26000") => {
+                let settings = self.enter_pooled_mode()?;
+                if was_used {
+                    // The connector must be opened again, because it may rely on temporary tables.
+                    return Err(Failure::new(Class::Transient, SHARED));
+                }
+                tracing::info!("{SHARED}");
+                begin(self.session().await?, start(settings)).await
+            }
+            other => other,
+        }
+    }
+
+    /// Begins a control transaction on this session.
+    async fn begin_control_on(&self, session: Session) -> Result<ControlTransaction, Failure> {
+        self.begin_on(session, SessionSettings::begin_control, ControlTransaction::begin).await
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
     pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
-        tx::begin(self.session().await?, &self.settings.begin_snapshot()).await
+        self.begin_on(self.session().await?, SessionSettings::begin_snapshot, tx::begin).await
     }
 
     /// Begins a control transaction on a new session.
     async fn begin_control(&self) -> Result<ControlTransaction, Failure> {
-        ControlTransaction::begin(self.session().await?, &self.settings.begin_control()).await
+        self.begin_control_on(self.session().await?).await
     }
 
     /// Begins a control transaction on the spare session, or on a new one if that no longer works.
     async fn begin_on_spare(&self) -> Result<ControlTransaction, Failure> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(session) = spare.filter(|session| self.primary.is(session.server))
-            && let Ok(control) = ControlTransaction::begin(session, &self.settings.begin_control()).await
+        if let Some(session) = spare.filter(|session| self.is_current(session))
+            && let Ok(control) = self.begin_control_on(session).await
         {
             return Ok(control);
         }
@@ -228,6 +274,12 @@ impl Store for Postgres {
     async fn verify(&self) -> Result<String, Failure> {
         let found = self.preflight().await?;
         if found.problems.is_empty() {
+            if self.is_pooled() && !self.config.pooler {
+                tracing::info!("detected a pooler in front of the database; working in pooled mode");
+            }
+            for warning in self.advice().await?.warnings {
+                tracing::warn!("{warning}");
+            }
             return Ok(found.offsets);
         }
         Err(Failure::fatal(found.problems.join("\n")))
@@ -268,11 +320,11 @@ impl Store for Postgres {
     }
 
     async fn rested(&self, session: Session) -> Option<Session> {
-        Some(session).filter(|session| self.primary.is(session.server))
+        Some(session).filter(|session| self.is_current(session))
     }
 
     async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
-        tx::begin(session, &self.settings.begin_rows()).await
+        self.begin_on(session, SessionSettings::begin_rows, tx::begin).await
     }
 
     async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {

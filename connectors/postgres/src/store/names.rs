@@ -61,7 +61,7 @@ pub(super) fn application_name(group: &str) -> String {
 }
 
 /// Computes the FNV-1a hash. Unlike the standard library's hasher, it is the same in every release.
-fn fnv1a(bytes: &[u8]) -> u64 {
+pub(super) fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })

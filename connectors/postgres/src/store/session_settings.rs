@@ -24,6 +24,10 @@ const REQUIRE_WRITABLE: &str = "DO $$ BEGIN
         RAISE read_only_sql_transaction USING MESSAGE = 'default_transaction_read_only is on';
     END IF; END $$";
 
+/// Raises `synchronous_commit` to `on`, but keeps `remote_apply`, which is stronger.
+const COMMIT_SYNCHRONOUSLY: &str = "SELECT set_config('synchronous_commit', 'on', true) \
+                                    WHERE current_setting('synchronous_commit') <> 'remote_apply'";
+
 /// Builds the BEGIN and `SET LOCAL` statements for a store's transactions.
 pub(super) struct SessionSettings {
     timeouts: Timeouts,
@@ -35,9 +39,20 @@ pub(super) struct SessionSettings {
 }
 
 impl SessionSettings {
-    pub(super) fn new(config: &PostgresConfig, group: &str) -> Result<Self, Failure> {
-        let session = if config.pooler { Some(session(config, group)?) } else { None };
-        Ok(Self { timeouts: config.timeouts, durability: config.durability, session, is_read_only: false })
+    /// Returns the settings for direct sessions.
+    pub(super) fn new(config: &PostgresConfig) -> Self {
+        Self { timeouts: config.timeouts, durability: config.durability, session: None, is_read_only: false }
+    }
+
+    /// Returns the same settings for pooled sessions.
+    pub(super) fn pooled(&self, config: &PostgresConfig, group: &str) -> Result<Self, Failure> {
+        Ok(Self { session: Some(session(config, group)?), ..*self })
+    }
+
+    /// Returns the start of a transaction that a standby accepts too.
+    pub(super) fn begin_read_only(&self) -> String {
+        let settings = self.text(self.timeouts.lock, self.durability);
+        format!("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {settings}")
     }
 
     /// Returns the start of a transaction that writes a sink's rows. Without a pooler it does not say READ
@@ -46,7 +61,7 @@ impl SessionSettings {
     pub(super) fn begin_rows(&self) -> String {
         let settings = self.text(self.timeouts.lock, self.durability);
         match self.session {
-            _ if self.is_read_only => format!("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {settings}"),
+            _ if self.is_read_only => self.begin_read_only(),
             None => format!("BEGIN ISOLATION LEVEL READ COMMITTED; {settings}"),
             Some(_) => {
                 format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}; {REQUIRE_WRITABLE}")
@@ -73,14 +88,14 @@ impl SessionSettings {
 
     fn text(&self, lock: Duration, durability: Durability) -> String {
         let commit = match durability {
-            Durability::Synchronous => "on",
-            Durability::Asynchronous => "off",
+            Durability::Synchronous => COMMIT_SYNCHRONOUSLY,
+            Durability::Asynchronous => "SET LOCAL synchronous_commit = off",
         };
         format!(
             "{}SET LOCAL lock_timeout = {}; \
              SET LOCAL statement_timeout = {}; \
              SET LOCAL idle_in_transaction_session_timeout = {}; \
-             SET LOCAL synchronous_commit = {commit}; \
+             {commit}; \
              SET LOCAL timezone = 'UTC'; \
              SET LOCAL client_encoding = 'UTF8'; \
              SET LOCAL standard_conforming_strings = on",
@@ -96,13 +111,15 @@ impl SessionSettings {
 /// name, by which the sessions of a group recognize each other.
 fn session(config: &PostgresConfig, group: &str) -> Result<String, Failure> {
     let mut text = "SET LOCAL role TO DEFAULT; SET LOCAL search_path TO DEFAULT; \
+                    SET LOCAL synchronous_commit TO DEFAULT; SET LOCAL extra_float_digits = 2; \
+                    SET LOCAL datestyle = 'ISO, MDY'; SET LOCAL intervalstyle TO DEFAULT; \
                     SET LOCAL default_transaction_read_only TO DEFAULT; "
         .to_owned();
     let name = ("application_name".to_owned(), names::application_name(group));
     for (name, value) in url::settings(config)?.into_iter().chain([name]) {
-        let [name, value] = [name, value].map(|text| text.replace('\'', "''"));
+        let [name, value] = [name, value].map(|text| text.replace('\\', "\\\\").replace('\'', "''"));
         // `set_config` parses a value like a startup option does, including lists.
-        let _ = write!(text, "SELECT set_config('{name}', '{value}', true); ");
+        let _ = write!(text, "SELECT set_config(E'{name}', E'{value}', true); ");
     }
     Ok(text)
 }

@@ -87,7 +87,9 @@ impl SqlStore for Postgres {
     }
 
     async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
-        ControlTransaction::begin(self.session().await?, &self.settings.begin_with_lock_timeout(lock)).await
+        let session = self.session().await?;
+        self.begin_on(session, |settings| settings.begin_with_lock_timeout(lock), ControlTransaction::begin)
+            .await
     }
 
     async fn finish(&self, control: ControlTransaction) -> Result<(), Failure> {

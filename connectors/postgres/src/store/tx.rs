@@ -9,7 +9,7 @@ use std::sync::Arc;
 use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, Failure};
 use oncesink_sql::offsets::OwnTableNames;
-use sqlx::{Connection, Database, Executor, PgConnection, Row, TransactionManager};
+use sqlx::{Database, Executor, PgConnection, Row, TransactionManager};
 use uuid::Uuid;
 
 use super::control_transaction::begin_failed;
@@ -32,17 +32,10 @@ impl Tx {
         &mut self.session.connection
     }
 
-    /// Returns whether a transaction pooler gives the session to other clients after this transaction. If so,
-    /// leave nothing in the session: create no temporary tables, and send statements with
-    /// `.persistent(false)`.
+    /// Returns whether a pooler may give the session to other clients after this transaction. If so, leave no
+    /// temporary tables or session settings in it. Prepared statements are deallocated for you.
     pub fn is_pooled(&self) -> bool {
         self.session.id.is_pooled()
-    }
-
-    /// With a pooler, deallocates the prepared statements left in the session. They can come from a
-    /// connector, or from the driver's lookups of unknown types.
-    async fn clear(&mut self) -> Result<(), sqlx::Error> {
-        if self.is_pooled() { self.session.connection.clear_cached_statements().await } else { Ok(()) }
     }
 
     /// Returns the id by which the session's backend can be terminated.
@@ -59,11 +52,20 @@ impl Tx {
     }
 }
 
+/// Deallocates the statements that other clients of a pool have left under the names that the driver will
+/// use. Those clients cannot rely on them, because they may get another session at any time.
+const FREE_STATEMENT_NAMES: &str = "; DO $$ DECLARE taken text; BEGIN
+    FOR taken IN SELECT name FROM pg_catalog.pg_prepared_statements WHERE starts_with(name, 'sqlx_s_') LOOP
+        EXECUTE format('DEALLOCATE %I', taken);
+    END LOOP; END $$";
+
 /// Begins the transaction in one round trip. It applies the session settings, and sets a savepoint with a
 /// random name by which the guard recognizes this transaction.
-pub(super) async fn begin(mut session: Session, settings: &str) -> Result<Tx, Failure> {
+pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, Failure> {
     let savepoint = format!("oncesink_{}", Uuid::new_v4().simple());
-    let begin = format!("{settings}{}; SAVEPOINT {savepoint}", session.id.mark());
+    let free_names = if session.id.is_pooled() { FREE_STATEMENT_NAMES } else { "" };
+    let begin = format!("{settings}{}{free_names}; SAVEPOINT {savepoint}", session.id.mark());
+    session.was_used = true;
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
     Ok(Tx { session, savepoint })
 }
@@ -132,7 +134,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     }
     let guard = format!("RELEASE SAVEPOINT {}; SET CONSTRAINTS ALL IMMEDIATE", tx.savepoint);
     let guarded = match tx.sql().execute(&*guard).await {
-        Ok(_) => tx.clear().await,
+        Ok(_) => tx.session.clear_statements().await,
         Err(error) => Err(error),
     };
     guarded.map_err(|error| blame_connector(error.into()).context("guard"))
@@ -160,6 +162,9 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
             Failure::fatal("the connector left a transaction of its own open inside the sink's transaction");
         return Err(CommitFailure::InDoubt(failure));
     }
+    if let Err(error) = tx.session.clear_statements().await {
+        return Err(CommitFailure::RolledBack(Failure::from(error).context("commit")));
+    }
     match SqlxTransactionManager::commit(tx.sql()).await {
         Ok(()) => Ok(tx.session),
         Err(error) => {
@@ -185,7 +190,7 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     if tx.depth() != 1 {
         return None;
     }
-    tx.clear().await.ok()?;
+    tx.session.clear_statements().await.ok()?;
     SqlxTransactionManager::rollback(tx.sql()).await.ok()?;
     let nonce = Uuid::new_v4();
     let row = tx.sql().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;

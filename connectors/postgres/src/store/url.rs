@@ -1,8 +1,6 @@
-//! Validates the database URL before the driver parses it.
+//! Turns the database URL into the driver's connection options.
 //!
-//! The driver ignores an unknown parameter, and logs a warning with its value. But a typo such as
-//! `sslmod=verify-full` must not be ignored, and the value may be a secret. The driver also supports only one
-//! host, so a URL with several is split into one URL for each.
+//! The driver supports only one host, so a URL with several is split into one URL for each.
 
 use std::str::FromStr;
 
@@ -14,36 +12,37 @@ use sqlx::postgres::PgConnectOptions;
 
 use super::config::PostgresConfig;
 use super::names::application_name;
+use super::url_parameters::ParsedUrl;
 
-/// A parameter that is accepted only with the values below, and then has no effect because the store always
-/// chooses the primary. With any other value, the sink could not write.
-const SESSION: &str = "target_session_attrs";
-const WRITING: [&str; 2] = ["read-write", "primary"];
+/// The words in `options` by which a provider's proxy finds the database. They are not server settings.
+const ROUTING: [&str; 4] = ["endpoint=", "project=", "reference=", "--cluster="];
 
-/// The accepted URL parameters: those of the driver under their usual names, and `target_session_attrs`.
-const KNOWN: [&str; 13] = [
-    "sslmode",
-    "sslrootcert",
-    "sslcert",
-    "sslkey",
-    "host",
-    "hostaddr",
-    "port",
-    "dbname",
-    "user",
-    "password",
-    "application_name",
-    "options",
-    SESSION,
-];
+/// Parses the URL with the current secrets.
+pub(super) fn parse(config: &PostgresConfig) -> Result<ParsedUrl, Failure> {
+    config.url.current().and_then(|url| ParsedUrl::parse(&url)).map_err(Failure::fatal)
+}
+
+/// Returns the connection options for each server in the URL, in the configured mode.
+pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConnectOptions>, Failure> {
+    servers_in_mode(config, group, config.pooler)
+}
 
 /// Returns the connection options for each server in the URL, with the current secrets. Statement logging is
 /// off, because a connector may put values into its SQL.
-pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConnectOptions>, Failure> {
-    let read = |secret: &Secret| secret.current().map_err(Failure::fatal);
-    let url = read(&config.url)?;
-    let url = checked(&url, config.pooler).map_err(Failure::fatal)?;
-    let password = config.password.as_ref().map(read).transpose()?;
+pub(super) fn servers_in_mode(
+    config: &PostgresConfig,
+    group: &str,
+    is_pooled: bool,
+) -> Result<Vec<PgConnectOptions>, Failure> {
+    let parsed = parse(config)?;
+    // A pooler either rejects startup parameters or leaves them set in its own session.
+    let url = if is_pooled {
+        let routing: Vec<String> = words(&parsed.options.join(" ")).filter(|word| is_routing(word)).collect();
+        parsed.for_driver(&routing)
+    } else {
+        parsed.for_driver(&parsed.options)
+    };
+    let password = config.password.as_ref().map(Secret::current).transpose().map_err(Failure::fatal)?;
     let options = hosts::split_url(&url).into_iter().map(|url| {
         // The driver's message names the problem without quoting the URL.
         let options = PgConnectOptions::from_str(&url).map_err(|error| {
@@ -52,9 +51,8 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
                 address::ESCAPING_FIX
             ))
         })?;
-        let options = options.disable_statement_logging();
-        let options = if config.pooler {
-            // A pooler either rejects startup parameters or leaves them set in its own session.
+        let options = super::encryption::with_implied_mode(options.disable_statement_logging());
+        let options = if is_pooled {
             options.extra_float_digits(None)
         } else {
             options.application_name(&application_name(group))
@@ -72,7 +70,7 @@ pub(super) fn servers(config: &PostgresConfig, group: &str) -> Result<Vec<PgConn
 /// # Errors
 /// Returns a description of the problem that does not quote the URL.
 pub fn check_url(url: &str) -> Result<(), String> {
-    for url in hosts::split_url(&checked(url, false)?) {
+    for url in hosts::split_url(&ParsedUrl::parse(url)?.for_driver(&[])) {
         PgConnectOptions::from_str(&url).map_err(|_| {
             format!(
                 "this is not of the form postgres://user@host:port/database?sslmode=... or, for several \
@@ -86,10 +84,9 @@ pub fn check_url(url: &str) -> Result<(), String> {
 
 /// Returns the session settings from the URL's `options`. With a pooler, each transaction applies them.
 pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>, Failure> {
-    let url = config.url.current().map_err(Failure::fatal)?;
-    let url = checked(&url, false).map_err(Failure::fatal)?;
-    let given = hosts::split_url(&url).first().and_then(|url| PgConnectOptions::from_str(url).ok());
-    let options = given.as_ref().and_then(PgConnectOptions::get_options).unwrap_or_default();
+    // The driver adds the options from the environment.
+    let direct = servers_in_mode(config, "", false)?;
+    let options = direct.first().and_then(PgConnectOptions::get_options).unwrap_or_default();
     listed(options).ok_or_else(|| {
         Failure::fatal(
             "the url's options are not of the form -c name=value, which is the only form supported with a \
@@ -98,8 +95,18 @@ pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>,
     })
 }
 
-/// Parses `-c name=value -c other=value` as the server does. A backslash escapes a space.
+/// Parses `-c name=value --other-name=value` as the server does.
 fn listed(options: &str) -> Option<Vec<(String, String)>> {
+    let settings = words(options).filter(|word| word != "-c" && !is_routing(word)).map(|word| {
+        let word = word.strip_prefix("--").or_else(|| word.strip_prefix("-c")).unwrap_or(&word);
+        let (name, value) = word.split_once('=')?;
+        Some((name.replace('-', "_"), value.to_owned()))
+    });
+    settings.collect()
+}
+
+/// Splits command-line options at spaces. A backslash escapes the next character.
+fn words(options: &str) -> impl Iterator<Item = String> + use<> {
     let (mut words, mut word) = (Vec::new(), String::new());
     let mut characters = options.chars();
     while let Some(character) = characters.next() {
@@ -110,56 +117,11 @@ fn listed(options: &str) -> Option<Vec<(String, String)>> {
         }
     }
     words.push(word);
-    let settings = words.iter().filter(|word| !word.is_empty() && *word != "-c").map(|word| {
-        let word = word.strip_prefix("--").or_else(|| word.strip_prefix("-c")).unwrap_or(word);
-        let (name, value) = word.split_once('=')?;
-        Some((name.to_owned(), value.to_owned()))
-    });
-    settings.collect()
+    words.into_iter().filter(|word| !word.is_empty())
 }
 
-/// Rejects unknown parameters, and returns the URL without those that we handle ourselves. With a pooler,
-/// that includes the session settings.
-fn checked(url: &str, pooler: bool) -> Result<String, String> {
-    if address::is_cut(url, |name| is_setting(name) || KNOWN.contains(&name)) {
-        return Err(format!(
-            "the user name or password in the url contains an unescaped character: {}",
-            address::ESCAPING_FIX
-        ));
-    }
-    let Some((address, query)) = url.split_once('?') else { return Ok(url.to_owned()) };
-    let mut left = Vec::new();
-    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        let is_setting = is_setting(name);
-        if !is_setting && !KNOWN.contains(&name) {
-            return Err(format!(
-                "the url has an unknown parameter {name:?}; expected one of: {}",
-                KNOWN.join(", ")
-            ));
-        }
-        if matches!(name, "host" | "hostaddr" | "port") && value.contains(',') {
-            return Err(format!(
-                "the url lists several servers in its parameter {name:?}; list them before the database \
-                 name instead: postgres://user@host:port,host:port/database"
-            ));
-        }
-        if name == SESSION && !WRITING.contains(&value) {
-            return Err(format!(
-                "the url asks for sessions that may be read-only; remove {SESSION}. When several servers \
-                 are listed, the one that accepts writes is used"
-            ));
-        }
-        if name != SESSION && !(pooler && is_setting) {
-            left.push(pair);
-        }
-    }
-    Ok(if left.is_empty() { address.to_owned() } else { format!("{address}?{}", left.join("&")) })
-}
-
-/// Returns whether a URL parameter holds session settings.
-fn is_setting(name: &str) -> bool {
-    name == "options" || name.starts_with("options[") || name.starts_with("options%5B")
+fn is_routing(word: &str) -> bool {
+    ROUTING.iter().any(|prefix| word.starts_with(prefix))
 }
 
 #[cfg(test)]
@@ -191,6 +153,13 @@ mod tests {
         {
             assert!(check_url(url).is_err(), "{url}");
         }
+    }
+
+    #[test]
+    fn routing_options_reach_the_proxy_and_are_not_applied_as_settings() {
+        let config = PostgresConfig::new("postgres://u@h/d?options=endpoint%3Dep-1%20--search-path%3Da");
+        assert_eq!(servers_in_mode(&config, "g", true).unwrap()[0].get_options(), Some("endpoint=ep-1"));
+        assert_eq!(settings(&config).unwrap(), [("search_path".to_owned(), "a".to_owned())]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! PgBouncer in transaction mode in front of a server, as Debian ships it and with nothing set to please its clients.
+//! PgBouncer in front of a server. Unless a test adds settings, it runs in transaction mode with its defaults.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -31,25 +31,40 @@ pub struct Pooler {
 impl Pooler {
     /// Starts one with so many sessions on the server for each account and database, and waits until it answers.
     pub async fn start(postgres: &Postgres, sessions: u32) -> Self {
-        let server = postgres.url().to_owned();
-        tokio::task::spawn_blocking(move || Self::launch(&server, sessions))
+        Self::start_with(postgres, sessions, "", &[]).await
+    }
+
+    /// Does the same with more lines for `[pgbouncer]`, and with files that they can name. The file `users`
+    /// lists the accounts.
+    pub async fn start_with(
+        postgres: &Postgres,
+        sessions: u32,
+        settings: &str,
+        files: &[(&str, &str)],
+    ) -> Self {
+        let (server, settings) = (postgres.url().to_owned(), settings.to_owned());
+        let files: Vec<_> = files.iter().map(|(name, text)| (name.to_string(), text.to_string())).collect();
+        tokio::task::spawn_blocking(move || Self::launch(&server, sessions, &settings, &files))
             .await
             .expect("starting PgBouncer")
     }
 
-    fn launch(server: &str, sessions: u32) -> Self {
+    fn launch(server: &str, sessions: u32, more_settings: &str, files: &[(String, String)]) -> Self {
         let folder = Workdir::new("pgbouncer");
         let port = ports::free();
         let (host, server_port) = url::address(server).rsplit_once(':').expect("a port");
         let path = |name: &str| folder.path().join(name).display().to_string();
         let settings = format!(
             "[databases]\n* = host={host} port={server_port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
-             auth_type = trust\nauth_file = {}\npool_mode = transaction\ndefault_pool_size = {sessions}\nmax_client_conn = 1000\nlogfile = {}\n",
+             auth_type = trust\nauth_file = {}\npool_mode = transaction\ndefault_pool_size = {sessions}\nmax_client_conn = 1000\nlogfile = {}\n{more_settings}\n",
             path("users"),
             path("log")
         );
         fs::write(path("pgbouncer.ini"), settings).expect("writing the settings of PgBouncer");
         fs::write(path("users"), "\"postgres\" \"\"\n").expect("writing the accounts of PgBouncer");
+        for (name, text) in files {
+            fs::write(path(name), text).expect("writing a file for PgBouncer");
+        }
         if let Some(user) = account() {
             nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");
         }
@@ -78,7 +93,7 @@ impl Pooler {
         let debian = Path::new("/usr/sbin/pgbouncer");
         let mut command = unprivileged(if debian.exists() { debian } else { Path::new("pgbouncer") });
         let said = File::create(self.folder.path().join("said")).expect("a file for what PgBouncer says");
-        command.arg(self.folder.path().join("pgbouncer.ini"));
+        command.arg(self.folder.path().join("pgbouncer.ini")).current_dir(self.folder.path());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said);
         let child = Guarded::spawn(command, Signal::SIGKILL).expect("starting pgbouncer");
         *self.process.lock().expect("the lock of PgBouncer") = Some(child);
@@ -93,6 +108,10 @@ impl Pooler {
     fn ask(&self) -> sqlx::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let options: PgConnectOptions = self.url(&self.server).parse()?;
-        runtime.block_on(async { options.extra_float_digits(None).connect().await?.close().await })
+        match runtime.block_on(async { options.extra_float_digits(None).connect().await?.close().await }) {
+            // A refused login is an answer too.
+            Err(sqlx::Error::Database(_)) => Ok(()),
+            other => other,
+        }
     }
 }

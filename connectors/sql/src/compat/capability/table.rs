@@ -74,10 +74,10 @@ pub const fn option(choice: OptionalFeature) -> CapabilityRow {
         ),
         OptionalFeature::Pooler => row(
             With(
-                "this option is for PgBouncer in transaction mode. Large batches of upserts are then sent as arrays instead of through a temporary table",
+                "this option forces pooled mode, which otherwise begins when a pooler is detected. Large batches of upserts are then sent as arrays instead of through a temporary table",
             ),
             No(
-                "oncesink changes session settings, which a pooler would pass on to other clients. Connect directly to the server and remove this option",
+                "oncesink changes session settings, so each connection needs its own server session. Remove this option, and connect directly or through a proxy that does not share sessions",
             ),
             Absent("SQLite has no server"),
         ),

@@ -1,14 +1,14 @@
 //! Behind a transaction pooler with one session, which is everybody's: nothing stays in it, whoever wrote the statements.
 
-use oncesink::Statements;
 use oncesink::postgres::{Postgres, PostgresConfig};
-use oncesink::store::{Settled, Store};
+use oncesink::store::{Claim, Settled, Store};
+use oncesink::{Class, Statements};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Pooler;
-use sqlx::{Executor, Row};
+use sqlx::{Connection, Executor, PgConnection, Row};
 use uuid::Uuid;
 
-use super::{Bench, step};
+use super::{Bench, step, wanted};
 
 async fn pooled(bench: &Bench, sessions: u32) -> (Postgres, Pooler) {
     let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
@@ -66,4 +66,91 @@ async fn an_old_transaction_is_known_and_ended_by_way_of_the_pooler() {
     let verdicts = oncesink_test_support::eventually(std::time::Duration::from_secs(60), settle).await;
     assert!(matches!(verdicts[0], Settled::Mine { offset: 10, .. }), "{verdicts:?}");
     assert_eq!(store.sessions_ended(), 2);
+}
+
+/// Starts a pooler that accepts the driver's startup parameters, and returns its URL.
+async fn tolerant_pooler(bench: &Bench, sessions: u32) -> (String, Pooler) {
+    let settings = "ignore_startup_parameters = extra_float_digits, options";
+    let pooler = Pooler::start_with(Servers::shared().await.postgres(), sessions, settings, &[]).await;
+    (pooler.url(bench.schema.url()), pooler)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connector_runs_its_own_statement_when_another_client_has_used_the_same_name() {
+    let bench = Bench::with_rows("pooled_names", 1).await;
+    let (url, _pooler) = tolerant_pooler(&bench, 1).await;
+    let store = bench.store_at(&url);
+    let mut other = PgConnection::connect(&url).await.unwrap();
+    let mut session = store.connect().await.unwrap();
+    for n in 1..=3_i64 {
+        other.execute("DEALLOCATE ALL").await.unwrap();
+        for name in 1..=3 {
+            other.execute(&*format!("PREPARE sqlx_s_{name} (bigint) AS SELECT $1")).await.unwrap();
+        }
+        let mut tx = store.begin(session, Statements::Foreign).await.unwrap();
+        sqlx::query("INSERT INTO rows VALUES ($1)").bind(n).execute(tx.sql()).await.unwrap();
+        session = store.commit(tx).await.unwrap();
+    }
+    assert_eq!(bench.schema.column::<i64>("SELECT n FROM rows ORDER BY n").await, [1, 2, 3]);
+}
+
+/// A proxy could forward the startup message, and only later let another client use the session.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_direct_session_whose_statements_were_replaced_is_not_used_again() {
+    let bench = Bench::with_rows("pooled_late", 1).await;
+    let store = bench.store();
+    let insert = |n: i64| sqlx::query("INSERT INTO rows VALUES ($1)").bind(n);
+    let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
+    assert!(!tx.is_pooled());
+    insert(1).execute(tx.sql()).await.unwrap();
+    tx.sql().execute("DEALLOCATE ALL; PREPARE sqlx_s_1 (bigint) AS SELECT $1").await.unwrap();
+    let session = store.commit(tx).await.unwrap();
+    let idle = store.connect().await.unwrap();
+
+    let failure = store.begin(session, Statements::Foreign).await.err().unwrap();
+    assert_eq!((failure.class, failure.session_alive), (Class::Transient, false), "{failure}");
+    assert!(!store.end_session(idle.id()).await.unwrap(), "its backend may be serving another client");
+    assert!(store.rested(idle).await.is_none());
+    let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
+    assert!(tx.is_pooled());
+    insert(2).execute(tx.sql()).await.unwrap();
+    store.commit(tx).await.unwrap();
+    assert_eq!(bench.schema.count("rows").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_client_that_has_inherited_our_application_name_is_not_terminated() {
+    let bench = Bench::with_rows("pooled_inherited", 1).await;
+    let (url, _pooler) = tolerant_pooler(&bench, 4).await;
+    let store = bench.store_at(&url);
+    let idle = store.connect().await.unwrap();
+    let mut other = PgConnection::connect(&url).await.unwrap();
+    let (group, schema) = (&bench.group, bench.schema.name());
+    let lock = format!(
+        "BEGIN; SET application_name = 'oncesink {group}'; SELECT FROM {schema}.kafka_offsets FOR UPDATE"
+    );
+    other.execute(&*lock).await.unwrap();
+    assert!(!store.end_session(idle.id()).await.unwrap());
+    // During the second claim, the transaction is old enough to count as frozen.
+    for _ in 0..2 {
+        let claim = store.claim_waiting(&bench.identity("next"), &wanted("t", 0), true).await.unwrap();
+        assert_eq!(claim, Claim::Busy);
+    }
+    other.execute("COMMIT").await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn synchronous_commit_is_raised_but_never_lowered() {
+    let bench = Bench::empty("pooled_commit").await;
+    let (pooled, _pooler) = tolerant_pooler(&bench, 2).await;
+    for url in [bench.schema.url(), &pooled] {
+        for (given, expected) in [("remote_apply", "remote_apply"), ("remote_write", "on"), ("off", "on")] {
+            let store = bench.store_at(&format!("{url}&options[synchronous_commit]={given}"));
+            let mut tx = store.begin(store.connect().await.unwrap(), Statements::Known).await.unwrap();
+            assert_eq!(
+                tx.sql().fetch_one("SHOW synchronous_commit").await.unwrap().get::<&str, _>(0),
+                expected
+            );
+        }
+    }
 }

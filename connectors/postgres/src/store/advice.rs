@@ -1,0 +1,81 @@
+//! Finds risks in the connection settings and the privileges that do not prevent a start.
+
+use oncesink_engine::Failure;
+use oncesink_engine::entries::TargetCheck;
+use oncesink_sql::url_parameters::unused_note;
+use sqlx::postgres::PgSslMode;
+
+use super::url_parameters::UNSUPPORTED;
+use super::{Postgres, encryption, unnamed, url};
+
+/// Lists the roles that can change our tables or read the records in them, although nobody chose them for
+/// these tables. Those are PUBLIC, the roles of default privileges, and the roles of Supabase's public API.
+const EXPOSED: &str = r"
+    SELECT string_agg(DISTINCT COALESCE(quote_ident(r.rolname), 'PUBLIC'), ', '),
+           string_agg(DISTINCT format('%I.%I', n.nspname, c.relname), ', ')
+    FROM pg_catalog.pg_class AS c
+    JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+    CROSS JOIN aclexplode(c.relacl) AS a
+    LEFT JOIN pg_catalog.pg_roles AS r ON r.oid = a.grantee
+    WHERE n.nspname = $1 AND (c.relname = $2 OR c.relname LIKE 'oncesink\_%')
+      AND c.relkind = 'r' AND NOT c.relrowsecurity
+      AND (a.privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE')
+           OR a.privilege_type = 'SELECT' AND c.relname LIKE 'oncesink\_dead\_%')
+      AND has_schema_privilege(COALESCE(r.rolname, 'public'), n.oid, 'USAGE')
+      AND CASE WHEN a.grantee = 0 OR r.rolname IN ('anon', 'authenticated') THEN true
+               WHEN r.rolsuper OR r.oid = c.relowner OR r.rolname = current_user THEN false
+               WHEN NOT pg_has_role(c.relowner, 'USAGE') AND pg_has_role(r.oid, 'USAGE') THEN false
+               ELSE EXISTS (SELECT FROM pg_catalog.pg_default_acl AS d, aclexplode(d.defaclacl) AS e
+                            WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0, n.oid)
+                              AND d.defaclobjtype = 'r' AND e.grantee = a.grantee) END";
+
+impl Postgres {
+    /// Returns the warnings and notes that `check` prints. A sink logs the warnings when it starts.
+    #[doc(hidden)]
+    pub async fn advice(&self) -> Result<TargetCheck, Failure> {
+        let mut found = TargetCheck::default();
+        found.notes.extend(unused_note(&url::parse(&self.config)?.unused));
+        if let Some(server) = url::servers(&self.config, self.group())?.first() {
+            encryption::report_limits(server, &mut found);
+        }
+        found.warnings.extend(ignored_variables());
+        found.warnings.extend(self.exposed_tables().await?);
+        Ok(found)
+    }
+
+    async fn exposed_tables(&self) -> Result<Option<String>, Failure> {
+        let mut control = self.begin_control().await?;
+        let names = control.names();
+        let (roles, tables): (Option<String>, Option<String>) = unnamed::query_as(EXPOSED)
+            .bind(&names.schema)
+            .bind(&names.table)
+            .fetch_one(control.sql())
+            .await?;
+        control.rollback().await?.close().await;
+        Ok(roles.zip(tables).map(|(roles, tables)| {
+            format!(
+                "public or default privileges let other roles change oncesink's tables or read dead letters: \
+                 {roles}. For a new sink, name a private schema in the option offsets. Otherwise, run: REVOKE \
+                 ALL ON {tables} FROM {roles}"
+            )
+        }))
+    }
+}
+
+/// Describes the security settings in the environment that psql would apply and the driver does not.
+fn ignored_variables() -> impl Iterator<Item = String> {
+    let unsupported = UNSUPPORTED.into_iter().filter_map(|setting| {
+        let value = std::env::var(setting.variable).ok()?;
+        (!setting.is_harmless(&value)).then(|| {
+            format!(
+                "the database driver does not support the environment variable {}. Unset it, and {}",
+                setting.variable, setting.alternative
+            )
+        })
+    });
+    let is_invalid = std::env::var("PGSSLMODE").is_ok_and(|mode| mode.parse::<PgSslMode>().is_err());
+    unsupported.chain(is_invalid.then(|| {
+        "the environment variable PGSSLMODE has an invalid value, and is ignored. Set it to verify-full"
+            .to_owned()
+    }))
+}
