@@ -22,6 +22,7 @@ mod faults;
 mod first;
 mod handover;
 mod harness;
+mod hosted;
 mod inbox;
 mod kafka;
 mod logins;
