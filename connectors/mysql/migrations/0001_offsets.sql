@@ -1,6 +1,9 @@
--- Stored offsets: last_offset is the next offset to read, moved only by the transaction that writes the rows of the offsets passed over.
--- Groups and topics are bytes of UTF-8, so that 'g', 'G' and 'g ' are three: CONVERT(topic USING utf8mb4) shows them as text. All times are UTC.
--- holder: the session that moved the offset last. Read uncommitted, it names the one that holds the row.
+-- The stored offsets. last_offset is the next offset to read. It advances in the transaction that
+-- writes the rows.
+-- Groups and topics are stored as UTF-8 bytes, so that 'g', 'G' and 'g ' differ. CONVERT(topic
+-- USING utf8mb4) shows them as text. All times are UTC.
+-- holder identifies the session that last advanced the offset. An uncommitted read shows which
+-- session has locked the row.
 CREATE TABLE IF NOT EXISTS @offsets@ (
     topic varbinary(249) NOT NULL CHECK (length(topic) >= 1),
     partition_id int NOT NULL CHECK (partition_id >= 0),
@@ -22,7 +25,8 @@ CREATE TABLE IF NOT EXISTS @offsets@ (
     PRIMARY KEY (consumer_group, topic, partition_id)
 ) ENGINE = InnoDB;
 
--- How many partitions of a topic have a row above, and by which policy the first of them began.
+-- The number of partitions of each topic that have a stored offset, and the start policy that was
+-- used for the topic.
 CREATE TABLE IF NOT EXISTS @topics@ (
     consumer_group varbinary(1020) NOT NULL CHECK (length(consumer_group) >= 1),
     topic varbinary(249) NOT NULL CHECK (length(topic) >= 1),
@@ -33,7 +37,8 @@ CREATE TABLE IF NOT EXISTS @topics@ (
     PRIMARY KEY (consumer_group, topic)
 ) ENGINE = InnoDB;
 
--- Append-only: what moved or stopped a partition outside the normal flow.
+-- An append-only log of the events that moved an offset or stopped a partition outside normal
+-- processing.
 CREATE TABLE IF NOT EXISTS @events@ (
     id bigint NOT NULL AUTO_INCREMENT PRIMARY KEY,
     at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
@@ -47,10 +52,12 @@ CREATE TABLE IF NOT EXISTS @events@ (
     reason mediumtext CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci NOT NULL
 ) ENGINE = InnoDB;
 
--- Bad records with their bytes, written by the transaction that passes over them; under policy dead-letter only. One that comes again raises attempts and
--- last_seen, and is new again. The bytes are those of the record: whoever may read this table may read them.
--- record_headers: as in Kafka's record format 2, a zigzag varint for their number, then for each the length of its name, the name, the length of its value
--- or -1 for none, the value; NULL without headers.
+-- The dead letters. Each is saved in the transaction that advances the offset past its record. If a
+-- record is rejected again, attempts and last_seen are updated and it counts as new.
+-- This table contains complete records, so restrict who can read it.
+-- record_headers uses Kafka's record format 2: the number of headers, and then the name length,
+-- name, value length and value of each. The numbers are zigzag varints.
+-- A null value has the length -1. The column is NULL if the record has no headers.
 CREATE TABLE IF NOT EXISTS @dead_letters@ (
     consumer_group varbinary(1020) NOT NULL CHECK (length(consumer_group) >= 1),
     topic varbinary(249) NOT NULL CHECK (length(topic) >= 1),
@@ -72,7 +79,8 @@ CREATE TABLE IF NOT EXISTS @dead_letters@ (
     PRIMARY KEY (consumer_group, topic, partition_id, record_offset)
 ) ENGINE = InnoDB;
 
--- A table of topics that was lost is counted anew from the offsets, so that partitions that came later begin at their beginning.
+-- If the table of topics was dropped, rebuild it from the offsets, so that partitions added later
+-- are read from their beginning.
 INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
 SELECT consumer_group, topic, max(topic_id), max(partition_id) + 1, 'unknown'
 FROM @offsets@

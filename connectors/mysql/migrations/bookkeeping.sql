@@ -1,5 +1,6 @@
--- Which versions of the tables of oncesink stand in this database. Its own table, so that no other tool's bookkeeping is touched.
--- Version 0: an old table is being taken over, and its rows are not copied yet.
+-- The migrations of oncesink that have been applied. No other migration tool uses this table.
+-- Version 0 means that an existing offsets table is being adopted, and that its rows have not been
+-- copied yet.
 CREATE TABLE IF NOT EXISTS @migrations@ (
     offsets_table varchar(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci NOT NULL,
     version int NOT NULL,

@@ -1,4 +1,5 @@
--- Events that are not published yet. Insert one after its aggregate was changed or locked, in the same transaction; only the relay deletes.
+-- The events that have not been published yet. Insert an event after you have changed or locked its
+-- aggregate, in the same transaction. Only the relay may delete events.
 CREATE TABLE IF NOT EXISTS @table@ (
     position bigint NOT NULL AUTO_INCREMENT PRIMARY KEY,
     event_id char(36) CHARACTER SET ascii NOT NULL DEFAULT (UUID()),

@@ -1,4 +1,5 @@
--- For sinks with dedupe: the event ids that were written, each with its record. seen is a hash of group and id. The time is UTC.
+-- The event IDs that sinks with dedupe have written, with the position of each record. seen is a
+-- hash of the group and the ID. The time is UTC.
 CREATE TABLE IF NOT EXISTS @table@ (
     seen binary(16) NOT NULL PRIMARY KEY,
     seen_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),

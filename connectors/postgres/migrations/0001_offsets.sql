@@ -1,4 +1,5 @@
--- Stored offsets: last_offset is the next offset to read, moved only by the transaction that writes the rows of the offsets passed over.
+-- The stored offsets. last_offset is the next offset to read. It advances in the transaction that
+-- writes the rows.
 -- A low fillfactor and no index on changing columns keep the updates of a row on its page.
 CREATE TABLE IF NOT EXISTS @offsets@ (
     topic text COLLATE "C" NOT NULL CHECK (char_length(topic) BETWEEN 1 AND 249),
@@ -20,7 +21,8 @@ CREATE TABLE IF NOT EXISTS @offsets@ (
     PRIMARY KEY (consumer_group, topic, partition_id)
 ) WITH (fillfactor = 50);
 
--- How many partitions of a topic have a row above, and by which policy the first of them began.
+-- The number of partitions of each topic that have a stored offset, and the start policy that was
+-- used for the topic.
 CREATE TABLE IF NOT EXISTS @topics@ (
     consumer_group text COLLATE "C" NOT NULL CHECK (char_length(consumer_group) BETWEEN 1 AND 255),
     topic text COLLATE "C" NOT NULL CHECK (char_length(topic) BETWEEN 1 AND 249),
@@ -31,7 +33,8 @@ CREATE TABLE IF NOT EXISTS @topics@ (
     PRIMARY KEY (consumer_group, topic)
 );
 
--- Append-only: what moved or stopped a partition outside the normal flow.
+-- An append-only log of the events that moved an offset or stopped a partition outside normal
+-- processing.
 CREATE TABLE IF NOT EXISTS @events@ (
     id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     at timestamptz NOT NULL DEFAULT CURRENT_TIMESTAMP,
@@ -45,10 +48,12 @@ CREATE TABLE IF NOT EXISTS @events@ (
     reason text NOT NULL
 );
 
--- Bad records with their bytes, written by the transaction that passes over them; under policy dead-letter only. One that comes again raises attempts and
--- last_seen, and is new again. The bytes are those of the record: whoever may read this table may read them.
--- record_headers: as in Kafka's record format 2, a zigzag varint for their number, then for each the length of its name, the name, the length of its value
--- or -1 for none, the value; NULL without headers.
+-- The dead letters. Each is saved in the transaction that advances the offset past its record. If a
+-- record is rejected again, attempts and last_seen are updated and it counts as new.
+-- This table contains complete records, so restrict who can read it.
+-- record_headers uses Kafka's record format 2: the number of headers, and then the name length,
+-- name, value length and value of each. The numbers are zigzag varints.
+-- A null value has the length -1. The column is NULL if the record has no headers.
 CREATE TABLE IF NOT EXISTS @dead_letters@ (
     consumer_group text COLLATE "C" NOT NULL CHECK (char_length(consumer_group) BETWEEN 1 AND 255),
     topic text COLLATE "C" NOT NULL CHECK (char_length(topic) BETWEEN 1 AND 249),
@@ -70,7 +75,8 @@ CREATE TABLE IF NOT EXISTS @dead_letters@ (
     PRIMARY KEY (consumer_group, topic, partition_id, record_offset)
 );
 
--- A table of topics that was lost is counted anew from the offsets, so that partitions that came later begin at their beginning.
+-- If the table of topics was dropped, rebuild it from the offsets, so that partitions added later
+-- are read from their beginning.
 INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
 SELECT consumer_group, topic, max(topic_id), max(partition_id) + 1, 'unknown'
 FROM @offsets@

@@ -1,4 +1,5 @@
--- For each topic a time, in milliseconds since the epoch: whatever Kafka held of it then is behind the stored offsets. NULL where none is known.
+-- For each topic, all records that Kafka had at this time have been processed. The time is in
+-- milliseconds since the epoch, or NULL if it is unknown.
 CREATE TABLE IF NOT EXISTS @completeness@ (
     consumer_group text COLLATE "C" NOT NULL,
     topic text COLLATE "C" NOT NULL,
@@ -6,7 +7,7 @@ CREATE TABLE IF NOT EXISTS @completeness@ (
     PRIMARY KEY (consumer_group, topic)
 ) WITH (fillfactor = 50);
 
--- What reports ask.
+-- Shows up to which time each topic is complete.
 CREATE OR REPLACE VIEW @complete_until@ AS
 SELECT consumer_group, topic, TIMESTAMPTZ 'epoch' + until_ms * INTERVAL '1 millisecond' AS complete_until
 FROM @completeness@;

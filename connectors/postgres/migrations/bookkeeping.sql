@@ -1,4 +1,4 @@
--- Which versions of the tables of oncesink stand in this schema. Its own table, so that no other tool's bookkeeping is touched.
+-- The migrations of oncesink that have been applied. No other migration tool uses this table.
 CREATE TABLE IF NOT EXISTS @migrations@ (
     offsets_table text COLLATE "C" NOT NULL,
     version integer NOT NULL,

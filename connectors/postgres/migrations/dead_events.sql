@@ -1,4 +1,5 @@
--- Events that could not be published, moved here by the transaction that deletes them from their outbox.
+-- Events that could not be published, moved here by the transaction that deletes them from their
+-- outbox.
 CREATE TABLE IF NOT EXISTS @table@ (
     id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     at timestamptz NOT NULL DEFAULT CURRENT_TIMESTAMP,

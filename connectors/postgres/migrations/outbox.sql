@@ -1,5 +1,6 @@
--- Events that are not published yet. Insert one after its aggregate was changed or locked, in the same transaction; only the relay deletes.
--- It is empty most of the time, and a vacuum that gave its pages back would lock the application out meanwhile.
+-- The events that have not been published yet. Insert an event after you have changed or locked its
+-- aggregate, in the same transaction. Only the relay may delete events.
+-- Vacuum does not truncate this table, because that would lock out the application.
 CREATE TABLE IF NOT EXISTS @table@ (
     position bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     event_id uuid NOT NULL DEFAULT gen_random_uuid(),

@@ -1,5 +1,6 @@
--- Stored offsets: last_offset is the next offset to read, moved only by the transaction that writes the rows of the offsets passed over.
--- Times are UTC as text, 2026-11-30T20:06:00.000Z.
+-- The stored offsets. last_offset is the next offset to read. It advances in the transaction that
+-- writes the rows.
+-- Times are stored as text in UTC, such as 2026-11-30T20:06:00.000Z.
 CREATE TABLE IF NOT EXISTS @offsets@ (
     topic TEXT NOT NULL CHECK (length(topic) BETWEEN 1 AND 249),
     partition_id INTEGER NOT NULL CHECK (partition_id BETWEEN 0 AND 2147483647),
@@ -20,7 +21,8 @@ CREATE TABLE IF NOT EXISTS @offsets@ (
     PRIMARY KEY (consumer_group, topic, partition_id)
 ) STRICT, WITHOUT ROWID;
 
--- How many partitions of a topic have a row above, and by which policy the first of them began.
+-- The number of partitions of each topic that have a stored offset, and the start policy that was
+-- used for the topic.
 CREATE TABLE IF NOT EXISTS @topics@ (
     consumer_group TEXT NOT NULL CHECK (length(consumer_group) BETWEEN 1 AND 255),
     topic TEXT NOT NULL CHECK (length(topic) BETWEEN 1 AND 249),
@@ -31,7 +33,8 @@ CREATE TABLE IF NOT EXISTS @topics@ (
     PRIMARY KEY (consumer_group, topic)
 ) STRICT, WITHOUT ROWID;
 
--- Append-only: what moved or stopped a partition outside the normal flow.
+-- An append-only log of the events that moved an offset or stopped a partition outside normal
+-- processing.
 CREATE TABLE IF NOT EXISTS @events@ (
     id INTEGER PRIMARY KEY AUTOINCREMENT,
     at TEXT NOT NULL DEFAULT (strftime('%Y-%m-%dT%H:%M:%fZ', 'now')),
@@ -45,7 +48,8 @@ CREATE TABLE IF NOT EXISTS @events@ (
     reason TEXT NOT NULL
 ) STRICT;
 
--- Records that could not become rows, written in the transaction that passes over their offsets. Headers are in the form of Kafka's record format.
+-- The dead letters. Each is saved in the transaction that advances the offset past its record.
+-- Headers are stored in the record format of Kafka.
 CREATE TABLE IF NOT EXISTS @dead_letters@ (
     consumer_group TEXT NOT NULL,
     topic TEXT NOT NULL,
@@ -67,7 +71,8 @@ CREATE TABLE IF NOT EXISTS @dead_letters@ (
     PRIMARY KEY (consumer_group, topic, partition_id, record_offset)
 ) STRICT;
 
--- A table of topics that was lost is counted anew from the offsets, so that partitions that came later begin at their beginning.
+-- If the table of topics was dropped, rebuild it from the offsets, so that partitions added later
+-- are read from their beginning.
 INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
 SELECT consumer_group, topic, max(topic_id), max(partition_id) + 1, 'unknown'
 FROM @offsets@

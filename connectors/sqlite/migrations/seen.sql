@@ -1,4 +1,5 @@
--- For sinks with dedupe: the event ids that were written, each with its record. seen is a hash of group and id.
+-- The event IDs that sinks with dedupe have written, with the position of each record. seen is a
+-- hash of the group and the ID.
 CREATE TABLE IF NOT EXISTS @table@ (
     seen BLOB NOT NULL PRIMARY KEY,
     seen_at TEXT NOT NULL DEFAULT (strftime('%Y-%m-%dT%H:%M:%fZ', 'now')),
