@@ -9,6 +9,7 @@
 
 #[doc(hidden)]
 pub mod address;
+mod alternatives;
 mod choice;
 mod de;
 mod environment;
@@ -20,7 +21,6 @@ mod layers;
 mod librdkafka;
 mod located;
 mod loops;
-mod planned;
 mod redact;
 mod registry;
 mod relay;

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
+use super::alternatives;
 use super::error::{ConfigProblems, Location, hint};
-use super::planned;
 use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::util::secret::Secret;
 use crate::util::units;
@@ -102,8 +102,8 @@ impl<'p> SectionReader<'p> {
 /// Returns the error message for an unknown option.
 pub(crate) fn unknown(key: &str, section: &str, known: &[&str]) -> String {
     let place = if section.is_empty() { "at the top level".to_owned() } else { format!("in [{section}]") };
-    if planned::key(section, key) {
-        return format!("option {key:?} {place} is not supported yet: it is planned for a later version");
+    if let Some(alternative) = alternatives::instead_of(section, key) {
+        return format!("unknown option {key:?} {place}; {alternative}");
     }
     if section.ends_with(".target") {
         // Suggest the sink's own options and those of the connection. The table options belong in other

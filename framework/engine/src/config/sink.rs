@@ -411,7 +411,9 @@ fn on_expired(node: &ConfigNode) -> Result<OnExpired, String> {
 
 fn on_bad_record(node: &ConfigNode) -> Result<OnBadRecord, String> {
     if let Value::Table(_) = &node.value {
-        return Err("a policy with a limit (stop_after) is planned for a later version; write \"stop\", \"dead-letter\" or \"skip\"".to_owned());
+        return Err(
+            "write \"stop\", \"dead-letter\" or \"skip\", and set a limit with bad_records_max".to_owned()
+        );
     }
     let word = section::word(node, &OnBadRecord::WORDS)?;
     let policies = [OnBadRecord::Stop, OnBadRecord::DeadLetter, OnBadRecord::Skip];

@@ -3,12 +3,12 @@
 
 use std::fmt;
 
+use super::address;
 use super::choice::OptionalFeature;
 use super::error::Location;
 use super::kafka::KafkaSection;
 use super::section::{self, SectionReader};
 use super::tree::ConfigTable;
-use super::{address, planned};
 use crate::util::secret::Secret;
 
 /// The options of the connection. A sink may have further ones.
@@ -178,14 +178,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         true => require_support(known, OptionalFeature::Pooler).map(|()| true),
         false => Ok(false),
     });
-    let mut own = ConfigTable::new();
-    for (key, node) in section.rest() {
-        if planned::key(&section.path, &key) {
-            section.problems.add(&node.at, section::unknown(&key, &section.path, &[]));
-        } else {
-            own.insert(key, node);
-        }
-    }
+    let own = section.rest();
     Some(TargetSection {
         known: known.copied(),
         cluster: None,

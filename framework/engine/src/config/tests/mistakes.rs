@@ -55,12 +55,12 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("[http]\nadmin = { listen = \"x\" }"),
             &[],
-            "oncesink.toml:7: option \"admin\" in [http] is not supported yet: it is planned for a later version",
+            "oncesink.toml:7: unknown option \"admin\" in [http]; the HTTP endpoints are read-only",
         ),
         (
             sink("dead_letters = \"x\""),
             &[],
-            "oncesink.toml:6: option \"dead_letters\" in [sinks.o] is not supported yet: it is planned",
+            "oncesink.toml:6: unknown option \"dead_letters\" in [sinks.o]; write on_bad_record = \"dead-letter\"",
         ),
         // Features that a store does not support.
         (
@@ -88,7 +88,7 @@ fn mistakes_are_named_with_place_key_and_remedy() {
         (
             sink("on_bad_record = { policy = \"dead-letter\", stop_after = \"1000 in 10 min\" }"),
             &[],
-            "oncesink.toml:6: sinks.o.on_bad_record: a policy with a limit (stop_after) is planned for a later version",
+            "oncesink.toml:6: sinks.o.on_bad_record: write \"stop\", \"dead-letter\" or \"skip\", and set a limit with bad_records_max",
         ),
         (
             sink("on_bad_record = \"dead_letter\""),

@@ -97,7 +97,7 @@ fn a_third_partys_mistakes() {
         (
             "largest_cents = 1\n[sinks.o.table]\nschema = []",
             &[],
-            "oncesink.toml:10: option \"schema\" in [sinks.o.table] is not supported yet: it is planned for a later version",
+            "oncesink.toml:10: unknown option \"schema\" in [sinks.o.table]; write table = \"schema.table\" for a database schema, or name a schema file in value_schema",
         ),
         (
             "largest_cents = 1\n[sinks.o.tables.t]\ntable = \"x\"",
