@@ -16,7 +16,7 @@ USED = """
 serde::Deserialize serde::Serialize serde::de::DeserializeOwned std::any::Any std::borrow::Borrow std::borrow::Cow std::collections::BTreeMap
 std::collections::BTreeSet std::collections::HashMap std::collections::HashSet std::error::Error std::ffi::OsStr std::fmt::Debug std::fmt::Display
 std::future::Future std::hash::Hash std::net::SocketAddr std::ops::Range std::path::Path std::path::PathBuf std::pin::Pin std::process::ExitCode
-std::str::FromStr std::sync::Arc std::time::Duration std::time::Instant std::time::SystemTime
+std::ops::Deref std::ops::DerefMut std::str::FromStr std::sync::Arc std::time::Duration std::time::Instant std::time::SystemTime
 """.split()
 PRELUDE = """
 AsRef Box Clone Copy Default DoubleEndedIterator Eq ExactSizeIterator Fn FnMut FnOnce From FromIterator Into IntoIterator Iterator Option Ord PartialEq PartialOrd
@@ -26,8 +26,6 @@ ELSEWHERE = {name.split("::")[-1]: name for name in USED} | {name: name for name
 # Of the language or the derives, and named by nobody.
 UNNAMED = {"StructuralPartialEq", "Drop", "Unpin", "Freeze", "RefUnwindSafe", "UnwindSafe", "UnsafeUnpin"}
 
-# Crates that programs do not depend on. Their items are public only where another crate re-exports them.
-INTERNAL = {"oncesink_engine", "oncesink_sql"}
 # The members of rustdoc's JSON that hold the numbers of items.
 NUMBERED = {"id", "root", "items", "impls", "implementations", "fields", "variants", "tuple"}
 
@@ -75,7 +73,7 @@ def link(crates):
         index |= {f"{nth}:{number}": renumbered(item, None) for number, item in data["index"].items()}
         paths |= {f"{nth}:{number}": summary for number, summary in data["paths"].items()}
         roots.append(renumbered(data["root"], "root"))
-    return without_hidden(index), paths, [root for root in roots if index[root]["name"] not in INTERNAL]
+    return without_hidden(index), paths, roots
 
 
 class Crate:
@@ -272,7 +270,7 @@ class Crate:
                 self.lines.append(f"pub use {name} as {self.name('path', name)};" if "macro" not in item["inner"] else f"pub use {name};")
                 continue
             seen.add(number)
-            self.number = number
+            self.number, self.own = number, None
             kind, inner = next(iter(item["inner"].items()))
             try:
                 getattr(self, f"a_{kind}", self.another)(name, item, inner)
@@ -437,7 +435,26 @@ class Crate:
             own = re.sub(r"'\w+", "'_", own)
             self.lines.append(f"pub fn {self.name(name, 'is')}() {{ fn is<T: {' + '.join(sorted(set(plain)))}>() {{}} is::<{own}>() }}")
 
+    def calls(self, name, item, inner):
+        """Calls each method of a trait on a type parameter that implements it."""
+        trait = {"id": self.number, "path": item["name"], "args": None}
+        bound = {"trait_bound": {"modifier": "none", "generic_params": [], "trait": trait}}
+        parameter = {"name": "It", "kind": {"type": {"is_synthetic": False, "bounds": [bound]}}}
+        generics = {"params": [parameter], "where_predicates": []}
+        self.own = "It"
+        for child in map(self.item, inner["items"]):
+            if "function" not in child["inner"]:
+                continue
+            try:
+                self.a_function(f"<It>::{child['name']}", child, child["inner"]["function"], name, generics)
+            except ValueError as error:
+                self.left_out.append(f"{name}::{child['name']}: {error!r}")
+        self.own = None
+
     def a_trait(self, name, item, inner):
+        if item["name"] in CALLED:
+            self.calls(name, item, inner)
+            return
         params, names, where = self.generics(inner["generics"])
         own = name + (f"<{', '.join(names)}>" if names else "")
         body, marked = [], ""
@@ -474,7 +491,11 @@ class Crate:
 
 
 SELF = {"self: &Self": "&self", "self: &mut Self": "&mut self", "self: Self": "self"}
+# Traits that are sealed or that need hidden types. Their methods are called instead of implemented.
+CALLED = {"Database", "Decode"}
 FOREIGN = {
+    "oncesink_engine::clients::kafka::consumer::ClientError": "oncesink::kafka::ClientError",
+    "oncesink_sql::outbox::OutboxStore": "oncesink::relay::OutboxStore",
     "serde_json::value::Value": "serde_json::Value",
     "sqlx_core::error::Error": "oncesink::sqlx::Error",
     "sqlx_core::error::DatabaseError": "oncesink::sqlx::error::DatabaseError",
@@ -486,7 +507,7 @@ FOREIGN = {
     "tokio::sync::mpsc::unbounded::UnboundedSender": "tokio::sync::mpsc::UnboundedSender",
     "uuid::Uuid": "oncesink::Uuid",
 }
-ASSOCIATED = {"Store": "Own", "Config": "oncesink::relay::OutboxKeys"}
+ASSOCIATED = {"Store": "Own", "Target": "Own", "Config": "oncesink::relay::OutboxKeys"}
 VALUES = {"&'static str": '""', "&'static [&'static str]": "&[]", "oncesink::Statements": "oncesink::Statements::Foreign"}
 
 HEAD = """//! Every public item of a version by its path, as a program of that time may use it. Written by interface.py.

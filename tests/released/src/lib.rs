@@ -1,4 +1,5 @@
 //! Programs that name everything public, each of one version.
 
 pub mod at_05516f1;
+pub mod at_0ee6aefd;
 pub mod at_70e146e;

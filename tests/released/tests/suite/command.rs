@@ -10,6 +10,8 @@ use oncesink_test_support::process::Launch;
 use serde_json::Value;
 
 use crate::events::Events;
+use crate::monitor::served;
+use crate::operations::Operations;
 use crate::place::PATIENCE;
 use crate::programs::program;
 use crate::session::Session;
@@ -90,6 +92,24 @@ async fn answers_about_dead_letters_the_inbox_and_the_relay_stay() {
     let mut events = Events::new("postgres", oncesink_test_support::unique("released")).await;
     events.whole().await;
     compare("answers-events", &events.said);
+    let awaited = [
+        "oncesink_group_dead_letters",
+        "oncesink_group_lag_seconds",
+        "oncesink_group_members",
+        "oncesink_group_outbox_seconds",
+    ];
+    compare("monitor", &served(events.launch("monitor --interval 1"), &awaited).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn answers_of_the_operator_commands_stay() {
+    for kind in ["postgres", "redis"] {
+        let mut scenario = Operations::new(kind, oncesink_test_support::unique("released")).await;
+        scenario.fill().await;
+        scenario.history().await;
+        scenario.finish().await;
+        compare(&format!("answers-operations-{kind}"), &scenario.answers);
+    }
 }
 
 /// Each `every-key*.toml` still resolves to the values in the list of the same name.
@@ -110,6 +130,13 @@ async fn every_key_of_the_file_stays() {
 async fn resolved(file: &Path) -> BTreeSet<String> {
     let text = fs::read_to_string(file).expect("the file");
     let launch = Launch::new(program("ledger")).file("oncesink.toml", &text).env("PASSWORD", "x");
+    let launch = launch
+        .file(
+            "address.avsc",
+            r#"{"type":"record","name":"Address","fields":[{"name":"city","type":"string"}]}"#,
+        )
+        .file("order.avsc", r#"{"type":"record","name":"Order","fields":[{"name":"to","type":"Address"}]}"#)
+        .file("key.proto", r#"syntax = "proto3"; message Key { int64 id = 1; }"#);
     let (code, lines) = launch.args(["config", "--resolved", "--json"]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
     let told = |key: &Value| {

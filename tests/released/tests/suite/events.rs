@@ -81,7 +81,7 @@ impl Events {
         }
     }
 
-    fn launch(&self, line: &str) -> Launch {
+    pub(crate) fn launch(&self, line: &str) -> Launch {
         let Self { group, payments, relay, place, .. } = self;
         let database = format!("{{ kind = {:?}, url = {:?} }}", place.kind, place.url);
         let mut config = format!(
@@ -136,12 +136,16 @@ impl Events {
         self.ask("dead-letters discard payments @payments@/0@4 --why known", 0).await;
         assert_eq!(self.integers("SELECT id FROM payments ORDER BY id").await, [0, 1, 3, 6]);
         if self.has_relay() {
+            self.ask("dead-letters list @relay@", 0).await;
+            self.ask("dead-letters show @relay@ 3", 0).await;
+            self.ask("dead-letters replay @relay@ 3", 1).await;
             self.insert(&[5, 6], "{}").await;
         }
         self.ask("status", 0).await;
     }
 
-    /// Publishes what is in the outbox, and returns the ledger's records: an offset and a value on each line.
+    /// Publishes what is in the outbox, and returns the ledger's records: an offset, a value and the
+    /// headers on each line.
     ///
     /// Together with a dump from before this call, this is what a crash right after the Kafka commit leaves.
     pub(crate) async fn publish_and_dump_ledger(&self) -> String {
@@ -150,17 +154,36 @@ impl Events {
         let mut lines = String::new();
         for (record, nth) in self.kafka.read_committed(&self.ledger()).await.iter().zip(0..) {
             assert_eq!(record.offset, nth * 2, "a transaction was aborted; record again");
-            assert!(record.key.is_none() && record.headers.is_empty(), "only values are stored");
-            lines += &format!("{} {}\n", record.offset, to_hex(record.value.as_deref().expect("a value")));
+            assert!(record.key.is_none(), "keys are not stored");
+            lines += &format!("{} {}", record.offset, to_hex(record.value.as_deref().expect("a value")));
+            for (name, value) in &record.headers {
+                lines += &format!(" {name}={}", to_hex(value.as_deref().expect("a value")));
+            }
+            lines.push('\n');
         }
-        lines
+        let events = self.kafka.read_committed(&self.orders()).await;
+        let offsets = Vec::from_iter(events.iter().map(|event| event.offset));
+        assert_eq!(offsets, [0, 1, 3, 5, 6], "restore_ledger uses other transactions; record again");
+        lines.replace(&to_hex(self.orders().as_bytes()), "@orders@")
     }
 
-    /// Creates the ledger, with each record in a transaction of its own and at its old offset.
+    /// Creates the ledger, with each record in a transaction of its own and at its old offset. The published
+    /// events are restored too, because the ledger's receipts refer to them.
     pub(crate) async fn restore_ledger(&self, lines: &str) {
+        for events in [&["1", "2"][..], &["4"], &["5", "6"]] {
+            self.kafka
+                .produce_committed(&self.orders(), events.iter().map(|event| Record::to(0).value(*event)))
+                .await;
+            self.kafka.wait_decided(&self.orders()).await;
+        }
         self.kafka.create_topic(&self.ledger(), 1, &oncesink::relay::LEDGER_SETTINGS).await;
-        for (offset, value) in lines.lines().map(|line| line.split_once(' ').expect("two fields")) {
-            let record = Record::to(0).value(from_hex(value).expect("hexadecimal digits"));
+        let bytes = |digits: &str| from_hex(digits).expect("hexadecimal digits");
+        for line in lines.replace("@orders@", &to_hex(self.orders().as_bytes())).lines() {
+            let fields = Vec::from_iter(line.split(' '));
+            let (offset, mut record) = (fields[0], Record::to(0).value(bytes(fields[1])));
+            for (name, value) in fields[2..].iter().map(|header| header.split_once('=').expect("a header")) {
+                record = record.header(name, Some(&bytes(value)));
+            }
             let offsets = self.kafka.produce_committed(&self.ledger(), [record]).await;
             assert_eq!(offsets[0].to_string(), offset);
             self.kafka.wait_decided(&self.ledger()).await;
@@ -185,7 +208,7 @@ impl Events {
     pub(crate) async fn continue_relay(&self) {
         self.insert(&[7], "{}").await;
         self.run("run --until-end", 0).await;
-        assert_eq!(self.published().await, ["7"]);
+        assert_eq!(self.published().await, ["1", "2", "4", "5", "6", "7"]);
         assert_eq!(self.integers("SELECT count(*) FROM oncesink_outbox").await, [0]);
         assert_eq!(self.integers("SELECT position FROM oncesink_dead_events").await, [3]);
     }

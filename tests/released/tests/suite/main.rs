@@ -3,8 +3,11 @@
 mod answers;
 mod command;
 mod events;
+mod monitor;
 mod offline;
+mod operations;
 mod place;
 mod programs;
 mod session;
 mod stored;
+mod target;

@@ -96,7 +96,7 @@ async fn a_sink_inside_a_program() {
     assert_eq!(place.database.integers("SELECT count(*) FROM movements").await, [MOVEMENTS]);
 }
 
-async fn hook(kind: &'static str, sink: &str, procedure: &str) {
+async fn hook(program: &str, kind: &'static str, sink: &str, procedure: &str) {
     let (topic, place) = movements(kind).await;
     for table in [
         "bookings (account bigint, cents bigint)",
@@ -109,7 +109,7 @@ async fn hook(kind: &'static str, sink: &str, procedure: &str) {
     place.database.execute(procedure).await;
     let target =
         format!("kind = {sink:?}, url = {:?}, hook = \"CALL booked({{bookings}}, {{cents}})\"", place.url);
-    run("transaction_hook", &ALL, &topic, &target).await;
+    run(program, &ALL, &topic, &target).await;
     assert_eq!(place.database.integers("SELECT count(*) FROM bookings").await, [MOVEMENTS]);
     assert_eq!(place.database.integers("SELECT bookings FROM totals").await, [MOVEMENTS]);
 }
@@ -117,21 +117,28 @@ async fn hook(kind: &'static str, sink: &str, procedure: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_procedure_in_the_transaction_on_postgres() {
     let procedure = "CREATE PROCEDURE booked(n bigint, c bigint) LANGUAGE sql AS 'UPDATE totals SET bookings = bookings + n'";
-    hook("postgres", "bookings", procedure).await;
+    hook("transaction_hook", "postgres", "bookings", procedure).await;
+    hook("transaction_hook_0ee6aefd", "postgres", "bookings", procedure).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_procedure_in_the_transaction_on_mysql() {
     let procedure = "CREATE PROCEDURE booked(n bigint, c bigint) UPDATE totals SET bookings = bookings + n";
-    hook("mysql", "bookings-mysql", procedure).await;
+    hook("transaction_hook", "mysql", "bookings-mysql", procedure).await;
+    hook("transaction_hook_0ee6aefd", "mysql", "bookings-mysql", procedure).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connector_from_kafka_to_kafka() {
+    totals("totals").await;
+    totals("totals_0ee6aefd").await;
+}
+
+async fn totals(program: &str) {
     let kafka = Servers::shared().await.kafka();
     let (orders, totals) = (kafka.topic("orders", 1).await, kafka.topic("totals", 1).await);
     kafka.produce(&orders, [Record::to(0).value(r#"{"customer":"ada","cents":[250,1200]}"#)]).await;
-    run("totals", &ALL, &orders, &format!("kind = \"totals\", topic = {totals:?}")).await;
+    run(program, &ALL, &orders, &format!("kind = \"totals\", topic = {totals:?}")).await;
     kafka.wait_decided(&totals).await;
     let written = kafka.read_committed(&totals).await;
     let written = Vec::from_iter(written.iter().map(|record| (record.key_text(), record.value_text())));
@@ -153,4 +160,29 @@ async fn file_store(program: &str) {
     let lines = files
         .map(|file| std::fs::read_to_string(file.expect("a file").path()).expect("a text").lines().count());
     assert_eq!(lines.sum::<usize>(), MOVEMENTS as usize);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_entry_target_writes_each_record_once() {
+    let (topic, _) = movements("sqlite").await;
+    let folder = tempfile::tempdir().expect("a folder");
+    let target = format!("kind = 'lines', url = 'lines://{}'", folder.path().display());
+    run("file_store_0ee6aefd", &ALL, &topic, &target).await;
+    let files = std::fs::read_dir(folder.path()).expect("the files");
+    let text = String::from_iter(
+        files.map(|file| std::fs::read_to_string(file.expect("a file").path()).expect("a text")),
+    );
+    assert_eq!(text.matches("\"cents\"").count(), MOVEMENTS as usize);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connector_decodes_records_into_its_own_type() {
+    let kafka = Servers::shared().await.kafka();
+    let (topic, place) = (kafka.topic("payments", 1).await, Place::new("postgres").await);
+    let payment = r#"{"id":7,"amount":"42.50","paid_at":"2026-11-01T00:00:00Z"}"#;
+    kafka.produce(&topic, [Record::to(0).value(payment)]).await;
+    let table = "CREATE TABLE payments (id bigint, amount numeric, paid_at timestamptz, note text)";
+    place.database.execute(table).await;
+    run("decoding", &ALL, &topic, &format!("kind = 'payments', url = {:?}", place.url)).await;
+    assert_eq!(place.database.integers("SELECT id FROM payments WHERE amount = 42.5").await, [7]);
 }

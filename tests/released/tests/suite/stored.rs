@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::events::Events;
+use crate::operations::Operations;
 use crate::place::KINDS;
 use crate::session::{AFTER, BEFORE, Session};
 
@@ -100,7 +101,34 @@ async fn continue_with_events(kind: &'static str) {
     }
 }
 
+async fn continue_operations(kind: &'static str) {
+    let history = format!("{kind}.operations.history.json");
+    let versions = Vec::from_iter(versions().into_iter().filter(|version| version.join(&history).exists()));
+    assert!(!versions.is_empty());
+    for version in versions {
+        let mut scenario = Operations::with_stored_group(kind).await;
+        let words = scenario.words().await;
+        scenario.target.load(&read(&version.join(scenario.target.dump_name()), &words)).await;
+        let before: Value = serde_json::from_str(&read(&version.join(&history), &words)).expect("JSON");
+        let now = scenario.history().await;
+        assert!(holds(&now, &before), "{}: {now:#}\nwas {before:#}", version.display());
+        scenario.finish().await;
+    }
+}
+
+mod redis {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
+        super::continue_operations("redis").await;
+    }
+}
+
 mod postgres {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
+        super::continue_operations("postgres").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("postgres").await;
@@ -114,6 +142,11 @@ mod postgres {
 
 mod mysql {
     #[tokio::test(flavor = "multi_thread")]
+    async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
+        super::continue_operations("mysql").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("mysql").await;
     }
@@ -125,6 +158,11 @@ mod mysql {
 }
 
 mod sqlite {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
+        super::continue_operations("sqlite").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("sqlite").await;
@@ -143,6 +181,13 @@ async fn record() {
     let name = std::env::var("ONCESINK_RELEASED").expect("the version's name in ONCESINK_RELEASED");
     let version = folder("stored").join(name);
     fs::create_dir_all(&version).expect("making the folder");
+    for kind in KINDS.into_iter().chain(["redis"]) {
+        let mut scenario = Operations::with_stored_group(kind).await;
+        scenario.fill().await;
+        let (history, words) = (scenario.history().await, scenario.words().await);
+        write(&version.join(scenario.target.dump_name()), scenario.target.dump().await, &words);
+        write(&version.join(format!("{kind}.operations.history.json")), format!("{history:#}\n"), &words);
+    }
     for kind in KINDS {
         let mut session = Session::new(kind).await;
         session.whole().await;
