@@ -85,6 +85,7 @@ mod paths;
 mod reports;
 mod sections;
 mod shuffled;
+mod snapshots;
 mod statements;
 mod sums;
 mod trips;
@@ -108,6 +109,7 @@ pub(crate) fn differences() -> Vec<(&'static str, Database, &'static str)> {
         paths::ALL,
         reports::ALL,
         sections::ALL,
+        snapshots::ALL,
         statements::ALL,
         sums::ALL,
         unparsed::ALL,

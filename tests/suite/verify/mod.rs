@@ -4,6 +4,7 @@ mod accounting;
 mod limits;
 mod modes;
 mod running;
+mod snapshots;
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Stream;

@@ -40,6 +40,8 @@ struct TargetStage<'m, T> {
     truncate: Option<RecordPosition>,
     has_rows: bool,
     has_deletes: bool,
+    /// Whether the rows are snapshot events, for which the version column is written like any other.
+    clears_versions: bool,
 }
 
 impl<'m, T: Table> TargetStage<'m, T> {
@@ -54,6 +56,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
             truncate: None,
             has_rows: false,
             has_deletes: false,
+            clears_versions: false,
         }
     }
 
@@ -62,7 +65,9 @@ impl<'m, T: Table> TargetStage<'m, T> {
             Some(fold) => fold.finish(self.mapping, self.groups),
             None => Changes::from_all_rows(self.groups, self.order, self.sources),
         };
-        Changes { truncate: self.truncate, merge: self.mapping.merge.clone(), ..changes }
+        let mut merge = self.mapping.merge.clone();
+        merge.version = merge.version.filter(|_| !self.clears_versions);
+        Changes { truncate: self.truncate, merge, ..changes }
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
@@ -218,6 +223,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 )
             });
             *(if deletes { &mut work.has_deletes } else { &mut work.has_rows }) = true;
+            work.clears_versions = row.clears_version;
             if step.action == RowAction::Truncate {
                 work.truncate = Some(from);
                 return Ok(());
@@ -282,7 +288,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         // later ones.
         let apart = mapping.table.deletes_reach_other_rows();
         if self.open[target].as_ref().is_some_and(|work| {
-            truncates || (apart && if deletes { work.has_rows } else { work.has_deletes })
+            truncates
+                || work.clears_versions != row.clears_version
+                || (apart && if deletes { work.has_rows } else { work.has_deletes })
         }) {
             return Ok(true);
         }

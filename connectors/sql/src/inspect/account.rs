@@ -38,6 +38,7 @@ struct SamplesByPathRoot<'r> {
     keys: Vec<PathRoot<'r>>,
     headers: Vec<PathRoot<'r>>,
     readings: MisreadDetector,
+    hides_snapshots: bool,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -87,6 +88,7 @@ impl<T: Table> TopicMappings<T> {
             topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
         {
             misread.extend(seen.readings.warnings(mapping));
+            misread.extend(seen.hides_snapshots.then(|| mapping.hidden_snapshot_warning()));
             let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
             places.extend(
                 rows.map(|path| {
@@ -110,6 +112,7 @@ impl<T: Table> TopicMappings<T> {
         account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
         account.has_ambiguous_columns =
             topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
+        account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.unmet = unmet.collect();
@@ -122,6 +125,7 @@ impl<'r> SamplesByPathRoot<'r> {
     fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
         let input = step.input;
         self.readings.note(step);
+        self.hides_snapshots |= step.hides_snapshots();
         self.rows.extend(
             step.row().filter(|_| step.action == RowAction::Write).map(|row| PathRoot::Json(row.raw)),
         );

@@ -72,11 +72,12 @@ impl<T: Table> TopicMappings<T> {
             } else if mapping.is_statement() {
                 whole.get_or_insert(Touches::Unknown);
             } else if row.version.is_some()
+                && !mapping.has_source_version()
                 && mapping.tombstones != TombstonePolicy::Delete
                 && topic.sections.len() == 1
             {
-                // The order does not matter, because the stored version decides and no delete can remove that
-                // version.
+                // The order does not matter, because the stored version decides and no delete or snapshot can
+                // remove that version.
             } else if !mapping.key.is_empty() {
                 keys.push([mapping.table.sql().into_bytes(), row.key(step)?].concat());
                 let sets = |column: usize| {

@@ -13,6 +13,7 @@ mod messages;
 pub(crate) mod projection;
 pub(crate) mod row;
 mod row_fields;
+mod snapshot;
 pub(crate) mod source;
 #[cfg(test)]
 mod tests;

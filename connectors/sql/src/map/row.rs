@@ -13,6 +13,7 @@ use super::convert::{ConversionContext, ValueProducerKind, no_non_finite};
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{self, UnmappedFieldPart, UnmappedFields};
 use super::row_fields::RowFields;
+use super::snapshot::SnapshotVersion;
 use super::source::ColumnSource;
 use crate::batch::encode::append_key;
 use crate::batch::merge::RowVersion;
@@ -48,6 +49,8 @@ pub(crate) struct RowBuilder<'b> {
     /// The source has left out a value that only the row in the table has.
     pub(crate) is_partial: bool,
     pub(crate) version: Option<RowVersion>,
+    /// The row is a snapshot event that replaces the stored version, even if that is higher.
+    pub(crate) clears_version: bool,
 }
 
 impl<'b> RowBuilder<'b> {
@@ -62,6 +65,7 @@ impl<'b> RowBuilder<'b> {
             cells: vec![None; mapping.table.columns().len()],
             is_partial: false,
             version: None,
+            clears_version: false,
         }
     }
 
@@ -101,14 +105,15 @@ impl<'b> RowBuilder<'b> {
         if is_first && mapping.reads_key {
             step.check_key_fields()?;
         }
-        match mapping.merge.version {
-            None => self.check(step),
-            Some(column) if self.is_unversioned_read(step, column) => {
-                (self.version, self.cells[column]) = (None, None);
-                self.check(step)
-            }
-            Some(column) => self.check(step).and_then(|()| self.read_version(step, column)),
+        let Some(column) = mapping.merge.version else { return self.check(step) };
+        let snapshot = step.snapshot_version(column, self.cells[column]);
+        self.clears_version = snapshot == Some(SnapshotVersion::Clear);
+        if snapshot.is_none() {
+            return self.check(step).and_then(|()| self.read_version(step, column));
         }
+        (self.version, self.cells[column]) =
+            (None, self.clears_version.then(|| mapping.cleared_version(column)));
+        self.check(step)
     }
 
     /// Sorts the fields of a row into their slots.
@@ -281,32 +286,6 @@ impl<'b> RowBuilder<'b> {
             });
         }
         Ok(())
-    }
-
-    /// Returns whether this is a snapshot read that has no log position, as in an incremental snapshot. It is
-    /// the state of its row at this place in the partition, so it is written, and the row keeps its version.
-    fn is_unversioned_read<T: Table>(&self, step: &RowStep<'_, 'b, T>, column: usize) -> bool {
-        let mapping = step.mapping;
-        let Some(event) = step.input.value.filter(|_| mapping.section.is_debezium) else { return false };
-        let says = |paths: &[&[&str]], word: &str| {
-            paths
-                .iter()
-                .any(|path| matches!(event.at(path), Ok(Some(node)) if node.raw.trim_matches('"') == word))
-        };
-        let is_incremental =
-            || says(&[&["source", "snapshot"], &["__source_snapshot"], &["__snapshot"]], "incremental");
-        let is_read_without_position = match self.untyped_cell(mapping, column) {
-            None | Some(Value::Null) => says(&[&["op"], &["__op"]], "r") || is_incremental(),
-            Some(Value::Json(raw)) => matches!(raw, "0" | "\"\"") && is_incremental(),
-            Some(_) => false,
-        };
-        let is_position = |source: &ColumnSource| match source {
-            ColumnSource::Field(slot) => mapping.slots[*slot].starts_with("__"),
-            source => !source.is_in_row(),
-        };
-        is_read_without_position
-            && step.action == RowAction::Write
-            && mapping.sources[column].as_ref().is_some_and(is_position)
     }
 
     /// Reads the version for `newer`. A written row must have one. A delete without one applies to any row.
