@@ -2,7 +2,7 @@
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Monitor, PartitionBounds};
-use oncesink::offsets::undo::{RowCounts, RowDeletion, TableWithSourceOffsets};
+use oncesink::offsets::undo::ResetOutcome;
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -13,9 +13,10 @@ use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
 use super::duplicates::{self, PlannedOffsetMove};
+use super::reset_rows::{self, PlannedDeletion};
 use super::{
-    CommandContext, OffsetMoveJson, cluster, moved_line, operator_name, reset_rows, store_result,
-    with_completed_steps, with_sink,
+    CommandContext, OffsetMoveJson, cluster, moved_line, operator_name, store_result, with_completed_steps,
+    with_sink,
 };
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::exit::{CliError, Exit};
@@ -39,12 +40,12 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         resets.push(PlannedReset::new(context, &monitor, sink, place, target).await?);
     }
     let store = context.store(sink)?;
-    let deleter = reset.delete_rows.then(|| reset_rows::deleter(context, sink)).transpose()?;
-    if let Some(deleter) = deleter {
+    let mut deletions = Vec::new();
+    if reset.delete_rows {
+        let deleter = reset_rows::deleter(context, sink)?;
         let stored = store_result(sink, store.status(&sink.group).await)?;
         for planned in &mut resets {
-            planned.tables = store_result(sink, deleter.tables(sink, &planned.place.topic).await)?;
-            reset_rows::refuse_loss(context, &monitor, sink, &planned.topic, &stored).await?;
+            deletions.push(PlannedDeletion::new(deleter, sink, &planned.topic, &stored).await?);
             if matches!(target, ResetPosition::Policy(StartPolicy::Timestamp(_))) {
                 planned.never_forward(&stored);
             }
@@ -53,29 +54,28 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         refuse_duplicates(context, sink, &resets, target).await?;
     }
     let reason = reset.reason.as_deref().unwrap_or_default();
-    let (mut lines, mut rows, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
-    for planned in &resets {
+    let (mut lines, mut rows, mut deleted, mut warnings) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for (nth, planned) in resets.iter().enumerate() {
         let PlannedReset { place, topic, .. } = planned;
         let to = (target != ResetPosition::Stored)
             .then(|| planned.reset_to(reset.expect, policy(target, sink.start)));
-        let deletion = RowDeletion { tables: &planned.tables, write_again: reset.write_again };
+        let request = to.clone().map(|to| ResetRequest { topic, cluster_id: &cluster_id, to, reason });
+        let planned_moves = || planned.planned_moves(&*store, &sink.group, to.as_ref());
         let outcome = async {
-            if reset.dry_run {
-                let moves = planned.planned_moves(&*store, &sink.group, to.as_ref()).await?;
-                let Some(deleter) = deleter else { return Ok((moves, RowCounts::new())) };
-                let counts = deleter.count(sink, &place.topic, &moves, deletion).await?;
-                return Ok((moves, counts));
-            }
-            match (to.map(|to| ResetRequest { topic, cluster_id: &cluster_id, to, reason }), deleter) {
-                (Some(reset), Some(deleter)) => deleter.reset(sink, &reset, deletion).await,
-                (Some(reset), None) => Ok((store.reset(&reset).await?, RowCounts::new())),
-                (None, _) => {
-                    Ok((store.take_over(&sink.group, topic, &cluster_id, reason).await?, RowCounts::new()))
+            let moves = match (&request, deletions.get(nth)) {
+                (Some(request), Some(deletion)) => {
+                    return deletion
+                        .run(context, reset, request, planned_moves().await?, &planned.ends)
+                        .await;
                 }
-            }
+                _ if reset.dry_run => planned_moves().await?,
+                (Some(request), None) => store.reset(request).await?,
+                (None, _) => store.take_over(&sink.group, topic, &cluster_id, reason).await?,
+            };
+            Ok(ResetOutcome { moves, ..ResetOutcome::default() })
         };
         let done = if reset.dry_run { Vec::new() } else { lines.clone() };
-        let (moves, counts) =
+        let ResetOutcome { moves, deleted: counts, warnings: found } =
             store_result(sink, outcome.await).map_err(|failed| with_completed_steps(&done, failed))?;
         lines.extend(moves.iter().map(|moved| with_sink(&sink.name, &place.topic, &moved_line(moved))));
         rows.extend(moves.iter().map(OffsetMoveJson::from));
@@ -84,6 +84,8 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             lines.push(format!("{table}: {action} {}", counted(count, "row")));
             deleted.push(json!({ "topic": place.topic, "table": table, "rows": count }));
         }
+        lines.extend(found.iter().map(|warning| format!("Warning: {warning}.")));
+        warnings.extend(found);
         if !reset.dry_run {
             let paused = super::pause::still_paused(context, sink, &moves).await;
             lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);
@@ -96,6 +98,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     let mut result = json!({ "sink": sink.name, "reset": rows });
     if reset.delete_rows {
         result["deleted"] = deleted.into();
+        result["warnings"] = warnings.into();
     }
     if reset.dry_run {
         result["dry_run"] = true.into();
@@ -161,8 +164,6 @@ struct PlannedReset {
     ends: Vec<PartitionBounds>,
     /// The next offset to read after the reset, for each of `partitions`.
     to: Vec<i64>,
-    /// The tables from which `--delete-rows` deletes.
-    tables: Vec<TableWithSourceOffsets>,
 }
 
 impl PlannedReset {
@@ -189,7 +190,7 @@ impl PlannedReset {
         };
         let name = place.topic.as_str().into();
         let topic = TopicIdentity { name, id, target: identity(context, sink, &place.topic).await?.into() };
-        Ok(Self { place, topic, partitions, ends, to, tables: Vec::new() })
+        Ok(Self { place, topic, partitions, ends, to })
     }
 
     fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTarget<'_> {
@@ -315,7 +316,7 @@ async fn refuse_duplicates(
             ),
         };
         let undo = match context.registry.row_deleter(sink) {
-            Some(deleter) if deleter.tables(sink, topic).await.is_ok() => {
+            Some(deleter) if deleter.open(sink, topic).await.is_ok() => {
                 ". To delete these rows and move back in one step, add --delete-rows"
             }
             _ => "",

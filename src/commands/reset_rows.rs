@@ -1,44 +1,43 @@
 //! `reset --delete-rows`: the checks that need Kafka or the mapping, and the call into the store.
 
 use std::marker::PhantomData;
+use std::time::UNIX_EPOCH;
 
 use async_trait::async_trait;
 use oncesink::config::SinkSection;
-use oncesink::kafka::Monitor;
+use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::offsets::SqlStore;
 use oncesink::offsets::managed::DdlTransaction;
-use oncesink::offsets::undo::{self, FindRowsByOffset, RowCounts, RowDeletion, TableWithSourceOffsets};
+use oncesink::offsets::undo::{
+    self, FindRowsByOffset, ResetOutcome, RowDeletion, TableWithSourceOffsets, TopicRangeReader,
+};
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
-use oncesink::{Failure, Sink, SinkError};
+use oncesink::{Failure, Sink, SinkError, SinkSettings};
 
-use super::{CommandContext, cluster, duplicates, operator_name};
+use super::{CommandContext, operator_name, store_result};
+use crate::arguments::ResetArgs;
 use crate::exit::CliError;
 use crate::operated::OperableStore;
+use crate::output::counted;
+
+/// An opened sink, and the tables to which it writes one topic.
+type TracedSink = (Box<dyn FindRowsByOffset + Send>, Vec<TableWithSourceOffsets>);
 
 /// The operations of `reset --delete-rows`, for a connector whose rows can be deleted by offset.
 #[async_trait]
 pub(crate) trait RowDeleter: Send + Sync {
-    async fn tables(
-        &self,
-        sink: &SinkSection,
-        topic: &str,
-    ) -> Result<Vec<TableWithSourceOffsets>, CommandError>;
+    /// Opens the sink for one topic. Refuses if its rows cannot be traced to their records.
+    async fn open(&self, sink: &SinkSection, topic: &str) -> Result<TracedSink, CommandError>;
 
-    async fn count(
-        &self,
-        sink: &SinkSection,
-        topic: &str,
-        moves: &[OffsetMove],
-        deletion: RowDeletion<'_>,
-    ) -> Result<RowCounts, CommandError>;
-
+    /// See [`undo::reset_and_delete`].
     async fn reset(
         &self,
         sink: &SinkSection,
         reset: &ResetRequest<'_>,
+        planned: Vec<OffsetMove>,
         deletion: RowDeletion<'_>,
-    ) -> Result<(Vec<OffsetMove>, RowCounts), CommandError>;
+    ) -> Result<ResetOutcome, CommandError>;
 }
 
 /// Implements [`RowDeleter`] for the table sink `K` on the store `S`.
@@ -50,11 +49,7 @@ where
     S: OperableStore + SqlStore<Transaction: DdlTransaction>,
     K: Sink<S> + FindRowsByOffset,
 {
-    async fn tables(
-        &self,
-        sink: &SinkSection,
-        topic: &str,
-    ) -> Result<Vec<TableWithSourceOffsets>, CommandError> {
+    async fn open(&self, sink: &SinkSection, topic: &str) -> Result<TracedSink, CommandError> {
         let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
         let store = S::of(sink, &sink.group, &operator_name())?;
         oncesink::refuse_swapped(&store, &sink.group, topic).await?;
@@ -65,26 +60,18 @@ where
             SinkError::Failed(failure) => failure,
             bad => Failure::fatal(bad.to_string()),
         })?;
-        opened.traced_tables(topic).map_err(|reason| CommandError::Refused(refusal(topic, &reason)))
-    }
-
-    async fn count(
-        &self,
-        sink: &SinkSection,
-        topic: &str,
-        moves: &[OffsetMove],
-        deletion: RowDeletion<'_>,
-    ) -> Result<RowCounts, CommandError> {
-        undo::count_rows(&S::of(sink, &sink.group, &operator_name())?, topic, moves, deletion).await
+        let tables = opened.traced_tables(topic).map_err(|reason| refusal(topic, &reason))?;
+        Ok((Box::new(opened), tables))
     }
 
     async fn reset(
         &self,
         sink: &SinkSection,
         reset: &ResetRequest<'_>,
+        planned: Vec<OffsetMove>,
         deletion: RowDeletion<'_>,
-    ) -> Result<(Vec<OffsetMove>, RowCounts), CommandError> {
-        undo::reset_and_delete(&S::of(sink, &sink.group, &operator_name())?, reset, deletion).await
+    ) -> Result<ResetOutcome, CommandError> {
+        undo::reset_and_delete(&S::of(sink, &sink.group, &operator_name())?, reset, planned, deletion).await
     }
 }
 
@@ -102,37 +89,109 @@ pub(super) fn deleter<'c>(
     })
 }
 
-/// Refuses if reading the topic again would not bring the deleted rows back. `stored` has the group's
-/// offsets.
-pub(super) async fn refuse_loss(
-    context: &CommandContext,
-    monitor: &Monitor,
-    sink: &SinkSection,
-    topic: &TopicIdentity,
-    stored: &[StatusRow],
-) -> Result<(), CliError> {
-    let mut stored = stored.iter().filter(|row| row.place.topic == topic.name);
-    let is_moved = |row: &StatusRow| row.sink.as_deref().is_some_and(|target| *target != *topic.target);
-    let reason = if sink.dedupe.is_some() {
-        "the sink has the option dedupe, so it would drop the records as duplicates when it reads them again"
-    } else if stored.clone().any(|row| duplicates::is_for_earlier_topic(row, &topic.id)) {
-        "the topic was recreated, so the rows came from records that no longer exist"
-    } else if stored.any(is_moved) {
-        "the stored offsets belong to another sink or table. After a rename, first run reset with --to stored"
-    } else {
-        let is_compacted = monitor.is_compacted(&topic.name).await;
-        match is_compacted.map_err(|error| cluster::kafka_error(&context.config.kafka, &error))? {
-            Some(false) => return Ok(()),
-            Some(true) => "the topic is compacted, so the records of some rows may no longer exist",
-            None => {
-                "it cannot check whether the topic is compacted. Grant the DescribeConfigs permission on the \
-                 topic"
-            }
-        }
-    };
-    Err(CliError::refused(format!("sink {}: {}", sink.name, refusal(&topic.name, reason))))
+/// The deletion of one topic's rows, which the configuration allows.
+pub(super) struct PlannedDeletion<'p> {
+    deleter: &'p dyn RowDeleter,
+    sink: &'p SinkSection,
+    traced: TracedSink,
 }
 
-fn refusal(topic: &str, reason: &str) -> String {
-    format!("--delete-rows is not possible for topic {topic}: {reason}; nothing was changed")
+impl<'p> PlannedDeletion<'p> {
+    /// Refuses if the sink would not write the deleted rows again. `stored` has the group's offsets.
+    pub(super) async fn new(
+        deleter: &'p dyn RowDeleter,
+        sink: &'p SinkSection,
+        topic: &TopicIdentity,
+        stored: &[StatusRow],
+    ) -> Result<Self, CliError> {
+        let traced = store_result(sink, deleter.open(sink, &topic.name).await)?;
+        let mut stored = stored.iter().filter(|row| row.place.topic == topic.name);
+        let reason = if sink.dedupe.is_some() {
+            "the sink has the option dedupe, so it would drop the records as duplicates when it reads them again"
+        } else if stored.any(|row| row.sink.as_deref().is_some_and(|target| *target != *topic.target)) {
+            "the stored offsets belong to another sink or table. After a rename, first run reset with --to stored"
+        } else {
+            return Ok(Self { deleter, sink, traced });
+        };
+        store_result(sink, Err(refusal(&topic.name, reason)))
+    }
+
+    /// Checks the rows against their records, and deletes them unless this is a dry run. `ends` has the bounds
+    /// of the partition of each planned move.
+    pub(super) async fn run(
+        &self,
+        context: &CommandContext,
+        arguments: &ResetArgs,
+        reset: &ResetRequest<'_>,
+        planned: Vec<OffsetMove>,
+        ends: &[PartitionBounds],
+    ) -> Result<ResetOutcome, CommandError> {
+        let topic = &*reset.topic.name;
+        let kafka = &TopicRangeReader::new(&SinkSettings::for_store(&context.config.kafka, self.sink))?;
+        let failed = |error| kafka.failure(&error);
+        // The records show what Kafka has now. The settings can only add what it is about to remove.
+        let is_compacted = kafka.monitor().is_compacted(topic).await.map_err(failed)?;
+        let expiring = retention_warning(kafka.monitor(), topic, &planned, ends).await.map_err(failed)?;
+        let deletion = RowDeletion {
+            sink: &*self.traced.0,
+            tables: &self.traced.1,
+            schemas: &self.sink.schemas,
+            kafka,
+            write_again: arguments.write_again,
+            is_dry_run: arguments.dry_run || is_compacted != Some(false),
+        };
+        let mut outcome = self.deleter.reset(self.sink, reset, planned, deletion).await?;
+        let rows = counted(outcome.deleted.iter().map(|(_, count)| count).sum::<u64>(), "row");
+        let reason = match is_compacted {
+            Some(false) => {
+                outcome.warnings.extend(expiring);
+                return Ok(outcome);
+            }
+            Some(true) => format!(
+                "the topic is compacted, so Kafka could remove the records of {rows} before the sink reads them \
+                 again. Rebuild the table instead"
+            ),
+            None => format!(
+                "it cannot check whether compaction could remove the records of {rows} before the sink reads \
+                 them again. Grant the DescribeConfigs permission on the topic"
+            ),
+        };
+        Err(refusal(topic, &reason))
+    }
+}
+
+/// Warns if a partition moves back into the oldest tenth of its offsets, or of the topic's retention time.
+async fn retention_warning(
+    monitor: &Monitor,
+    topic: &str,
+    moves: &[OffsetMove],
+    ends: &[PartitionBounds],
+) -> Result<Option<String>, MonitorError> {
+    let mut limits = Vec::from_iter(
+        ends.iter().map(|ends| ends.log_start + ((ends.high_watermark - ends.log_start) / 10).max(1)),
+    );
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
+    let retention = monitor.topic_number(topic, c"retention.ms").await?;
+    if let Some(time) = retention.and_then(|ms| i64::try_from(now.checked_sub(ms as u128 * 9 / 10)?).ok()) {
+        let places = Vec::from_iter(moves.iter().take(ends.len()).map(|moved| moved.place.clone()));
+        for (limit, first_younger) in limits.iter_mut().zip(monitor.at_time(&places, time).await?) {
+            *limit = first_younger.unwrap_or(i64::MAX).max(*limit);
+        }
+    }
+    let near =
+        moves.iter().zip(limits).filter(|(moved, limit)| moved.new < moved.old.min(Some(*limit))).count();
+    Ok((near > 0).then(|| {
+        format!(
+            "in {} of {topic}, the range begins at records that retention removes next. Their rows are lost if \
+             they expire before the sink reads them again. Run the sink without delay, or raise the topic's \
+             retention until it has caught up",
+            counted(near, "partition")
+        )
+    }))
+}
+
+fn refusal(topic: &str, reason: &str) -> CommandError {
+    CommandError::Refused(format!(
+        "--delete-rows is not possible for topic {topic}: {reason}; nothing was changed"
+    ))
 }

@@ -20,7 +20,7 @@ use crate::compat::capability::Target;
 use crate::config::WriteMode;
 use crate::expression::ParsedExpression;
 use crate::inspect::dry::TableFactory;
-use crate::offsets::undo::{FindRowsByOffset, TableWithSourceOffsets};
+use crate::offsets::undo::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 use crate::plan::{
     Changes, Config, EqualKeys, Mode, RecordPosition, Table, TableMappingSection, TableName, TableSinkConfig,
     TopicMappings,
@@ -373,9 +373,18 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
     }
 }
 
-impl<D: Database, C> FindRowsByOffset for TableSink<D, C> {
+impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
     fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
         self.mappings.traced_tables(topic)
+    }
+
+    fn produced_rows(
+        &self,
+        topic: &str,
+        tables: &[TableWithSourceOffsets],
+        records: &[Record<'_>],
+    ) -> Result<Vec<ProducedRows>, Failure> {
+        self.mappings.produced_rows(topic, tables, records)
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod swap;
 mod undo;
+mod undo_loss;
 
 use oncesink_test_support::process::Launch;
 

@@ -22,6 +22,14 @@ const NO_SUCH_TABLE: u16 = 1146;
 
 #[async_trait]
 impl DdlTransaction for ControlTransaction {
+    const CASCADING_KEYS: Option<&'static str> = Some(
+        "SELECT k.TABLE_SCHEMA, k.TABLE_NAME, k.CONSTRAINT_NAME, k.COLUMN_NAME, k.REFERENCED_COLUMN_NAME
+           FROM information_schema.KEY_COLUMN_USAGE k
+           LEFT JOIN information_schema.REFERENTIAL_CONSTRAINTS r USING (CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME)
+          WHERE CAST(CONCAT(k.REFERENCED_TABLE_SCHEMA, '.', k.REFERENCED_TABLE_NAME) AS BINARY) = $1
+            AND COALESCE(r.DELETE_RULE, '') NOT IN ('RESTRICT', 'NO ACTION')",
+    );
+
     /// A server without named locks is accepted. The second of two identical statements then fails, which has
     /// the same effect.
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {

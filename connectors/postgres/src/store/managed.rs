@@ -37,6 +37,19 @@ const TABLE_ID: &str = "
 
 #[async_trait]
 impl DdlTransaction for ControlTransaction {
+    const CASCADING_KEYS: Option<&'static str> = Some(
+        "SELECT n.nspname::text, c.relname::text, k.conname::text, a.attname::text, b.attname::text
+           FROM pg_catalog.pg_class p JOIN pg_catalog.pg_namespace pn ON pn.oid = p.relnamespace
+           JOIN pg_catalog.pg_constraint k
+             ON k.confrelid = p.oid OR k.confrelid IN (SELECT relid FROM pg_catalog.pg_partition_tree(p.oid))
+           JOIN pg_catalog.pg_class c ON c.oid = k.conrelid JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+          CROSS JOIN unnest(k.conkey, k.confkey) AS u (child, parent)
+           JOIN pg_catalog.pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.child
+           JOIN pg_catalog.pg_attribute b ON b.attrelid = k.confrelid AND b.attnum = u.parent
+          WHERE pn.nspname || '.' || p.relname = $1 AND k.confdeltype IN ('c', 'n', 'd')
+            AND (k.conparentid = 0 OR (k.confrelid = p.oid AND NOT c.relispartition))",
+    );
+
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {
         let lock = unnamed::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))");
         lock.bind(format!("oncesink_table {table}")).execute(self.sql()).await?;

@@ -1,12 +1,16 @@
 //! Finds the rows of a range of records, by the columns that store their partition and offset.
 
-use oncesink_engine::Origin;
+use oncesink_engine::{Failure, Origin, Record};
 
 use crate::batch::encode::TopicMappings;
+use crate::batch::rows::RowGroups;
 use crate::compat::column::{AcceptedValueKind, Table};
+use crate::decode::arena::RecordArena;
 use crate::map::source::ColumnSource;
-use crate::offsets::undo::TableWithSourceOffsets;
+use crate::offsets::undo::{ProducedRows, TableWithSourceOffsets};
 use crate::plan::{Mapping, Mode};
+use crate::route::records::RecordReader;
+use crate::route::step::RowAction;
 
 impl<T: Table> TopicMappings<T> {
     /// Returns the columns that name the record of each row. Returns `None` unless both the partition and the
@@ -44,6 +48,39 @@ impl<T: Table> TopicMappings<T> {
             }
         }
         Ok(tables)
+    }
+
+    /// See [`FindRowsByOffset::produced_rows`](crate::offsets::undo::FindRowsByOffset::produced_rows).
+    pub(crate) fn produced_rows(
+        &self,
+        topic: &str,
+        tables: &[TableWithSourceOffsets],
+        records: &[Record<'_>],
+    ) -> Result<Vec<ProducedRows>, Failure> {
+        let routes = self.topic(topic)?;
+        let table_of_section = Vec::from_iter(routes.sections.iter().map(|section| {
+            let origin = section.mapping()?.origin()?;
+            tables.iter().position(|table| table.origin == origin)
+        }));
+        let (mut produced, mut records) = (Vec::new(), records.iter().peekable());
+        while records.peek().is_some() {
+            let arena = RecordArena::default();
+            let mut reader = RecordReader::new(routes, &arena);
+            let mut encoded = Vec::from_iter(routes.sections.iter().map(|_| RowGroups::with_capacity(0)));
+            while let Some(record) = records.next_if(|_| !arena.is_full()) {
+                let mut counts = vec![0; tables.len()];
+                let outcome = reader.read(record, |step, row| {
+                    if let (RowAction::Write, Some(table)) = (step.action, table_of_section[step.section]) {
+                        // Only encoding shows whether the values fit their columns.
+                        row.encode(step, &mut encoded[step.section])?;
+                        counts[table] += 1;
+                    }
+                    Ok(())
+                });
+                produced.push(outcome.map(|()| counts).map_err(|bad| bad.code()));
+            }
+        }
+        Ok(produced)
     }
 }
 

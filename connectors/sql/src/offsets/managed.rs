@@ -27,6 +27,11 @@ const DROPPED: &str = "table_dropped";
 /// A transaction with the database-specific operations for creating, altering and identifying tables.
 #[async_trait]
 pub trait DdlTransaction: SqlTransaction {
+    /// A query for the foreign keys through which a DELETE from the table `$1` changes other rows. The name has
+    /// the form that messages use. For each column of such a key, the query returns the schema and the name of
+    /// the referencing table, the name of the key, the referencing column and the referenced column.
+    const CASCADING_KEYS: Option<&'static str> = None;
+
     /// Takes an exclusive lock on a table name, which is held until the transaction or its session ends.
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure>;
 

@@ -26,6 +26,7 @@ use super::completeness::clear_completeness;
 use super::events::write_moves;
 use super::rows::list;
 use super::topics::insert_rows;
+use super::undo::record_replaced_logs;
 use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 
 /// How long an operator command waits for the locks of a running transaction.
@@ -128,6 +129,7 @@ pub(super) async fn reset_within<S: SqlStore>(
         }
     };
     backdate_dead_letters(store, transaction, topic).await?;
+    record_replaced_logs(store, transaction, reset, &moves).await?;
     write_moves(store, transaction, "reset", reset.reason, &moves).await?;
     let (stay, gone): (Vec<&OffsetMove>, Vec<&OffsetMove>) =
         moves.iter().partition(|moved| moved.new.is_some());

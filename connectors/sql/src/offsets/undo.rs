@@ -2,16 +2,31 @@
 //!
 //! The offsets are locked and fenced before anything is deleted. A batch that was being written has therefore
 //! committed and is deleted with the rest, or it can no longer commit.
+//!
+//! Invariant: a row is deleted only if [`records`] has found its record. Most records are checked before the
+//! offsets are locked, so that a running sink waits only for the check of what it has written meanwhile.
 
+mod history;
+mod obstacles;
+mod records;
+mod session;
+mod tables;
+
+use oncesink_engine::position::Interval;
+use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
-use oncesink_engine::tables::target_tables;
-use oncesink_engine::{Failure, Origin};
+pub use oncesink_engine::verify::TopicRangeReader;
+use oncesink_engine::{Failure, Origin, Record, TopicPartition};
 
+pub(super) use self::history::record_replaced_logs;
+use self::obstacles::rows;
+use self::records::RecordCheck;
+use self::session::Session;
 use super::events::write_moves;
 use super::managed::DdlTransaction;
 use super::operator::{LOCK_TIMEOUT, reset_within};
 use super::statement::verbatim;
-use super::{QueryParameter, SqlStore, SqlTransaction};
+use super::{QueryParameter, SqlStore, SqlTransaction, status};
 
 /// The kind of the event that records a deletion.
 pub(crate) const ROWS_DELETED: &str = "rows_deleted";
@@ -26,188 +41,223 @@ pub struct TableWithSourceOffsets {
     pub origin: Origin,
 }
 
+/// The number of rows that a record produces in each table, or the reason code if it is a bad record.
+pub type ProducedRows = Result<Vec<u64>, &'static str>;
+
 /// A sink that can find the rows of a range of records.
-pub trait FindRowsByOffset {
+pub trait FindRowsByOffset: Sync {
     /// Returns all tables of a topic, in the order in which they are written.
     ///
     /// # Errors
     /// Returns the reason if deleting rows would not undo what the topic's records did.
     fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
+
+    /// Returns what each record would write to the [traced tables](Self::traced_tables) of its topic.
+    ///
+    /// # Errors
+    /// Fails if the sink was not opened for the topic.
+    fn produced_rows(
+        &self,
+        topic: &str,
+        tables: &[TableWithSourceOffsets],
+        records: &[Record<'_>],
+    ) -> Result<Vec<ProducedRows>, Failure>;
 }
 
-/// The rows to delete along with a reset.
-#[derive(Clone, Copy, Debug)]
+/// The rows to delete along with a reset, and the means to check that they can be written again.
+#[derive(Clone, Copy)]
 pub struct RowDeletion<'a> {
     /// The tables of the topic, in the order in which they are written.
     pub tables: &'a [TableWithSourceOffsets],
+    /// The sink with its current configuration.
+    pub sink: &'a dyn FindRowsByOffset,
+    /// The schemas of the sink's records.
+    pub schemas: &'a Schemas,
+    /// The reader of the sink's topics.
+    pub kafka: &'a TopicRangeReader,
     /// Continues even if rows without a stored offset may be written a second time.
     pub write_again: bool,
+    /// Only checks and counts the rows, without taking any locks.
+    pub is_dry_run: bool,
 }
 
-/// The number of rows, by the name of their table.
-pub type RowCounts = Vec<(String, u64)>;
+/// What a reset has done, or would do.
+#[derive(Debug, Default)]
+pub struct ResetOutcome {
+    /// The changes of the stored offsets.
+    pub moves: Vec<OffsetMove>,
+    /// The number of deleted rows, by the name of their table.
+    pub deleted: Vec<(String, u64)>,
+    /// What the operator should know about the deletion.
+    pub warnings: Vec<String>,
+}
 
-/// Performs the reset and deletes the rows from the new offsets on.
+/// Some partitions of a topic, each with a range of offsets.
+type OffsetRanges = [(TopicPartition, Interval)];
+
+/// Performs the reset, and deletes the rows between the new offsets and the stored ones. `planned` has the
+/// moves that the reset would have made when the offsets were last read.
 ///
 /// # Errors
-/// Refuses if the rows cannot be identified. Nothing is changed after any error but a failed commit.
+/// Refuses if a row might not be written again. Nothing is changed after any error but a failed commit.
 pub async fn reset_and_delete<S: SqlStore<Transaction: DdlTransaction>>(
     store: &S,
     reset: &ResetRequest<'_>,
+    planned: Vec<OffsetMove>,
     deletion: RowDeletion<'_>,
-) -> Result<(Vec<OffsetMove>, RowCounts), CommandError> {
-    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let moves = reset_within(store, &mut transaction, reset).await?;
-    let ranges = checked_ranges(&mut transaction, &moves, deletion).await?;
-    let mut counts = Vec::new();
-    // Rows that refer to others are written after them, so they are deleted first.
-    for table in deletion.tables.iter().rev() {
-        let (condition, values) = condition(table, &reset.topic.name, &ranges);
-        let delete = format!("DELETE FROM {} WHERE {condition}", verbatim(&table.origin.table));
-        let deleted = transaction.execute(&delete, &values).await;
-        let deleted = deleted.map_err(|failure| failure.context(&format!("deleting from {}", table.name)))?;
-        counts.insert(0, (table.name.clone(), deleted));
+) -> Result<ResetOutcome, CommandError> {
+    let (topic, mut ranges) = (&*reset.topic.name, undone_ranges(&planned)?);
+    let unlocked = &mut Session::Unlocked(store);
+    tables::check(unlocked, topic, &ranges, deletion).await?;
+    let mut check = RecordCheck::new(store, reset, deletion).await?;
+    check.extend_to(unlocked, &ranges).await?;
+    let warnings = later_rows(store, topic, &ranges, deletion.tables).await?;
+    let named =
+        |counts: Vec<u64>| Vec::from_iter(deletion.tables.iter().map(|table| table.name.clone()).zip(counts));
+    if deletion.is_dry_run {
+        return Ok(ResetOutcome { moves: planned, deleted: named(check.counts), warnings });
     }
-    let summary: Vec<String> = counts.iter().map(|(table, count)| format!("{count} from {table}")).collect();
+
+    // The first check may have taken long, so catch up with a running sink before making it wait.
+    let stored = status(store, Some(store.group())).await?;
+    for (place, range) in &mut ranges {
+        range.to = stored.iter().find(|row| row.place == *place).map_or(range.to, |row| row.offset);
+    }
+    check.extend_to(unlocked, &ranges).await?;
+
+    let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
+    transaction.forbid_hidden_rows().await?;
+    let moves = reset_within(store, &mut transaction, reset).await?;
+    let ranges = undone_ranges(&moves)?;
+    let locked = &mut Session::<S>::Locked(&mut transaction);
+    check.extend_to(locked, &ranges).await?;
+    tables::check(locked, topic, &ranges, deletion).await?;
+    // Rows that refer to others are written after them, so they are deleted first.
+    for (table, checked) in deletion.tables.iter().zip(&check.counts).rev() {
+        delete(&mut transaction, table, topic, &ranges, *checked).await?;
+    }
+    refuse_expired(deletion.kafka, &ranges).await?;
+    let deleted = named(check.counts);
+    let summary = Vec::from_iter(deleted.iter().map(|(table, count)| format!("{count} from {table}")));
     let first = &moves[..moves.len().min(1)];
     write_moves(store, &mut transaction, ROWS_DELETED, &summary.join(", "), first).await?;
     store.finish(transaction).await?;
-    Ok((moves, counts))
+    Ok(ResetOutcome { moves, deleted, warnings })
 }
 
-/// Counts the rows that [`reset_and_delete`] would delete with these moves. It takes no locks.
-///
-/// # Errors
-/// Refuses if the rows cannot be identified.
-pub async fn count_rows<S: SqlStore<Transaction: DdlTransaction>>(
-    store: &S,
-    topic: &str,
-    moves: &[OffsetMove],
-    deletion: RowDeletion<'_>,
-) -> Result<RowCounts, CommandError> {
-    let mut transaction = store.begin_read().await?;
-    let ranges = checked_ranges(&mut transaction, moves, deletion).await?;
-    let mut counts = Vec::new();
-    for table in deletion.tables {
-        let (condition, values) = condition(table, topic, &ranges);
-        let query = format!("SELECT count(*) FROM {} WHERE {condition}", verbatim(&table.origin.table));
-        let rows = transaction.fetch(&query, &values).await?;
-        let count = rows.first().map(|row| row.int(0)).transpose()?.unwrap_or(0);
-        counts.push((table.name.clone(), count.unsigned_abs()));
-    }
-    store.finish(transaction).await?;
-    Ok(counts)
-}
-
-/// Returns each partition with the first offset to delete, after checking that the deletion is exact.
-async fn checked_ranges(
-    transaction: &mut impl DdlTransaction,
-    moves: &[OffsetMove],
-    deletion: RowDeletion<'_>,
-) -> Result<Vec<(i32, i64)>, CommandError> {
-    transaction.forbid_hidden_rows().await?;
-    let mut ranges = Vec::new();
-    for OffsetMove { place, old, new } in moves {
-        match (*old, *new) {
-            (Some(old), Some(new)) if new <= old => ranges.push((place.partition, new)),
-            (Some(old), _) => {
-                return Err(refused(format!(
-                    "{place} is at offset {old}, and --delete-rows only moves back"
-                )));
-            }
-            (None, _) => return Err(refused(format!("{place} has no stored offset"))),
+/// Returns the offsets that the moves go back over.
+fn undone_ranges(moves: &[OffsetMove]) -> Result<Vec<(TopicPartition, Interval)>, CommandError> {
+    let range = |OffsetMove { place, old, new }: &OffsetMove| match (*old, *new) {
+        (Some(to), Some(from)) if from <= to => Ok((place.clone(), Interval { from, to })),
+        (Some(old), _) => {
+            Err(refused(format!("{place} is at offset {old}, and --delete-rows only moves back")))
         }
-    }
-    let Some(topic) = moves.first().map(|moved| &*moved.place.topic) else { return Ok(ranges) };
-    refuse_other_topics(transaction, topic, deletion.tables).await?;
-    for table in deletion.tables.iter().filter(|_| !deletion.write_again) {
-        refuse_untraced_rows(transaction, topic, table, moves).await?;
-    }
-    Ok(ranges)
+        (None, _) => Err(refused(format!("{place} has no stored offset"))),
+    };
+    moves.iter().map(range).collect()
 }
 
-/// Refuses if another topic writes to one of the tables and no column tells the topics apart. A partition and
-/// an offset identify a record only within one topic.
-async fn refuse_other_topics(
+/// Deletes the rows of the ranges, and refuses if there are more than were checked or if some remain.
+async fn delete(
     transaction: &mut impl SqlTransaction,
+    table: &TableWithSourceOffsets,
     topic: &str,
-    tables: &[TableWithSourceOffsets],
+    ranges: &OffsetRanges,
+    checked: u64,
 ) -> Result<(), CommandError> {
-    let query = "SELECT DISTINCT topic, sink FROM @offsets@ WHERE topic <> $1 AND sink IS NOT NULL";
-    for row in transaction.fetch(query, &[topic.into()]).await? {
-        let (other, sink) = (row.text(0)?, row.text(1)?);
-        let target = sink.split_once(": ").map_or("", |(_, target)| target);
-        for table in tables.iter().filter(|table| target_tables(target).any(|name| name == table.name)) {
-            // The collation of the column may ignore case.
-            if table.origin.topic.is_none() || other.eq_ignore_ascii_case(topic) {
-                return Err(refused(format!(
-                    "topic {other} is also written into {}, and no column tells its rows from those of \
-                     {topic}",
-                    table.name
-                )));
-            }
-        }
+    let (condition, values) = condition(table, topic, ranges);
+    let selection = format!("FROM {} WHERE {condition}", verbatim(&table.origin.table));
+    let deleted = transaction.execute(&format!("DELETE {selection}"), &values).await;
+    let deleted = deleted.map_err(|failure| failure.context(&format!("deleting from {}", table.name)))?;
+    // A lower count is not an error in itself, because rows that a foreign key deletes are not counted.
+    let remaining = format!("SELECT 1 {selection} LIMIT 1");
+    if deleted > checked || (deleted < checked && !transaction.fetch(&remaining, &values).await?.is_empty()) {
+        return Err(refused(format!(
+            "the check found {} in {}, but the deletion affected {deleted}. Make sure that no trigger or other \
+             program changes these rows, and run the command again",
+            rows(checked),
+            table.name
+        )));
     }
     Ok(())
 }
 
-/// Refuses if rows without a partition or offset may belong to the range. They cannot be deleted, and would
-/// be written again.
-async fn refuse_untraced_rows(
-    transaction: &mut impl SqlTransaction,
-    topic: &str,
-    table: &TableWithSourceOffsets,
-    moves: &[OffsetMove],
-) -> Result<(), CommandError> {
-    let Origin { table: name, topic: topic_column, partition, offset } = &table.origin;
-    let [name, partition, offset] = [name, partition, offset].map(|text| verbatim(text));
-    let no_topic = topic_column.as_ref().map(|column| format!(" OR {} IS NULL", verbatim(column)));
-    let untraced = format!("{partition} IS NULL OR {offset} IS NULL{}", no_topic.unwrap_or_default());
-    if !exists(transaction, &name, &untraced, &[]).await? {
+/// Refuses if retention has removed records since they were checked.
+async fn refuse_expired(kafka: &TopicRangeReader, ranges: &OffsetRanges) -> Result<(), CommandError> {
+    let (places, ranges): (Vec<_>, Vec<_>) =
+        ranges.iter().filter(|(_, range)| !range.is_empty()).cloned().unzip();
+    if places.is_empty() {
         return Ok(());
     }
-    for OffsetMove { place, new, .. } in moves.iter().filter(|moved| moved.new != moved.old) {
-        let (of_topic, values) = topic_condition(table, topic);
-        let to = new.unwrap_or(0);
-        let earlier = format!("{of_topic}{partition} = {} AND {offset} <= {to}", place.partition);
-        if !exists(transaction, &name, &earlier, &values).await? {
+    let ends = kafka.monitor().ends(&places).await.map_err(|error| kafka.failure(&error))?;
+    for ((place, range), ends) in places.iter().zip(ranges).zip(ends) {
+        let start = ends
+            .map_err(|error| Failure::fatal(format!("cannot read {place} from Kafka: {error}")))?
+            .log_start;
+        if start > range.from {
             return Err(refused(format!(
-                "{} has rows without a partition or an offset. They cannot be deleted, and would be \
-                 duplicated if they came from {place} at offset {to} or later. If they did not, add \
-                 --write-again",
-                table.name
+                "the records of {place} before offset {start} have just expired. Choose a later position with --to"
             )));
         }
     }
     Ok(())
 }
 
-async fn exists(
-    transaction: &mut impl SqlTransaction,
-    table: &str,
-    condition: &str,
-    values: &[QueryParameter<'_>],
-) -> Result<bool, Failure> {
-    let query = format!("SELECT 1 FROM {table} WHERE {condition} LIMIT 1");
-    Ok(!transaction.fetch(&query, values).await?.is_empty())
+/// Returns a warning for each table that has rows at offsets that the group has not reached.
+async fn later_rows<S: SqlStore<Transaction: DdlTransaction>>(
+    store: &S,
+    topic: &str,
+    ranges: &OffsetRanges,
+    tables: &[TableWithSourceOffsets],
+) -> Result<Vec<String>, Failure> {
+    let later =
+        ranges.iter().map(|(place, range)| (place.clone(), Interval { from: range.to, to: i64::MAX }));
+    let (later, mut warnings) = (Vec::from_iter(later), Vec::new());
+    for table in tables {
+        let Origin { table: name, partition, offset, .. } = &table.origin;
+        // The stored offsets are read by the same statement, because a running sink advances them.
+        let is_later = format!(
+            "{} AND r.{} >= (SELECT o.last_offset FROM @offsets@ AS o
+                            WHERE o.topic = $1 AND o.consumer_group = $2 AND o.partition_id = r.{})",
+            condition(table, topic, &later).0,
+            verbatim(offset),
+            verbatim(partition)
+        );
+        let values = [topic.into(), store.group().into()];
+        let count =
+            Session::Unlocked(store).count(&format!("{} AS r", verbatim(name)), &is_later, &values).await?;
+        if count > 0 {
+            warnings.push(format!(
+                "{} keeps {} at offsets that this consumer group has not reached. If they came from topic \
+                 {topic}, the sink may write them a second time",
+                table.name,
+                rows(count)
+            ));
+        }
+    }
+    Ok(warnings)
 }
 
 /// Returns the condition that selects the rows of the ranges, and its values.
 fn condition<'v>(
     table: &TableWithSourceOffsets,
     topic: &'v str,
-    ranges: &[(i32, i64)],
+    ranges: &OffsetRanges,
 ) -> (String, Vec<QueryParameter<'v>>) {
     let (partition, offset) = (verbatim(&table.origin.partition), verbatim(&table.origin.offset));
     let (of_topic, values) = topic_condition(table, topic);
-    let Some(lowest) = ranges.iter().map(|(_, from)| from).min() else {
+    let bounds = ranges.iter().flat_map(|(_, range)| [range.from, range.to]);
+    let Some((lowest, highest)) = bounds.clone().min().zip(bounds.max()) else {
         return ("1 = 0".to_owned(), Vec::new());
     };
-    // SQLite limits the depth of a chain of OR. The comparison with the lowest offset can use an index.
-    let cases: Vec<String> =
-        ranges.iter().map(|(number, from)| format!("WHEN {number} THEN {from}")).collect();
-    let cases = cases.join(" ");
-    (format!("{of_topic}{offset} >= {lowest} AND {offset} >= CASE {partition} {cases} END"), values)
+    // SQLite limits the depth of a chain of OR. The comparisons before the CASE can use an index.
+    let cases = String::from_iter(ranges.iter().map(|(place, Interval { from, to })| {
+        format!("WHEN {} THEN {offset} >= {from} AND {offset} < {to} ", place.partition)
+    }));
+    (
+        format!("{of_topic}{offset} >= {lowest} AND {offset} < {highest} AND CASE {partition} {cases}END"),
+        values,
+    )
 }
 
 fn topic_condition<'v>(table: &TableWithSourceOffsets, topic: &'v str) -> (String, Vec<QueryParameter<'v>>) {

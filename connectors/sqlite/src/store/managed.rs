@@ -11,6 +11,13 @@ use super::control_transaction::ControlTransaction;
 
 #[async_trait]
 impl DdlTransaction for ControlTransaction {
+    const CASCADING_KEYS: Option<&'static str> = Some(
+        "SELECT 'main', t.name, CAST(k.id AS text), k.[from],
+                COALESCE(k.[to], (SELECT name FROM pragma_table_info(k.[table], 'main') WHERE pk = k.seq + 1))
+           FROM main.sqlite_schema t, pragma_foreign_key_list(t.name, 'main') k
+          WHERE t.type = 'table' AND k.[table] = $1 COLLATE NOCASE AND k.on_delete NOT IN ('RESTRICT', 'NO ACTION')",
+    );
+
     async fn lock_name(&mut self, _: &str) -> Result<(), Failure> {
         Ok(())
     }

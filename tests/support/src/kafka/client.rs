@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use rdkafka::admin::{AdminClient, AdminOptions, NewPartitions, NewTopic, TopicReplication};
+use rdkafka::admin::{
+    AdminClient, AdminOptions, AlterConfig, NewPartitions, NewTopic, ResourceSpecifier, TopicReplication,
+};
 use rdkafka::client::{ClientContext, DefaultClientContext};
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext};
@@ -216,6 +218,14 @@ impl Kafka {
             .expect("an answer")
             .unwrap_or_else(|(name, e)| panic!("growing {name}: {e}"));
         self.wait_for_partitions(name, total).await;
+    }
+
+    /// Returns every setting of a topic to the broker's default.
+    pub async fn clear_topic_config(&self, name: &str) {
+        let empty = AlterConfig::new(ResourceSpecifier::Topic(name));
+        let answers =
+            self.admin().alter_configs([&empty], &options()).await.expect("asking to alter a topic");
+        assert!(answers.iter().all(Result::is_ok), "altering {name}: {answers:?}");
     }
 
     /// Deletes the partition's records below `before`, as retention would.

@@ -165,7 +165,7 @@ async fn reset_of_one_partition_goes_back_with_an_event() {
     let moves = store.reset(&reset(0, Some(10))).await.unwrap();
     assert_eq!((moves[0].old, moves[0].new), (Some(10), Some(3)));
     assert_eq!((bench.stands(0).await, bench.stands(1).await), ((2, 3), (0, 10)));
-    assert_eq!(bench.events().await, ["reset"]);
+    assert_eq!(bench.events().await, ["log_replaced", "reset"]);
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut tx, &[step(0, owner.fence, 3, 4)]).await.unwrap(), [false]);
     store.rollback(tx).await.unwrap();
@@ -198,7 +198,7 @@ async fn reset_of_a_topic_replaces_all_its_rows() {
         bench.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [1, 2, 30]);
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(3)]);
-    assert_eq!(bench.events().await, ["reset"; 4]);
+    assert_eq!(bench.events().await, ["log_replaced", "log_replaced", "reset", "reset", "reset", "reset"]);
     let want: Vec<_> = (0..3)
         .map(|partition| oncesink::store::Wanted { topic: new.clone(), ..wanted("t", partition) })
         .collect();

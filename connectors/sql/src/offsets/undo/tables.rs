@@ -1,0 +1,145 @@
+//! The checks that need no records: a partition and an offset must identify the rows, and deleting those rows
+//! must not change any others.
+
+use std::collections::BTreeMap;
+
+use oncesink_engine::store::operator_rules::CommandError;
+use oncesink_engine::tables::target_tables;
+use oncesink_engine::{Failure, Origin};
+
+use super::obstacles::rows;
+use super::session::Session;
+use super::{OffsetRanges, RowDeletion, TableWithSourceOffsets, condition, refused, topic_condition};
+use crate::offsets::managed::DdlTransaction;
+use crate::offsets::statement::verbatim;
+use crate::offsets::{QueryParameter, SqlStore, SqlTransaction};
+
+/// Refuses unless deleting by offset affects exactly the rows of the ranges.
+pub(super) async fn check<S: SqlStore<Transaction: DdlTransaction>>(
+    session: &mut Session<'_, S>,
+    topic: &str,
+    ranges: &OffsetRanges,
+    deletion: RowDeletion<'_>,
+) -> Result<(), CommandError> {
+    refuse_other_topics(session, topic, deletion.tables).await?;
+    for table in deletion.tables {
+        if !deletion.write_again {
+            refuse_untraced_rows(session, topic, table, ranges).await?;
+        }
+        refuse_cascades(session, topic, table, deletion.tables, ranges).await?;
+    }
+    Ok(())
+}
+
+/// Refuses if a foreign key would delete or change rows that are not written again.
+async fn refuse_cascades<S: SqlStore<Transaction: DdlTransaction>>(
+    session: &mut Session<'_, S>,
+    topic: &str,
+    parent: &TableWithSourceOffsets,
+    tables: &[TableWithSourceOffsets],
+    ranges: &OffsetRanges,
+) -> Result<(), CommandError> {
+    let Some(query) = S::Transaction::CASCADING_KEYS else { return Ok(()) };
+    let quote = |name: String| verbatim(&(S::Transaction::DIALECT.quote)(&name));
+    let mut keys = BTreeMap::<_, (Vec<String>, Vec<String>)>::new();
+    for row in session.fetch(query, &[parent.name.as_str().into()]).await? {
+        let (columns, referenced) = keys.entry((row.text(0)?, row.text(1)?, row.text(2)?)).or_default();
+        columns.push(quote(row.text(3)?));
+        referenced.push(quote(row.text(4)?));
+    }
+    for ((schema, table, _), (columns, referenced)) in keys {
+        let child = verbatim(&S::Transaction::DIALECT.qualified(&schema, &table));
+        let name = if S::Transaction::DIALECT.one_schema { table } else { format!("{schema}.{table}") };
+        let (is_deleted, mut values) = condition(parent, topic, ranges);
+        let mut is_affected = format!(
+            "({}) IN (SELECT {} FROM {} WHERE {is_deleted})",
+            columns.join(", "),
+            referenced.join(", "),
+            verbatim(&parent.origin.table)
+        );
+        if let Some(ours) = tables.iter().find(|table| table.name == name) {
+            let (is_written_again, topic) = condition(ours, topic, ranges);
+            is_affected = format!("{is_affected} AND ({is_written_again}) IS NOT TRUE");
+            values = if values.is_empty() { topic } else { values };
+        }
+        let count = session.count(&child, &is_affected, &values).await;
+        let count = count.map_err(|failure| {
+            failure.context(&format!("reading {name}, which refers to {}", parent.name))
+        })?;
+        if count > 0 {
+            return Err(refused(format!(
+                "deleting from {} would also delete or change {} of {name} through a foreign key. Choose a \
+                 later position with --to, or first remove those references",
+                parent.name,
+                rows(count)
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses if another topic writes to one of the tables and no column tells the topics apart. A partition and
+/// an offset identify a record only within one topic.
+async fn refuse_other_topics<S: SqlStore<Transaction: DdlTransaction>>(
+    session: &mut Session<'_, S>,
+    topic: &str,
+    tables: &[TableWithSourceOffsets],
+) -> Result<(), CommandError> {
+    let query = "SELECT DISTINCT topic, sink FROM @offsets@ WHERE topic <> $1 AND sink IS NOT NULL";
+    for row in session.fetch(query, &[topic.into()]).await? {
+        let (other, sink) = (row.text(0)?, row.text(1)?);
+        let target = sink.split_once(": ").map_or("", |(_, target)| target);
+        for table in tables.iter().filter(|table| target_tables(target).any(|name| name == table.name)) {
+            // The collation of the column may ignore case.
+            if table.origin.topic.is_none() || other.eq_ignore_ascii_case(topic) {
+                return Err(refused(format!(
+                    "topic {other} is also written into {}, and no column tells its rows from those of \
+                     {topic}",
+                    table.name
+                )));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Refuses if rows without a partition or offset may belong to the range. They cannot be deleted, and would
+/// be written again.
+async fn refuse_untraced_rows<S: SqlStore<Transaction: DdlTransaction>>(
+    session: &mut Session<'_, S>,
+    topic: &str,
+    table: &TableWithSourceOffsets,
+    ranges: &OffsetRanges,
+) -> Result<(), CommandError> {
+    let Origin { table: name, topic: topic_column, partition, offset } = &table.origin;
+    let [name, partition, offset] = [name, partition, offset].map(|text| verbatim(text));
+    let no_topic = topic_column.as_ref().map(|column| format!(" OR {} IS NULL", verbatim(column)));
+    let untraced = format!("{partition} IS NULL OR {offset} IS NULL{}", no_topic.unwrap_or_default());
+    if !exists(session, &name, &untraced, &[]).await? {
+        return Ok(());
+    }
+    for (place, range) in ranges.iter().filter(|(_, range)| !range.is_empty()) {
+        let (of_topic, values) = topic_condition(table, topic);
+        let to = range.from;
+        let earlier = format!("{of_topic}{partition} = {} AND {offset} <= {to}", place.partition);
+        if !exists(session, &name, &earlier, &values).await? {
+            return Err(refused(format!(
+                "{} has rows without a partition or an offset. They cannot be deleted, and would be \
+                 duplicated if they came from {place} at offset {to} or later. If they did not, add \
+                 --write-again",
+                table.name
+            )));
+        }
+    }
+    Ok(())
+}
+
+async fn exists<S: SqlStore<Transaction: DdlTransaction>>(
+    session: &mut Session<'_, S>,
+    table: &str,
+    condition: &str,
+    values: &[QueryParameter<'_>],
+) -> Result<bool, Failure> {
+    let query = format!("SELECT 1 FROM {table} WHERE {condition} LIMIT 1");
+    Ok(!session.fetch(&query, values).await?.is_empty())
+}
