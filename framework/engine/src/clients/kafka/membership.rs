@@ -6,7 +6,7 @@
 //! which its partition was claimed.
 //!
 //! The subscription does not change while a revocation is pending, or between a loss and the next assignment.
-//! A member without an id that rejoins then would hit an assertion in librdkafka 2.12.1, which aborts the
+//! A member without an id that rejoins then would hit an assertion in librdkafka 2.16.0, which aborts the
 //! process.
 
 use std::collections::{BTreeMap, VecDeque};

@@ -78,7 +78,7 @@ fn describe<C: InterruptibleContext>(
     }
 }
 
-/// librdkafka 2.12.1 aborts the process with an assertion if it finds the group's coordinator after the
+/// librdkafka 2.16.0 aborts the process with an assertion if it finds the group's coordinator after the
 /// request has timed out. The request therefore gets the longest possible timeout, and only our wait ends
 /// after `timeout`. A caller that polls must replace its client after a timeout. Otherwise abandoned requests
 /// would pile up during a long outage, and expire.

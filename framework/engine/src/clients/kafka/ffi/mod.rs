@@ -4,8 +4,8 @@
 //! its client alive, so it is never used after the client is gone. The version of librdkafka is pinned,
 //! because the order of calls relies on behaviour that was studied and tested in that version.
 //!
-//! A queue must never be drained with librdkafka's callback or batch functions. The former let stale control
-//! records move librdkafka's position, and the latter lose records after the end of a partition.
+//! A queue must never be drained with librdkafka's callback functions. They let stale control records move
+//! librdkafka's position, which loses records at the next rebalance.
 
 #![allow(unsafe_code)]
 

@@ -1,7 +1,7 @@
 //! Reads and writes the offsets of a group without joining it.
 //!
 //! This module must not use `ListConsumerGroupOffsets`. That finds the coordinator with the same code as
-//! `DescribeConsumerGroups`, in which librdkafka 2.12.1 ends the process if a response is overdue.
+//! `DescribeConsumerGroups`, in which librdkafka 2.16.0 ends the process if a response is overdue.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
