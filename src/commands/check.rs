@@ -214,12 +214,13 @@ async fn check_kafka(
     let verdict = async {
         let topics = topics.as_ref().map_err(|error| monitor.explain(error, section.brokers()))?;
         let cluster = monitor.cluster().await;
-        let brokers = cluster.map_err(|error| monitor.explain(&error, section.brokers()))?.brokers;
+        let cluster = cluster.map_err(|error| monitor.explain(&error, section.brokers()))?;
         let mut parts = vec![format!(
             "{}; {}",
-            counted(brokers, "broker"),
+            counted(cluster.brokers, "broker"),
             if section.is_encrypted() { "TLS" } else { "not encrypted" }
         )];
+        parts.extend(cluster.id.is_empty().then(|| "no cluster ID".to_owned()));
         let facts = monitor.topics(topics).await.map_err(|error| error.to_string())?;
         let stored = stored_offsets(context, sink).await.unwrap_or_default();
         for facts in facts {

@@ -18,7 +18,7 @@ use super::check::CheckFinding;
 
 const SUBJECT: &str = "transactions";
 const TRANSACTION_LOG: &str = "__transaction_state";
-const SEE_BROKERS: &str = "grant DescribeConfigs on the cluster";
+const SEE_BROKERS: &str = "grant DescribeConfigs on the cluster, if the brokers implement that request";
 
 enum CheckOutcome {
     Pass(String),
@@ -239,8 +239,8 @@ impl ReplicaCounts {
         let Self { replicas, in_sync, min_isr } = *self;
         let Some(min_isr) = min_isr else {
             return Warn(format!(
-                "replication {replicas}; min ISR cannot be read (grant DescribeConfigs on the topic). \
-                 If it is below 2, the loss of a broker can {harm}. {remedy}"
+                "replication {replicas}; min ISR cannot be read (grant DescribeConfigs on the topic, if \
+                 the brokers implement that request). If it is below 2, the loss of a broker can {harm}. {remedy}"
             ));
         };
         let facts = format!("replication {replicas}, min ISR {min_isr}");

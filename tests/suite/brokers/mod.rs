@@ -1,11 +1,13 @@
 //! The requests that the command sends to brokers, and what it does when a reply is lost or a request is not
 //! supported.
 
+mod cluster_ids;
 mod lost_replies;
 mod permissions;
 mod scenarios;
 mod unsupported;
 
+use oncesink_test_support::kafka::Network;
 use oncesink_test_support::process::Launch;
 
 use crate::harness::{PATIENCE, Rig};
@@ -20,6 +22,19 @@ async fn outcome(launch: Launch) -> (i32, String) {
     let code = process.wait_exit(PATIENCE).await;
     // The log is in JSON.
     (code, process.text().replace("\\\"", "\""))
+}
+
+/// Runs a command that must succeed, and returns everything that it printed.
+async fn succeeds(launch: Launch) -> String {
+    let (code, text) = outcome(launch).await;
+    assert_eq!(code, 0, "{text}");
+    text
+}
+
+fn behind_proxy(rig: &mut Rig) -> Network {
+    let network = Network::in_front_of(rig.kafka.bootstrap());
+    rig.brokers = network.bootstrap();
+    network
 }
 
 fn output_topic(rig: &Rig) -> String {

@@ -1,16 +1,10 @@
 //! Brokers that lack a request, and a group that does not answer a join.
 
-use oncesink_test_support::kafka::{ApiKey, Loss, Network, Reply};
+use oncesink_test_support::kafka::{ApiKey, Loss, Reply};
 use oncesink_test_support::process::Launch;
 
-use super::{CLIENT, copy, outcome, output_topic, relay};
+use super::{CLIENT, RUN, behind_proxy, copy, outcome, output_topic, relay, succeeds, with_section};
 use crate::harness::{PATIENCE, Rig};
-
-fn behind_proxy(rig: &mut Rig) -> Network {
-    let network = Network::in_front_of(rig.kafka.bootstrap());
-    rig.brokers = network.bootstrap();
-    network
-}
 
 /// Both `check` and `run` must exit with 3 and print this text.
 async fn is_refused(launch: impl Fn(&[&str]) -> Launch, prints: &str) {
@@ -68,4 +62,27 @@ async fn an_unanswered_first_join_is_reported_and_retried_within_a_minute() {
     process.wait_for_line(move |line| is_warning(&line.text), PATIENCE).await;
     rig.all_once().await;
     assert!(began.elapsed().as_secs() < 60, "{:?}", began.elapsed());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn brokers_without_describe_configs_can_be_written_to() {
+    let mut rig = Rig::new("no_configs", 1).await;
+    rig.produce(5).await;
+    let network = behind_proxy(&mut rig);
+    network.limit_versions(CLIENT, ApiKey::DescribeConfigs, None);
+    let (topic, output) = (&rig.topic, output_topic(&rig));
+    rig.kafka.create_topic(&output, 1, &[]).await;
+    let sink = format!(
+        "[sinks.{topic}]\ntopics = ['{topic}']\non_bad_record = 'dead-letter'\n\
+         target = {{ kind = 'kafka', topic = '{output}' }}"
+    );
+    succeeds(relay(&rig, &["migrate"])).await;
+    succeeds(with_section(&rig, &sink, &["migrate"])).await;
+    for check in [relay(&rig, &["check"]), with_section(&rig, &sink, &["check"])] {
+        let text = succeeds(check).await;
+        assert!(text.contains("min ISR cannot be read"), "{text}");
+    }
+    succeeds(with_section(&rig, &sink, RUN)).await;
+    rig.kafka.wait_decided(&output).await;
+    assert_eq!(rig.kafka.read_committed(&output).await.len(), 5);
 }

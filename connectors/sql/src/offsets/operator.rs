@@ -15,8 +15,8 @@ use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::controls::DEAD_LETTER_RANGE;
 use oncesink_engine::store::halts::TOO_MANY_BAD_RECORDS;
 use oncesink_engine::store::operator_rules::{
-    CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, other_log, reset_all, reset_one, resumed,
-    skipped_record, standing, waits_at_record,
+    CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, is_other_cluster, other_log, reset_all,
+    reset_one, resumed, skipped_record, standing, waits_at_record,
 };
 use oncesink_engine::store::pauses::RESUMED;
 use oncesink_engine::{Failure, TopicPartition};
@@ -162,6 +162,12 @@ pub async fn take_over(
         let why = format!("{} has no stored offset in group {}", topic.name, store.group());
         return Err(CommandError::Refused(why));
     }
+    let clusters = "SELECT cluster_id FROM @offsets@ WHERE consumer_group = $1 AND topic = $2";
+    for row in transaction.fetch(clusters, &[store.group().into(), (&*topic.name).into()]).await? {
+        if is_other_cluster(row.maybe_text(0)?.as_deref(), cluster_id) {
+            return Err(CommandError::Refused(other_log(&topic.name)));
+        }
+    }
     update_topic_id(store, &mut transaction, topic).await?;
     if update_row_identity(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
         return Err(CommandError::Refused(other_log(&topic.name)));
@@ -303,7 +309,7 @@ async fn replace_topic<S: SqlStore>(
 }
 
 /// Stores the current cluster, topic id and target in a topic's rows, and keeps their offsets and leader
-/// epochs. Rows of another cluster or topic id are left out. Returns the number of updated rows.
+/// epochs. Rows of another topic id are left out. Returns the number of updated rows.
 async fn update_row_identity<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -314,12 +320,11 @@ async fn update_row_identity<S: SqlStore>(
         "UPDATE @offsets@
          SET owner_epoch = owner_epoch + 1,
              owner_token = $6,
-             cluster_id = COALESCE($3, cluster_id),
+             cluster_id = $3,
              topic_id = $4,
              sink = $5,
              {WAITING_UNLESS_PAUSED}
          WHERE consumer_group = $1 AND topic = $2
-           AND ($3 IS NULL OR cluster_id IS NULL OR cluster_id = $3)
            AND ($4 IS NULL OR topic_id IS NULL OR topic_id = $4)"
     );
     let values = [
@@ -354,7 +359,7 @@ async fn move_rows<S: SqlStore>(
              SET last_offset = CASE partition_id{offsets} END,
                  owner_epoch = owner_epoch + 1,
                  owner_token = $6,
-                 cluster_id = COALESCE($3, cluster_id),
+                 cluster_id = $3,
                  topic_id = $4,
                  sink = $5,
                  leader_epoch = NULL,

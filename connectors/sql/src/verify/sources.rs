@@ -8,6 +8,7 @@ use std::sync::Arc;
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::kafka::TopicState;
 use oncesink_engine::position::{Interval, StartPolicy};
+use oncesink_engine::store::is_same_cluster;
 use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -130,7 +131,7 @@ impl SourceTopic {
             |stored: &Option<String>, now: &str| stored.as_deref().is_some_and(|stored| stored != now);
         let mut readable = Vec::new();
         for (number, SourcePartition { history, complete_from, .. }) in &mut self.partitions {
-            let mismatch = if differs(&history.cluster_id, cluster) {
+            let mismatch = if history.cluster_id.as_deref().is_some_and(|id| !is_same_cluster(id, cluster)) {
                 "the stored offsets belong to another Kafka cluster"
             } else if *number >= count {
                 "Kafka does not have the topic, or one of its partitions"

@@ -193,6 +193,11 @@ impl Network {
         known(&self.clients, client).replies.limit_versions(api, highest);
     }
 
+    /// The broker seems to have the `reported` cluster id, or none, instead of its `real` one.
+    pub fn replace_cluster_id(&self, client: &str, real: &str, reported: Option<&str>) {
+        known(&self.clients, client).replies.replace_cluster_id(real, reported);
+    }
+
     /// Returns how many of the client's Metadata requests asked for its permissions on topics.
     pub fn permission_checks(&self, client: &str) -> u64 {
         known(&self.clients, client).replies.permission_checks()

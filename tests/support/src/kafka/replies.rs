@@ -1,12 +1,11 @@
 //! What the [`Network`](super::Network) does to a broker's replies: it loses one, hides request types in
-//! `ApiVersions`, and replaces the broker's address with its own.
-//!
-//! Replies are edited in place, so their length never changes.
+//! `ApiVersions`, changes the cluster id, and replaces the broker's address with its own.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use bytes::BytesMut;
 use kafka_protocol::messages::ApiKey;
 
 use super::network::Way;
@@ -69,6 +68,8 @@ struct State {
     to_lose: Option<(Reply, Loss, LostReply)>,
     limits: Vec<(ApiKey, Option<i16>)>,
     permission_checks: u64,
+    /// The real cluster id and its replacement, both encoded.
+    cluster_id: Option<[Vec<u8>; 2]>,
 }
 
 impl Replies {
@@ -84,6 +85,10 @@ impl Replies {
 
     pub(super) fn limit_versions(&self, api: ApiKey, highest: Option<i16>) {
         self.state().limits.push((api, highest));
+    }
+
+    pub(super) fn replace_cluster_id(&self, real: &str, reported: Option<&str>) {
+        self.state().cluster_id = Some([Some(real), reported].map(compact_string));
     }
 
     pub(super) fn permission_checks(&self) -> u64 {
@@ -109,7 +114,7 @@ impl Replies {
     }
 
     /// Edits a reply, and returns how it is to be lost, if at all.
-    pub(super) fn received(&self, frame: &mut [u8], in_flight: &InFlight) -> Option<Loss> {
+    pub(super) fn received(&self, frame: &mut BytesMut, in_flight: &InFlight) -> Option<Loss> {
         let correlation = [frame[4], frame[5], frame[6], frame[7]];
         let request = in_flight.requests.lock().expect("the requests' lock").remove(&correlation)?;
         let mut state = self.state();
@@ -118,6 +123,11 @@ impl Replies {
             ApiKey::ApiVersions if request.version >= 3 => limit_versions(frame, &state.limits),
             _ => {}
         }
+        if let (ApiKey::Metadata, Some([real, reported])) = (request.api, &state.cluster_id) {
+            let at = find(frame, real).expect("the cluster id in a Metadata reply");
+            let body = [&frame[4..at], reported, &frame[at + real.len()..]].concat();
+            *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
+        }
         let (_, loss, lost) = state.to_lose.take_if(|(reply, ..)| {
             reply.nth -= u64::from(request.counts_for_loss);
             reply.nth == 0
@@ -125,6 +135,11 @@ impl Replies {
         lost.0.store(true, Ordering::SeqCst);
         Some(loss)
     }
+}
+
+fn compact_string(text: Option<&str>) -> Vec<u8> {
+    let length = i8::try_from(text.map_or(0, |text| text.len() + 1)).expect("a length of one byte");
+    [&length.to_be_bytes(), text.unwrap_or_default().as_bytes()].concat()
 }
 
 fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {

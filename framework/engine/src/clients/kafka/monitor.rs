@@ -81,7 +81,7 @@ impl MonitorError {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterFacts {
-    /// Returns the cluster's id.
+    /// The cluster's id. It is empty if the brokers report none.
     pub id: String,
     /// The number of live brokers.
     pub brokers: usize,
@@ -164,7 +164,7 @@ impl Monitor {
         }
     }
 
-    /// The cluster's id.
+    /// Returns the cluster's id, which is empty if the brokers report none.
     ///
     /// # Errors
     /// Fails if the brokers do not answer or deny access.

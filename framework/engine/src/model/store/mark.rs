@@ -46,7 +46,7 @@ impl Mark {
     /// mark.
     pub fn is_of(&self, topic_id: Option<&str>, cluster_id: Option<&str>) -> bool {
         (topic_id.is_none() || topic_id == self.topic_id.as_deref())
-            && cluster_id.is_none_or(|id| id == &*self.cluster_id)
+            && cluster_id.is_none_or(|id| super::is_same_cluster(id, &self.cluster_id))
     }
 
     /// Returns whether every partition has a stored offset at or after its end.

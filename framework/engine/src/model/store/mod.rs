@@ -26,6 +26,9 @@ mod driver;
 pub use driver::ErrorClassifier as Translation;
 #[cfg(feature = "sqlx")]
 pub use driver::{ErrorClassifier, translate_errors_of};
+mod cluster_id;
+#[doc(hidden)]
+pub use cluster_id::is_same_cluster;
 mod mark;
 pub use mark::Mark;
 pub mod claim_rules;
@@ -63,7 +66,7 @@ pub struct Identity {
     pub group: Arc<str>,
     /// The sink's name.
     pub sink: Arc<str>,
-    /// The cluster id that the brokers report.
+    /// The cluster id that the brokers report. It is empty if they report none.
     pub cluster_id: Arc<str>,
     /// The host and process id of this process, for display only.
     pub owner: Arc<str>,
@@ -160,6 +163,9 @@ impl Refusal {
     /// unknown current value does not match a stored one.
     pub fn unless_same(what: &'static str, stored: Option<&str>, here: &str) -> Option<Self> {
         let stored = stored.filter(|stored| *stored != here)?;
+        if what == Self::CLUSTER && is_same_cluster(stored, here) {
+            return None;
+        }
         Some(Self { what, stored: stored.to_owned(), here: here.to_owned(), fence: None })
     }
 }

@@ -343,6 +343,13 @@ pub fn other_log(topic: &str) -> String {
     )
 }
 
+/// Returns whether a stored offset is known to belong to another Kafka cluster, so that an operator cannot
+/// keep it. `current` is empty if the brokers report no cluster id.
+#[doc(hidden)]
+pub fn is_other_cluster(stored: Option<&str>, current: &str) -> bool {
+    !current.is_empty() && stored.is_some_and(|stored| !super::is_same_cluster(stored, current))
+}
+
 /// Decides the `reset` of one partition. `count` is the topic's recorded partition count, and `row` is the
 /// partition's offset row.
 ///

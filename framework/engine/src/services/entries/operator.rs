@@ -125,7 +125,9 @@ impl GroupEntries {
             }
             let mut moves = Vec::new();
             for (place, mut entry) in change.topic_partitions(&current.name).await? {
-                if differs(&entry.cluster_id, cluster_id) || differs(&entry.topic_id, &current.id) {
+                if operator_rules::is_other_cluster(entry.cluster_id.as_deref(), cluster_id)
+                    || differs(&entry.topic_id, &current.id)
+                {
                     return Err(CommandError::Refused(operator_rules::other_log(&current.name)));
                 }
                 assign(&mut entry, cluster_id, current);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::bindings as native;
 use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerContext};
+use rdkafka::error::KafkaError;
 use rdkafka::types::RDKafkaRespErr;
 use rdkafka::{Offset, TopicPartitionList};
 
@@ -42,6 +43,12 @@ impl AdminError {
                 | GroupAuthorizationFailed
                 | TopicAuthorizationFailed
         )
+    }
+}
+
+impl From<KafkaError> for AdminError {
+    fn from(error: KafkaError) -> Self {
+        Self { code: error.rdkafka_error_code().unwrap_or(ErrorCode::Fail), reason: error.to_string() }
     }
 }
 
@@ -118,7 +125,7 @@ pub(super) struct PendingRequest<'a, C: ConsumerContext> {
 }
 
 /// How often a waiting request checks whether a response can still come.
-const CHECK_EVERY: Duration = Duration::from_millis(50);
+pub(super) const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// The number of events that are served per check. No client produces more in that time.
 const EVENTS_MAX: usize = 32;
 
@@ -404,29 +411,6 @@ fn listed_offsets(event: &NativeEvent, query: OffsetQuery) -> Result<Vec<ListedO
             ListedOffset { place, found }
         });
         Ok(answers.collect())
-    }
-}
-
-/// Returns the id of the cluster and the ids of its brokers.
-pub(in crate::clients::kafka) fn describe_cluster<C: InterruptibleContext>(
-    client: &BaseConsumer<C>,
-    timeout: Duration,
-) -> Result<(String, Vec<i32>), AdminError> {
-    let options = options(client, native::rd_kafka_admin_op_t::RD_KAFKA_ADMIN_OP_DESCRIBECLUSTER, timeout);
-    let asked = PendingRequest { queue: queue(client), timeout, client, at: Instant::now() };
-    // SAFETY: client, options and queue are valid.
-    unsafe { native::rd_kafka_DescribeCluster(client.client().native_ptr(), options.0, asked.queue.0) };
-    let event = asked.answer()?;
-    // SAFETY: the event is valid and owns all that is read out of it; the id is copied.
-    unsafe {
-        let result = native::rd_kafka_event_DescribeCluster_result(event.as_ptr());
-        if result.is_null() {
-            return Err(AdminError::new(ErrorCode::Fail, "unexpected response type"));
-        }
-        let mut brokers = 0;
-        let first = native::rd_kafka_DescribeCluster_result_nodes(result, &raw mut brokers);
-        let brokers = (0..brokers).map(|index| native::rd_kafka_Node_id(*first.add(index)));
-        Ok((text(native::rd_kafka_DescribeCluster_result_cluster_id(result)), brokers.collect()))
     }
 }
 

@@ -218,7 +218,8 @@ pub(super) unsafe fn may(
         || operations.contains(&native::rd_kafka_AclOperation_t::RD_KAFKA_ACL_OPERATION_ALL)
 }
 
-/// Returns the values of these settings of a broker. A value is `None` if it is missing or we may not see it.
+/// Returns the values of these settings of a broker. A value is `None` if it is missing, if we may not see it,
+/// or if the brokers do not implement `DescribeConfigs`.
 pub(in crate::clients::kafka) fn broker_setting<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     broker: i32,
@@ -271,7 +272,10 @@ fn setting<C: InterruptibleContext>(
         );
         native::rd_kafka_ConfigResource_destroy(resource);
     }
-    let event = request.answer()?;
+    let event = match request.answer() {
+        Err(error) if error.is_permanent() => return Ok(vec![None; keys.len()]),
+        answer => answer?,
+    };
     // SAFETY: the event is valid until the end of this function and owns everything that is read from it.
     // Strings are copied.
     unsafe {

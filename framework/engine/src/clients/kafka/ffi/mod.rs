@@ -31,8 +31,10 @@ mod group;
 pub(super) use group::{
     GroupDescription, broker_setting, describe_group, describe_members, member, topic_setting,
 };
+mod cluster;
+pub(super) use cluster::describe_cluster;
 mod admin;
 pub(super) use admin::{
     AdminError, IncludeAuthorizedOperations, InterruptibleContext, ListedOffset, OffsetQuery,
-    describe_cluster, describe_topics, list_offsets, serve, wake_leaders,
+    describe_topics, list_offsets, serve, wake_leaders,
 };

@@ -87,10 +87,7 @@ impl Monitor {
             let (_, brokers) = ffi::describe_cluster(client, TIMEOUT)?;
             let keys = [c"group.min.session.timeout.ms", c"group.max.session.timeout.ms"];
             let Some(broker) = brokers.first() else { return Ok(Vec::new()) };
-            match ffi::broker_setting(client, *broker, &keys, TIMEOUT) {
-                Err(error) if error.is_permanent() => Ok(Vec::new()),
-                limits => limits,
-            }
+            ffi::broker_setting(client, *broker, &keys, TIMEOUT)
         });
         let limits = limits.await?;
         let limit = |index: usize| limits.get(index)?.as_ref()?.parse::<u64>().ok();
@@ -135,10 +132,7 @@ impl Monitor {
 
 /// Returns `None` if no broker lists the group.
 fn listed_holders(client: &MonitorClient, group: &str) -> Result<Option<Vec<MemberAssignment>>, AdminError> {
-    let list = client.client().fetch_group_list(Some(group), TIMEOUT).map_err(|error| {
-        let code = error.rdkafka_error_code().unwrap_or(ErrorCode::Fail);
-        AdminError { code, reason: error.to_string() }
-    })?;
+    let list = client.client().fetch_group_list(Some(group), TIMEOUT)?;
     let found: Vec<&GroupInfo> = list.groups().iter().filter(|found| found.name() == group).collect();
     let holders = found.iter().flat_map(|found| found.members()).map(|member| MemberAssignment {
         client: member.client_id().to_owned(),

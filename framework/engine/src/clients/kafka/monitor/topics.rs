@@ -132,10 +132,7 @@ impl Monitor {
 
 /// Returns every topic that we may describe, with its partition count.
 pub(super) fn all_topics(client: &MonitorClient) -> Result<Vec<(String, i32)>, AdminError> {
-    let metadata = client.fetch_metadata(None, TIMEOUT).map_err(|error| AdminError {
-        code: error.rdkafka_error_code().unwrap_or(ErrorCode::Fail),
-        reason: error.to_string(),
-    })?;
+    let metadata = client.fetch_metadata(None, TIMEOUT)?;
     let there = metadata.topics().iter().filter(|topic| topic.error().is_none());
     Ok(there
         .map(|topic| (topic.name().to_owned(), i32::try_from(topic.partitions().len()).unwrap_or(i32::MAX)))

@@ -77,7 +77,7 @@ impl StoredOffset {
     }
 
     pub(super) fn set_identity(&mut self, cluster_id: &str, topic: &TopicIdentity) {
-        self.cluster_id = Some(cluster_id.to_owned());
+        self.cluster_id = (!cluster_id.is_empty()).then(|| cluster_id.to_owned());
         self.topic_id = (!topic.id.is_empty()).then(|| topic.id.to_string());
         self.sink = Some(topic.target.to_string());
     }
