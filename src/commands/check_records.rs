@@ -133,9 +133,8 @@ pub(super) async fn mapping(
             )
         }
     };
-    let stopping = bad
-        .iter()
-        .find(|bad| sink.on_bad_record == OnBadRecord::Stop && sample.continues_with(&bad.place, bad.offset));
+    let stopping =
+        bad.iter().find(|bad| stops_partition(sink, bad) && sample.continues_with(&bad.place, bad.offset));
     let stops = stopping.map(|BadRecord { place, offset, .. }| {
         let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
         format!("{place} cannot continue, because its next record is bad ({preview} shows it)")
@@ -155,6 +154,14 @@ pub(super) async fn mapping(
         CheckFinding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(is_doubtful || has_warnings),
     )
+}
+
+fn stops_partition(sink: &SinkSection, bad: &BadRecord) -> bool {
+    match sink.on_bad_record {
+        OnBadRecord::Stop => true,
+        OnBadRecord::DeadLetter => false,
+        OnBadRecord::Skip => bad.code() == BadRecord::UNKNOWN_SCHEMA && sink.schemas.may_be_hidden(),
+    }
 }
 
 /// Describes the bad records among the newest ones. They show that a producer has changed what it writes.

@@ -74,3 +74,58 @@ async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registr
     eventually_within(PATIENCE, state, |states| *states == ["running"]).await;
     assert_eq!(process.text().matches("stopped: unknown_schema").count(), 1, "{}", process.text());
 }
+
+/// A sink with `on_bad_record = "skip"`. Its registry answers with this status for the schema of the second
+/// record, until the returned flag is set.
+async fn skipping_rig(status: u16, login: &str) -> (Rig, Arc<AtomicBool>) {
+    let is_granted = Arc::new(AtomicBool::new(false));
+    let may_read = Arc::clone(&is_granted);
+    let mut rig = rig(&[1, 2, 1], move |request| match &*request.route {
+        "GET /subjects" => Some((200, "[\"a\"]".to_owned())),
+        "GET /schemas/ids/1" => right_schema(),
+        "GET /schemas/ids/2" if may_read.load(Ordering::Relaxed) => right_schema(),
+        _ => Some((status, json!({ "error_code": if status == 404 { 40403 } else { 403 } }).to_string())),
+    })
+    .await;
+    let (anonymous, _) = rig.kafka_lines.split_once("username").unwrap();
+    rig.kafka_lines = format!("{anonymous}{login}\nunknown_schema_wait = '1 s'\n");
+    rig.sink_lines = "on_bad_record = 'skip'".to_owned();
+    (rig, is_granted)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
+    let stops_and_resumes = async |status, login| {
+        let (rig, is_granted) = skipping_rig(status, login).await;
+        let process = rig.run();
+        process.wait_for_line(|line| line.text.contains("The record is not skipped"), PATIENCE).await;
+        assert_eq!(rig.stored(0).await, 1);
+        is_granted.store(true, Ordering::Relaxed);
+        rig.all_once().await;
+    };
+    tokio::join!(
+        stops_and_resumes(403, ""),
+        stops_and_resumes(404, "username = 'sink'\npassword = 'test'"),
+        stops_and_resumes(404, "token = 'test'"),
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
+    let (rig, _) = skipping_rig(403, "").await;
+    assert_eq!(rig.command(&["run", "--until-end"]).run(PATIENCE).await.0, 4);
+    let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
+    assert!(code == 3 && lines.iter().any(|line| line.text.contains("cannot continue")), "{lines:#?}");
+    let partition = format!("{}/0", rig.topic);
+    let (code, lines) = rig.command(&["skip", &partition, "--expect", "1"]).run(PATIENCE).await;
+    assert_eq!(code, 0, "{lines:#?}");
+    rig.run_until_end().await;
+    assert_eq!((rig.schema.count(&rig.topic).await, rig.stored(0).await), (2, 3));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skip_drops_a_record_whose_schema_is_unknown_to_a_registry_without_logins() {
+    let (rig, _) = skipping_rig(404, "").await;
+    rig.run_until_end().await;
+    assert_eq!((rig.schema.count(&rig.topic).await, rig.stored(0).await), (2, 3));
+}

@@ -3,6 +3,7 @@
 //! Invariant: a schema counts as missing only if every URL says so in a registry's own format, and only if
 //! the registry still returns other schemas. Any other answer is an error, for which records wait.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use serde::de::IgnoredAny;
@@ -25,6 +26,8 @@ pub(super) struct RegistryClient<'c> {
     witnesses: Vec<SchemaKey>,
     /// The URLs that have shown that they are not empty.
     trusted_urls: BTreeSet<&'c str>,
+    /// Whether a URL has answered 403 for an id that does not exist.
+    forbids_unknown_ids: Cell<bool>,
 }
 
 impl<'c> RegistryClient<'c> {
@@ -34,7 +37,20 @@ impl<'c> RegistryClient<'c> {
         preferred: usize,
         witnesses: Vec<SchemaKey>,
     ) -> Self {
-        Self { http, settings, preferred, witnesses, trusted_urls: BTreeSet::new() }
+        Self {
+            http,
+            settings,
+            preferred,
+            witnesses,
+            trusted_urls: BTreeSet::new(),
+            forbids_unknown_ids: Cell::new(false),
+        }
+    }
+
+    /// Returns whether a schema that seemed to be missing may exist, and only be hidden from us. Karapace
+    /// hides a schema from a login with the same 404 that every registry sends for an unknown id.
+    pub(super) fn may_hide_schemas(&self) -> bool {
+        self.forbids_unknown_ids.get() || self.settings.may_log_in()
     }
 
     /// Checks that a URL is a usable registry. It asks for an unused id, which needs no more permissions than
@@ -102,7 +118,9 @@ impl<'c> RegistryClient<'c> {
     /// Whether this registry answers 403 for an id that does not exist. If not, 403 means a missing
     /// permission.
     fn hides_unknown_ids(&self, url: &str) -> Result<bool, String> {
-        Ok(matches!(self.stored(url, &UNUSED)?, RegistryReply::Forbidden))
+        let hides = matches!(self.stored(url, &UNUSED)?, RegistryReply::Forbidden);
+        self.forbids_unknown_ids.set(self.forbids_unknown_ids.get() || hides);
+        Ok(hides)
     }
 
     fn complete(

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::client::RegistryClient;
@@ -81,7 +82,7 @@ impl Schemas {
         let mut open = BTreeMap::new();
         for slice in slices {
             let Some((_, read)) = slice.served.get() else { continue };
-            let UnresolvedSchemas { wanted, unknown } = &mut *locked(&slice.open);
+            let UnresolvedSchemas { wanted, unknown, .. } = &mut *locked(&slice.open);
             wanted.retain(|id| match missing_schemas.state(id, *read, wait) {
                 _ if self.0.cache.fetched(id).is_some() => false,
                 RequestState::Unknown => {
@@ -122,6 +123,7 @@ impl Schemas {
         for id in ids.iter().take_while(|_| began.elapsed() < TURN) {
             let asked = Instant::now();
             let Some(fetched) = client.schema(id).map_err(|why| (id.clone(), why))? else {
+                self.0.cache.may_hide_schemas.fetch_or(client.may_hide_schemas(), Ordering::SeqCst);
                 locked(&self.0.missing_schemas).missing(id, asked, settings.unknown_schema_wait);
                 continue;
             };

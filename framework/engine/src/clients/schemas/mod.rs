@@ -19,6 +19,7 @@ mod settings;
 mod tests;
 
 use std::fmt;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -154,6 +155,12 @@ impl Schemas {
             verdicts.push((url.clone(), verdict.unwrap_or_else(|error| Err(error.to_string()))));
         }
         verdicts
+    }
+
+    /// Returns whether the schemas that have been reported as unknown may only be hidden from our login.
+    #[doc(hidden)]
+    pub fn may_be_hidden(&self) -> bool {
+        self.0.cache.may_hide_schemas.load(Ordering::SeqCst)
     }
 
     /// Returns whether a schema registry is configured.

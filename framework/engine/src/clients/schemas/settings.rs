@@ -68,6 +68,14 @@ impl RegistrySettings {
         })
     }
 
+    /// Returns whether requests may identify a user. Any extra header can hold a credential.
+    pub(super) fn may_log_in(&self) -> bool {
+        self.username.is_some()
+            || self.token.is_some()
+            || self.certificate.is_some()
+            || !self.headers.is_empty()
+    }
+
     pub(super) fn check(&self) -> Result<(), String> {
         let mut names = BTreeSet::new();
         for (name, value) in &self.headers {

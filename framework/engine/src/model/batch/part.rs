@@ -126,7 +126,12 @@ impl Part {
 
     /// Returns the policy that applies to the record at `offset`, given the sink's policy.
     pub(crate) fn policy_at(&self, offset: i64, policy: OnBadRecord) -> OnBadRecord {
-        if offset < self.dead_letter_until { OnBadRecord::DeadLetter } else { policy }
+        match policy {
+            _ if offset < self.dead_letter_until => OnBadRecord::DeadLetter,
+            // The record may be valid, and a skipped record cannot be replayed.
+            OnBadRecord::Skip if self.lookups().may_be_hidden(offset) => OnBadRecord::Stop,
+            policy => policy,
+        }
     }
 
     /// Has the bad records before this offset saved as dead letters, whatever the sink's policy is.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use super::{RegisteredSchema, SchemaId};
@@ -35,6 +36,8 @@ pub(crate) struct SchemaCache {
     known: RwLock<BTreeMap<SchemaKey, FetchedSchema>>,
     /// Whether a schema that is not in the cache can still be fetched.
     pub(crate) has_registry: bool,
+    /// Whether the registry's answer for an unknown schema can also mean a missing permission.
+    pub(crate) may_hide_schemas: AtomicBool,
 }
 
 impl SchemaCache {

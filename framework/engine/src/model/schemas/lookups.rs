@@ -3,6 +3,7 @@
 //! Invariant: a schema is unknown only for one slice. It may be registered before later records are read.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
@@ -69,6 +70,8 @@ pub(crate) struct SchemaLookups {
 pub(crate) struct UnresolvedSchemas {
     pub(crate) wanted: BTreeSet<SchemaKey>,
     pub(crate) unknown: BTreeSet<SchemaKey>,
+    /// The offsets of the records whose unknown schema may only be hidden from our login.
+    hidden_at: BTreeSet<i64>,
 }
 
 impl SchemaLookups {
@@ -80,7 +83,17 @@ impl SchemaLookups {
         !locked(&self.open).wanted.is_empty()
     }
 
-    fn schema(&self, id: SchemaId, subject: String) -> Result<Arc<RegisteredSchema>, SchemaUnavailableCause> {
+    /// Returns whether the record at this offset may lack its schema only because of a missing permission.
+    pub(crate) fn may_be_hidden(&self, offset: i64) -> bool {
+        locked(&self.open).hidden_at.contains(&offset)
+    }
+
+    fn schema(
+        &self,
+        id: SchemaId,
+        subject: String,
+        offset: i64,
+    ) -> Result<Arc<RegisteredSchema>, SchemaUnavailableCause> {
         if let Some(schema) = self.files.get().and_then(|files| files.get(id)) {
             return Ok(Arc::clone(schema));
         }
@@ -96,6 +109,7 @@ impl SchemaLookups {
         }
         let mut open = locked(&self.open);
         if open.unknown.contains(&lookup) {
+            open.hidden_at.extend(schemas.may_hide_schemas.load(Ordering::SeqCst).then_some(offset));
             return Err(SchemaUnavailableCause::Unknown);
         }
         open.wanted.insert(lookup);
@@ -131,7 +145,7 @@ impl Record<'_> {
             return self.key_schema(id);
         }
         self.lookups
-            .schema(id, format!("{}-value", self.topic()))
+            .schema(id, format!("{}-value", self.topic()), self.offset())
             .map_err(|cause| SchemaUnavailable { id, cause })
     }
 
@@ -142,7 +156,7 @@ impl Record<'_> {
     /// Fails like [`Record::schema`].
     pub fn key_schema(&self, id: SchemaId) -> Result<Arc<RegisteredSchema>, SchemaUnavailable> {
         self.lookups
-            .schema(id, format!("{}-key", self.topic()))
+            .schema(id, format!("{}-key", self.topic()), self.offset())
             .map_err(|cause| SchemaUnavailable { id, cause })
     }
 }

@@ -61,6 +61,16 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
+    /// Returns the first bad record of each part at which the policy stops its partition.
+    fn stopping_records(&self, batch: &Batch, records: &[BadRecord]) -> Vec<BadRecord> {
+        let first_of = |part: &crate::Part| {
+            let own = records.iter().filter(|bad| bad.place == *part.topic_partition());
+            own.filter(|bad| part.policy_at(bad.offset, self.settings.policy) == OnBadRecord::Stop)
+                .min_by_key(|bad| bad.offset)
+        };
+        batch.parts().iter().filter_map(first_of).cloned().collect()
+    }
+
     /// Tells the supervisor which partitions can continue by themselves once the registry has their schema.
     fn report_unknown_schemas(&self, batch: &Batch, records: &[BadRecord]) {
         for part in batch.parts() {
@@ -93,9 +103,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             TransactionOutcome::InDoubt(..) => emit::transaction(&group, "in_doubt"),
             TransactionOutcome::Bad(records) => {
                 emit::transaction(&group, "rolled_back");
-                if self.settings.policy == OnBadRecord::Stop {
-                    self.report_unknown_schemas(batch, records);
-                    self.buffered_counts.bad(batch.parts(), records);
+                let stopping = self.stopping_records(batch, records);
+                if !stopping.is_empty() {
+                    self.report_unknown_schemas(batch, &stopping);
+                    self.buffered_counts.bad(batch.parts(), &stopping);
                     self.publish();
                 }
             }

@@ -121,6 +121,11 @@ impl WriterState {
                 );
             }
             match held.part.policy_at(offset, self.policy) {
+                OnBadRecord::Stop if self.policy == OnBadRecord::Skip => {
+                    let message =
+                        format!("{}. The record is not skipped, because it may be valid", bad.message);
+                    return self.stop_before(held, BadRecord { message, ..bad }, effects);
+                }
                 OnBadRecord::Stop => return self.stop_before(held, bad, effects),
                 // `holds` has shown that the record is not marked yet, so this cannot fail.
                 OnBadRecord::DeadLetter | OnBadRecord::Skip => {
