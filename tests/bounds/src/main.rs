@@ -9,6 +9,7 @@ mod bad;
 mod message;
 mod partitions;
 mod requests;
+mod restart;
 mod scale;
 mod start;
 
@@ -44,6 +45,8 @@ enum Name {
     Requests,
     /// The first row behind a start, and behind a kill.
     Start,
+    /// The first row after a restart with a backlog in 50 Debezium topics.
+    Restart,
 }
 
 /// One measured number and what it must not pass.
@@ -109,6 +112,7 @@ async fn run(arguments: &Arguments) -> ExitCode {
             Name::Bad => bad::measure(&arena).await,
             Name::Scale => scale::measure(&arena).await,
             Name::Requests => requests::measure(&arena).await,
+            Name::Restart => restart::measure(&arena).await,
             Name::Start => start::measure(&arena).await,
         };
         for bound in bounds {

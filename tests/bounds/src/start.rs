@@ -69,6 +69,6 @@ async fn written_at(sink: &Sink) -> f64 {
         .await
 }
 
-fn now() -> f64 {
+pub(crate) fn now() -> f64 {
     SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock after 1970").as_secs_f64()
 }

@@ -4,6 +4,7 @@
 mod cluster_ids;
 mod lost_replies;
 mod permissions;
+mod samples;
 mod scenarios;
 mod unsupported;
 

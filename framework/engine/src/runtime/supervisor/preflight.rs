@@ -69,6 +69,7 @@ pub struct StartupCheckReport {
     pub(crate) topics_without_id: TopicSet,
     pub(crate) subscription: Subscription,
     pub(crate) completeness: Arc<CompletenessTracker>,
+    pub(crate) samples: samples::BackgroundSamples,
 }
 
 /// Runs a sink's startup checks, in the order in which an operator can fix the problems. If `wait` is set,
@@ -230,9 +231,11 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         let refuse = || refuse_conflicts(settings, &**store, &monitor, sink, &opened.tables, wait);
         retry.wait(AwaitedService::Database, refuse).await?;
     }
-    if let (true, Some(sink)) = (wait, &opened.sink) {
-        samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?;
-    }
+    let sink = opened.sink.map(Arc::new);
+    let samples = match &sink {
+        Some(sink) if wait => samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?,
+        _ => samples::BackgroundSamples::default(),
+    };
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
     if wait {
@@ -271,7 +274,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         BTreeMap::new()
     };
     let subscription = Subscription::new(targets.clone());
-    note_origins(&subscription, opened.sink.as_ref(), targets.keys());
+    note_origins(&subscription, sink.as_deref(), targets.keys());
     Ok(StartupCheckReport {
         monitor,
         identity,
@@ -286,6 +289,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         topics_without_id: TopicSet::default(),
         subscription,
         completeness,
+        samples,
     })
 }
 

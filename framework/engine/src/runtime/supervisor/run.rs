@@ -81,8 +81,8 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         checked = check_for::<S, K>(&settings, &store, &config, Some(&live)) => checked,
         () = shutdown_requested(&mut shutdown) => return stopped_during_startup(&live),
     };
-    let checked = match checked {
-        Ok(checked) => Arc::new(checked),
+    let (mut samples, checked) = match checked {
+        Ok(mut checked) => (std::mem::take(&mut checked.samples), Arc::new(checked)),
         Err(failure) => return SinkOutcome::Refused(failure),
     };
     let mut attempts = 0;
@@ -115,6 +115,10 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
                         () = EventIdExpiry::new(dedupe, &store, &checked).finish() => {}
                         () = shutdown_requested(&mut shutdown) => {}
                     }
+                }
+                tokio::select! {
+                    () = samples.finish() => {}
+                    () = shutdown_requested(&mut shutdown) => {}
                 }
                 return ended;
             }

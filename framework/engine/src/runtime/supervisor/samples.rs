@@ -1,11 +1,19 @@
-//! Checks the first records that a sink will read, before it starts. It looks for the configured field paths
-//! in them, and refuses a start that would reject every record.
+//! Checks the first records that a sink will read. It looks for the configured field paths in them, and
+//! refuses a start that would reject every record.
+//!
+//! Only a topic without stored offsets can refuse a start, so the start waits only for those. The other topics
+//! are checked while the sink runs.
 //!
 //! This check must not block a start because records cannot be read, or write a value to the log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+
+use tokio::sync::{Mutex, Semaphore};
+use tokio::task::JoinSet;
+use tracing::Instrument;
 
 use crate::clients::kafka::{Monitor, PartitionBounds};
 use crate::config::SinkConfig;
@@ -18,6 +26,7 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::supervisor::starts;
 use crate::util::command_hints;
+use crate::util::plural::counted;
 
 /// The number of records that are sampled from each partition. At least this many must be bad, with no good
 /// one, before a start is refused.
@@ -26,8 +35,27 @@ const READ_MAX: Duration = Duration::from_secs(5);
 /// The total time for fetching the schemas of all topics. It is enough to find out that the producers use
 /// another registry.
 const SCHEMAS_MAX: Duration = Duration::from_secs(8);
+/// The number of topics that are sampled at the same time. Each needs a Kafka client.
+const CONCURRENT_TOPICS: usize = 4;
 
-/// Checks the first records of each topic. Before it refuses a start, it checks the last records too.
+/// The checks that continue while the sink runs. They only log warnings, and are cancelled on drop.
+#[derive(Default)]
+pub(crate) struct BackgroundSamples(JoinSet<Option<Failure>>);
+
+impl BackgroundSamples {
+    /// Waits for the remaining checks, so that a short run logs their warnings too.
+    pub(crate) async fn finish(&mut self) {
+        let all = async { while self.0.join_next().await.is_some() {} };
+        if tokio::time::timeout(READ_MAX, all).await.is_err() {
+            let topics = counted(self.0.len(), "topic");
+            tracing::warn!(
+                "the check of the first records was skipped for {topics}, because the run has ended"
+            );
+        }
+    }
+}
+
+/// Checks the topics that have never been read, and starts the checks of the others.
 ///
 /// # Errors
 /// Fails if a topic has never been read, and its sampled records would all be rejected or all lack the schema
@@ -36,12 +64,10 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
     monitor: &Monitor,
-    sink: &K,
+    sink: &Arc<K>,
     partitions: &BTreeMap<Arc<str>, i32>,
-) -> Result<(), Failure> {
-    let mut schema_budget = if settings.schemas.has_registry() { SCHEMAS_MAX } else { Duration::ZERO };
-    // One lost reply must not skip the check. More retries would delay the start during an outage.
-    let mut may_retry = true;
+) -> Result<BackgroundSamples, Failure> {
+    let mut places = Vec::new();
     for (topic, count) in partitions {
         let account = sink.account(topic, &[]).unwrap_or_default();
         if settings.start_group.is_some() {
@@ -49,131 +75,184 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
         }
         let names_places =
             !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns;
-        if !names_places && settings.on_bad_record == OnBadRecord::Stop && sink.managed(topic).is_empty() {
-            continue;
+        if names_places || settings.on_bad_record != OnBadRecord::Stop || !sink.managed(topic).is_empty() {
+            places.extend((0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)));
         }
-        let places: Vec<_> =
-            (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)).collect();
+    }
+    if places.is_empty() {
+        return Ok(BackgroundSamples::default());
+    }
+    let sampler = Arc::new(Sampler {
+        settings: settings.clone(),
+        monitor: monitor.clone(),
+        sink: Arc::clone(sink),
+        slots: Semaphore::new(CONCURRENT_TOPICS),
+        schema_budget: Mutex::new(SCHEMAS_MAX),
+        may_retry: AtomicBool::new(true),
+    });
+    let Some(rows) = sampler.attempt(&settings.name, || in_time(store.rows(&places))).await else {
+        return Ok(BackgroundSamples::default());
+    };
+    let mut stored: BTreeMap<_, _> = rows.into_iter().map(|row| (row.place, row.offset)).collect();
+    let topics = places.chunk_by(|one, other| one.topic == other.topic).map(|places| SampledTopic {
+        name: Arc::clone(&places[0].topic),
+        stored: places.iter().filter_map(|place| stored.remove_entry(place)).collect(),
+        places: places.to_vec(),
+    });
+    let (new, known) = topics.partition(SampledTopic::is_new);
+    let mut checks = sampler.spawn::<S>(new);
+    while let Some(checked) = checks.join_next().await {
+        let failed = |error| Failure::fatal(format!("the check of the first records has failed: {error}"));
+        checked.map_err(failed)?.map_or(Ok(()), Err)?;
+    }
+    Ok(BackgroundSamples(sampler.spawn::<S>(known)))
+}
+
+/// A topic to check, with the offsets that were stored when the sink started.
+struct SampledTopic {
+    name: Arc<str>,
+    places: Vec<TopicPartition>,
+    stored: BTreeMap<TopicPartition, i64>,
+}
+
+impl SampledTopic {
+    /// Returns whether this consumer group has never read the topic.
+    fn is_new(&self) -> bool {
+        self.stored.is_empty()
+    }
+}
+
+type PartitionRange = (TopicPartition, PartitionBounds);
+
+/// The state that the checks of all topics share.
+struct Sampler<K> {
+    settings: SinkConfig,
+    monitor: Monitor,
+    sink: Arc<K>,
+    slots: Semaphore,
+    /// What is left of [`SCHEMAS_MAX`].
+    schema_budget: Mutex<Duration>,
+    /// One lost reply must not skip a check. More retries would delay the start during an outage.
+    may_retry: AtomicBool,
+}
+
+impl<K> Sampler<K> {
+    /// Starts a task for each topic, which returns the reason to refuse the start, if there is one.
+    fn spawn<S: Store>(self: &Arc<Self>, topics: Vec<SampledTopic>) -> JoinSet<Option<Failure>>
+    where
+        K: Sink<S>,
+    {
+        let check = |topic: SampledTopic| {
+            let sampler = Arc::clone(self);
+            async move {
+                let _slot = sampler.slots.acquire().await;
+                sampler.attempt(&topic.name, || sampler.check::<S>(&topic)).await.flatten()
+            }
+        };
+        topics.into_iter().map(check).map(Instrument::in_current_span).collect()
+    }
+
+    /// Runs one step of the check of a sink or topic. If it fails, logs that the check was skipped.
+    async fn attempt<T, F>(&self, name: &str, step: impl Fn() -> F) -> Option<T>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
+        // A lost connection fails all steps that are running, so each of them may be retried.
+        let mut may_retry = self.may_retry.load(Ordering::Relaxed);
         loop {
-            let most = READ_MAX + schema_budget;
-            let looked = async {
-                let next = next(settings, store, monitor, places.clone()).await?;
-                let first = records(settings, monitor, &next.logs).await?;
-                fetch::<S, K>(sink, settings, topic, &first, &mut schema_budget).await?;
-                let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
-                let bad = warn_about_sample::<S, K>(
-                    foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink),
-                    settings,
-                    topic,
-                    &first,
-                );
-                let plain = without_schema::<S, K>(sink, topic, &first);
-                if !next.is_new || (bad.is_none() && plain.is_none()) {
-                    return Ok(None);
+            match step().await {
+                Ok(result) => return Some(result),
+                Err(failure) if may_retry && matches!(failure.class, Class::Transient | Class::Timeout) => {
+                    may_retry = false;
+                    self.may_retry.store(false, Ordering::Relaxed);
                 }
-                // An old topic may begin with records of another kind.
-                let last = records(settings, monitor, &next.tails()).await?;
-                fetch::<S, K>(sink, settings, topic, &last, &mut schema_budget).await?;
-                if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
-                    return Ok(Some(Failure::fatal(format!(
-                        "sinks.{}: topic {topic}: {why}",
-                        settings.name
-                    ))));
+                Err(failure) => {
+                    let check = command_hints::command("check");
+                    tracing::warn!(
+                        "{name}: the check of the first records was skipped: {failure}. To repeat it, run: {check}"
+                    );
+                    return None;
                 }
-                let foreseen =
-                    sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
-                let sink = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
-                let bad = bad.filter(|_| {
-                    settings.bad_records_max.is_some() && all_bad::<S, K>(sink, settings, &last).is_some()
-                });
-                Ok::<_, Failure>(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
-            };
-            let failure = match tokio::time::timeout(most, looked).await {
-                Ok(Ok(Some(refusal))) => return Err(refusal),
-                Ok(Ok(None)) => break,
-                Ok(Err(failure)) => failure,
-                Err(_) => Failure::new(Class::Timeout, "they did not arrive in time"),
-            };
-            tracing::debug!("{topic}: cannot check its first records: {failure}");
-            if !matches!(failure.class, Class::Transient | Class::Timeout) || !std::mem::take(&mut may_retry)
-            {
-                break;
             }
         }
     }
-    Ok(())
-}
 
-/// The unread part of each partition of a topic.
-struct UnreadRanges {
-    logs: Vec<(TopicPartition, PartitionBounds)>,
-    /// Whether this consumer group has never read the topic.
-    is_new: bool,
-}
+    /// Checks the first records of a topic. Before it returns a refusal, it checks the last records too.
+    async fn check<S: Store>(&self, sampled: &SampledTopic) -> Result<Option<Failure>, Failure>
+    where
+        K: Sink<S>,
+    {
+        let (settings, sink, topic) = (&self.settings, &*self.sink, &*sampled.name);
+        let mut ranges = in_time(self.unread(sampled)).await?;
+        let first = self.read::<S>(topic, &ranges).await?;
+        let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
+        let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
+        let bad = warn_about_sample::<S, K>(altered, settings, topic, &first);
+        let plain = without_schema::<S, K>(sink, topic, &first);
+        if !sampled.is_new() || (bad.is_none() && plain.is_none()) {
+            return Ok(None);
+        }
+        // An old topic may begin with records of another kind.
+        for (_, ends) in &mut ranges {
+            ends.log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
+        }
+        let last = self.read::<S>(topic, &ranges).await?;
+        if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
+            return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
+        }
+        let foreseen = sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
+        let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
+        let bad = bad.filter(|_| {
+            settings.bad_records_max.is_some() && all_bad::<S, K>(altered, settings, &last).is_some()
+        });
+        Ok(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
+    }
 
-impl UnreadRanges {
-    /// Returns the ranges of only the last few records of each partition.
-    fn tails(&self) -> Vec<(TopicPartition, PartitionBounds)> {
-        let tail = |(place, ends): &(TopicPartition, PartitionBounds)| {
-            let log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
-            (place.clone(), PartitionBounds { log_start, ..*ends })
-        };
-        self.logs.iter().map(tail).collect()
+    /// Returns the unread part of each partition of a topic.
+    async fn unread(&self, topic: &SampledTopic) -> Result<Vec<PartitionRange>, Failure> {
+        let ends = self.monitor.ends(&topic.places).await.map_err(starts::from_kafka)?;
+        if let Some(Err(reason)) = ends.first().filter(|_| ends.iter().all(Result::is_err)) {
+            return Err(Failure::new(Class::Transient, reason.clone()));
+        }
+        let ranges = topic.places.iter().zip(ends).filter_map(|(place, ends)| {
+            let ends = ends.ok()?;
+            let begin = match topic.stored.get(place) {
+                Some(offset) => (*offset).max(ends.log_start),
+                // With any other policy, the start offset is only determined by the claim.
+                None if self.settings.start == StartPolicy::Earliest => ends.log_start,
+                None => return None,
+            };
+            Some((place.clone(), PartitionBounds { log_start: begin, ..ends }))
+        });
+        Ok(ranges.collect())
+    }
+
+    /// Reads the first records of these ranges, and fetches the schemas that the sink looks up for them.
+    async fn read<S: Store>(&self, topic: &str, ranges: &[PartitionRange]) -> Result<Vec<Part>, Failure>
+    where
+        K: Sink<S>,
+    {
+        let (settings, sink) = (&self.settings, &*self.sink);
+        let read = self.monitor.first_records(&settings.group, ranges, SAMPLED);
+        let parts = in_time(async { read.await.map_err(starts::from_kafka) }).await?;
+        settings.schemas.serve(&parts);
+        if settings.schemas.has_registry() {
+            let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+            let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, settings, &parts)));
+            let mut budget = self.schema_budget.lock().await;
+            let began = Instant::now();
+            let fetched = tokio::time::timeout(*budget, settings.schemas.answer(&records, ask)).await;
+            *budget = budget.saturating_sub(began.elapsed());
+            fetched.map_err(|_| Failure::new(Class::Timeout, "fetching their schemas timed out"))??;
+        }
+        Ok(parts)
     }
 }
 
-async fn next<S: Store>(
-    settings: &SinkConfig,
-    store: &Arc<S>,
-    monitor: &Monitor,
-    places: Vec<TopicPartition>,
-) -> Result<UnreadRanges, Failure> {
-    let stored: BTreeMap<TopicPartition, i64> =
-        store.rows(&places).await?.into_iter().map(|row| (row.place, row.offset)).collect();
-    let ends = monitor.ends(&places).await.map_err(starts::from_kafka)?;
-    if let Some(Err(reason)) = ends.first().filter(|_| ends.iter().all(Result::is_err)) {
-        return Err(Failure::new(Class::Transient, reason.clone()));
-    }
-    let logs = places.into_iter().zip(ends).filter_map(|(place, ends)| {
-        let ends = ends.ok()?;
-        let begin = match stored.get(&place) {
-            Some(offset) => (*offset).max(ends.log_start),
-            // With any other policy, the start offset is only determined by the claim.
-            None if settings.start == StartPolicy::Earliest => ends.log_start,
-            None => return None,
-        };
-        Some((place, PartitionBounds { log_start: begin, ..ends }))
-    });
-    Ok(UnreadRanges { logs: logs.collect(), is_new: stored.is_empty() })
-}
-
-async fn records(
-    settings: &SinkConfig,
-    monitor: &Monitor,
-    logs: &[(TopicPartition, PartitionBounds)],
-) -> Result<Vec<Part>, Failure> {
-    monitor.first_records(&settings.group, logs, SAMPLED).await.map_err(starts::from_kafka)
-}
-
-/// Fetches the schemas that the sink looks up for these records, and deducts the time taken from
-/// `schema_budget`.
-async fn fetch<S: Store, K: Sink<S>>(
-    sink: &K,
-    settings: &SinkConfig,
-    topic: &str,
-    parts: &[Part],
-    schema_budget: &mut Duration,
-) -> Result<(), Failure> {
-    settings.schemas.serve(parts);
-    if !settings.schemas.has_registry() {
-        return Ok(());
-    }
-    let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
-    let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, settings, parts)));
-    let began = Instant::now();
-    let fetched = tokio::time::timeout(*schema_budget, settings.schemas.answer(&records, ask)).await;
-    *schema_budget = schema_budget.saturating_sub(began.elapsed());
-    fetched.unwrap_or_else(|_| Err(Failure::new(Class::Timeout, "fetching their schemas timed out")))
+async fn in_time<T>(request: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let late =
+        |_| Failure::new(Class::Timeout, format!("no response arrived within {} s", READ_MAX.as_secs()));
+    tokio::time::timeout(READ_MAX, request).await.map_err(late)?
 }
 
 /// Logs warnings about the sampled records. If all of them are bad, returns their number and the first error.

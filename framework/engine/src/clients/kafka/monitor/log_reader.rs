@@ -68,8 +68,7 @@ impl Monitor {
         overrides: &[(&str, &str)],
     ) -> Result<LogReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
-        // By default, librdkafka waits for a second before it fetches again after its queue was full.
-        config.set("group.id", group).set("fetch.queue.backoff.ms", "5");
+        config.set("group.id", group);
         for (key, value) in READING.iter().chain(overrides) {
             config.set(*key, *value);
         }

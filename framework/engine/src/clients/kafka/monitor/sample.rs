@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use rdkafka::consumer::Consumer;
 use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
-use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+use rdkafka::{Offset, TopicPartitionList};
+use tokio::sync::oneshot;
 
 use super::{Monitor, MonitorClient, MonitorError, PartitionBounds, client_of, config, locked};
 use crate::clients::kafka::ffi::RawRecord;
@@ -22,7 +23,7 @@ use crate::model::record::TopicPartition;
 const READ_MAX: Duration = Duration::from_secs(10);
 /// The properties of a consumer that reads outside a group. It still needs a `group.id`, because librdkafka
 /// assigns nothing without one.
-pub(super) const READING: [(&str, &str); 8] = [
+pub(super) const READING: [(&str, &str); 9] = [
     ("enable.auto.commit", "false"),
     ("enable.auto.offset.store", "false"),
     ("auto.offset.reset", "error"),
@@ -31,6 +32,8 @@ pub(super) const READING: [(&str, &str); 8] = [
     ("check.crcs", "true"),
     ("queued.max.messages.kbytes", "1024"),
     ("fetch.wait.max.ms", "50"),
+    // By default, librdkafka waits for a second before it fetches again after its queue was full.
+    ("fetch.queue.backoff.ms", "5"),
 ];
 
 impl Monitor {
@@ -55,18 +58,29 @@ impl Monitor {
         if wanted.is_empty() || each == 0 {
             return Ok(Vec::new());
         }
-        let read = tokio::task::spawn_blocking(move || read(&config, &wanted, each));
-        read.await.unwrap_or_else(|_| Err(MonitorError::Transient("the read was cancelled".into())))
+        let (sender, sample) = oneshot::channel();
+        tokio::task::spawn_blocking(move || {
+            // The sample is sent before the client is closed, which takes a tenth of a second.
+            let client = client_of(&config);
+            let is_cancelled = || sender.is_closed();
+            let parts =
+                client.as_ref().map_err(failed).and_then(|client| read(client, &wanted, each, &is_cancelled));
+            let _ = sender.send(parts);
+        });
+        sample.await.unwrap_or_else(|_| Err(MonitorError::Transient("the read was cancelled".into())))
     }
 }
 
+fn failed(error: impl ToString) -> MonitorError {
+    MonitorError::Transient(error.to_string())
+}
+
 fn read(
-    config: &ClientConfig,
+    client: &MonitorClient,
     wanted: &[(TopicPartition, PartitionBounds)],
     each: usize,
+    is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Vec<Part>, MonitorError> {
-    let failed = |error: &dyn std::fmt::Display| MonitorError::Transient(error.to_string());
-    let client = client_of(config).map_err(|error| failed(&error))?;
     let mut parts = Vec::new();
     let mut topics: BTreeMap<&str, Vec<&(TopicPartition, PartitionBounds)>> = BTreeMap::new();
     for partition in wanted {
@@ -77,11 +91,10 @@ fn read(
         let mut list = TopicPartitionList::new();
         for (place, ends) in partitions {
             let start = Offset::Offset(ends.log_start);
-            list.add_partition_offset(&place.topic, place.partition, start)
-                .map_err(|error| failed(&error))?;
+            list.add_partition_offset(&place.topic, place.partition, start).map_err(failed)?;
         }
-        client.assign(&list).map_err(|error| failed(&error))?;
-        parts.append(&mut records(&client, partitions, each)?);
+        client.assign(&list).map_err(failed)?;
+        parts.append(&mut records(client, partitions, each, is_cancelled)?);
     }
     Ok(parts)
 }
@@ -90,6 +103,7 @@ fn records(
     client: &MonitorClient,
     partitions: &[&(TopicPartition, PartitionBounds)],
     each: usize,
+    is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Vec<Part>, MonitorError> {
     let mut open: BTreeSet<i32> = partitions.iter().map(|(place, _)| place.partition).collect();
     let mut slices: BTreeMap<i32, (SliceBuilder, i64)> = partitions
@@ -99,7 +113,7 @@ fn records(
         })
         .collect();
     let (deadline, mut trouble) = (Instant::now() + READ_MAX, None);
-    while !open.is_empty() && Instant::now() < deadline {
+    while !open.is_empty() && Instant::now() < deadline && !is_cancelled() {
         match client.poll(Duration::from_millis(100)) {
             None => {}
             Some(Err(KafkaError::PartitionEOF(partition))) => drop(open.remove(&partition)),
@@ -120,6 +134,10 @@ fn records(
                 }
                 if slice.len() >= each || after(record.offset()) >= *end {
                     open.remove(&message.partition());
+                    // A partition with a backlog would keep filling the queue, and delay the others.
+                    let mut done = TopicPartitionList::new();
+                    done.add_partition(message.topic(), message.partition());
+                    client.pause(&done).map_err(failed)?;
                 }
             }
         }
