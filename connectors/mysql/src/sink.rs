@@ -10,7 +10,7 @@ use oncesink_sql::{Database, sink};
 
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::equal_keys;
-use crate::store::Tx;
+use crate::store::{self, Tx};
 use crate::{run, write};
 
 /// A sink that writes records to MySQL or MariaDB tables, configured in code with a [`Config`].
@@ -45,6 +45,10 @@ impl Database for Mysql {
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
         Ok(catalog::vacancy(tx, name).await?)
+    }
+
+    async fn requires_primary_key(tx: &mut Tx) -> Result<bool, SinkError> {
+        Ok(store::requires_primary_key(tx).await?)
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {

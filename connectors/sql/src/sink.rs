@@ -70,6 +70,12 @@ pub trait Database: Send + Sync + 'static {
     /// or cannot be used for a table.
     async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError>;
 
+    /// Returns whether the server requires a primary key in every new table.
+    #[doc(hidden)]
+    async fn requires_primary_key(_tx: &mut Self::Tx) -> Result<bool, SinkError> {
+        Ok(false)
+    }
+
     /// Prepares a statement from the configuration. The returned table has a column for each parameter.
     async fn prepare(tx: &mut Self::Tx, statement: Statement) -> Result<Self::Table, SinkError>;
 
@@ -322,6 +328,8 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     if section.creates
                         && let Some(vacant) = D::vacancy(tx, &table).await?
                     {
+                        let requires_primary_key = D::requires_primary_key(tx).await?;
+                        let section = TableMappingSection { requires_primary_key, ..section };
                         sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
                         continue;
                     }

@@ -4,11 +4,13 @@
 use std::path::Path;
 
 use oncesink::config::SinkSection;
-use oncesink::mysql::Mysql;
+use oncesink::mysql::{self, Mysql};
 use oncesink::plan::capability::Target;
+use oncesink::plan::dry;
 use oncesink::postgres::Postgres;
 use oncesink::sqlite::Sqlite;
 use oncesink::sqlx::{self, Executor};
+use oncesink::store::Store;
 use oncesink::{CommitFailure, Failure, Statements};
 
 use super::topics::SampledTopic;
@@ -34,6 +36,37 @@ impl<'s> DdlScript<'s> {
     pub(super) fn from_file(path: &Path, sql: &'s str) -> Self {
         Self { sql, name: path.display().to_string(), done: format!("ran {}", path.display()) }
     }
+}
+
+/// Adds a generated key to the proposed tables that have no primary key, if the server requires one. Returns
+/// one line of text for each such table.
+pub(super) async fn add_required_keys(
+    sink: &SinkSection,
+    topics: &mut [SampledTopic],
+) -> Result<Vec<String>, CliError> {
+    let is_required = async {
+        let store = <Mysql as OperableStore>::of(sink, &sink.group, &operator_name())?;
+        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+        let is_required = mysql::requires_primary_key(&mut tx).await;
+        store.rollback(tx).await;
+        is_required
+    };
+    let mut lines = Vec::new();
+    if crate::offline::connector(sink)?.target() == Target::Mysql
+        && is_required.await.map_err(|failure| sink_error(sink, failure))?
+    {
+        for SampledTopic { proposal, .. } in topics {
+            let keyed = dry::with_primary_key(&proposal.sql);
+            if keyed != proposal.sql {
+                proposal.sql = keyed;
+                lines.push(format!(
+                    "gave {} a generated primary key, because the server requires one",
+                    proposal.table
+                ));
+            }
+        }
+    }
+    Ok(lines)
 }
 
 /// Creates the internal tables and runs the scripts. Returns one line of text for each change.

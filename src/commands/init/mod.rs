@@ -92,22 +92,26 @@ pub(crate) fn run(
     let (mut topics, mut lines) = runtime.block_on(topics::sample_and_propose(&read(&[])?, init))?;
     let config = read(&topics)?;
     topics.iter_mut().try_for_each(|topic| note_bad_records(&config.sinks[0], topic))?;
-    let sql: Vec<&str> = topics.iter().map(|topic| topic.proposal.sql.as_str()).collect();
-    let sql = format!("{SQL_HEAD}\n{}", sql.join("\n"));
+    let offline_sql = sql_file(&topics);
+    let mut added_keys = Vec::new();
+    if init.create && earlier.as_ref().is_none_or(|earlier| earlier.sql == offline_sql) {
+        added_keys = runtime.block_on(create::add_required_keys(&config.sinks[0], &mut topics))?;
+    }
     let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics));
     let mut files = NewFilesGuard::default();
     let mut scripts: Vec<DdlScript<'_>> = topics.iter().map(DdlScript::from_topic).collect();
     if let Some(earlier) = &earlier {
         earlier.must_match(path, &text)?;
-        if earlier.sql != sql {
+        if earlier.sql != offline_sql {
             scripts = vec![DdlScript::from_file(&sql_path, &earlier.sql)];
         }
     } else {
         files.write(path, &text)?;
-        files.write(&sql_path, &sql)?;
+        files.write(&sql_path, &sql_file(&topics))?;
     }
-    let created =
+    let mut created =
         if init.create { runtime.block_on(create::tables(&config.sinks[0], &scripts))? } else { Vec::new() };
+    created.extend(added_keys);
     files.keep();
     let schema = schema::write_beside(path);
 
@@ -169,6 +173,11 @@ fn note_bad_records(sink: &SinkSection, topic: &mut SampledTopic) -> Result<(), 
         )
     }));
     Ok(())
+}
+
+fn sql_file(topics: &[SampledTopic]) -> String {
+    let statements: Vec<&str> = topics.iter().map(|topic| topic.proposal.sql.as_str()).collect();
+    format!("{SQL_HEAD}\n{}", statements.join("\n"))
 }
 
 const SQL_HEAD: &str = "\

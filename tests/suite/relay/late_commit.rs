@@ -46,4 +46,5 @@ async fn commit_late<P: Place>(mut shop: Shop<P>, by_hand: &str) {
     let below = INSERT.replace('(', "(position, ");
     shop.db.execute(&format!("{below} {by_hand} VALUES (3, 'order', '2', 'paid', '12')")).await;
     shop.once(1..=12).await;
+    logs(&relay, "an event has appeared at position 3").await;
 }

@@ -3,6 +3,7 @@
 mod altered;
 mod bad_events;
 mod broker_bugs;
+mod clusters;
 mod dead_events;
 mod delayed_end;
 mod failover;

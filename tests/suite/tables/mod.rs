@@ -6,6 +6,7 @@ mod limits;
 mod names;
 mod refusals;
 mod registered;
+mod required_keys;
 mod shapes;
 mod verbs;
 

@@ -13,7 +13,7 @@ use super::kind::CatalogColumnType;
 use super::triggers::{self, SqlOperation};
 use super::{ColumnType, Table, UniqueIndex};
 use crate::quote;
-use crate::store::Tx;
+use crate::store::{Tx, replication};
 use crate::value::WireType;
 
 /// A query for the current database and account, the case sensitivity of table names, and whether 0 is a
@@ -158,6 +158,7 @@ pub(crate) async fn read(
     read_unique(tx, &mut table).await?;
     table.cascades = cascades(tx, &table).await?;
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
+    refuse_unreplicated(tx, &table, needs).await?;
     triggers::refuse_nontransactional_writes(tx, &table, &needs.operations()).await?;
     Ok(table)
 }
@@ -330,6 +331,32 @@ fn refuse_shadow(table: &Table) -> Result<(), SinkError> {
         "is hidden by a temporary table of the same name, which is dropped when its session ends. Something \
          creates it in every session (init_connect, or a proxy that shares sessions); turn that off",
     ))
+}
+
+/// Rejects a table that Group Replication does not let anyone write to.
+async fn refuse_unreplicated(tx: &mut Tx, table: &Table, needs: RequiredOperations) -> Result<(), SinkError> {
+    let (name, has_key) = (table.sql(), !plan::Table::primary_key(table).is_empty());
+    if tx.server().is_mariadb || (has_key && !table.definition.contains("FOREIGN KEY")) {
+        return Ok(());
+    }
+    let write = match table.columns.iter().find(|column| !needs.insert && column.updatable) {
+        Some(column) => format!("UPDATE {name} SET {} = DEFAULT", quote::identifier(&column.name)),
+        None => format!("INSERT INTO {name} () VALUES ()"),
+    };
+    if !replication::is_rejected_by_group(tx, &write).await? {
+        return Ok(());
+    }
+    let what = if has_key {
+        "is rejected by Group Replication (error 3098), which allows no cascading foreign keys in a \
+         multi-primary group. Remove the ON DELETE and ON UPDATE actions, or use single-primary mode"
+            .to_owned()
+    } else {
+        let column = plan::dry::generated_key(table.columns.iter().map(|column| column.name.as_str()));
+        format!(
+            "has no primary key, which Group Replication requires. Run: ALTER TABLE {name} ADD COLUMN {column}"
+        )
+    };
+    Err(unfit(table, &what))
 }
 
 fn unfit(table: &Table, what: &str) -> SinkError {

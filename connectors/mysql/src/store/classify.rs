@@ -10,6 +10,9 @@ use sqlx::mysql::MySqlDatabaseError;
 
 use super::ignored::IgnoredError;
 
+/// The error number for a write to a table that does not meet the requirements of Group Replication.
+pub(super) const REJECTED_BY_GROUP: u16 = 3098;
+
 /// Returns the error number if the error came from the server.
 pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
     match error {
@@ -150,6 +153,8 @@ fn class(number: u16, state: &str, text: &str) -> (Class, Option<SuspectedCause>
         | 1467
         | 1812
         | 1932 => Class::SickObject,
+        // The server does not accept the definition of the table, whatever the rows are.
+        1173 | 3750 | REJECTED_BY_GROUP => Class::SickObject,
         // The tables or columns differ from those that the statement was written for.
         1051 | 1054 | 1060 | 1061 | 1064 | 1066 | 1091 | 1109 | 1136 | 1146 | 1149 | 1243 | 1288 | 1305
         | 1347 | 1356 | 1412 | 1415 | 1442 | 1471 | 1615 => Class::StaleCatalog,
@@ -276,6 +281,8 @@ fn condition(number: u16, state: &str) -> Option<&'static str> {
         1406 => "value too long for the column",
         1153 | 1301 => "the statement or a value is larger than max_allowed_packet",
         1118 => "row too large",
+        1173 | 3750 => "the server requires a primary key in every table",
+        REJECTED_BY_GROUP => "Group Replication rejects writes to a table that the statement uses",
         1526 | 1591 => "the table has no partition for the row, so one must be added",
         1748 => "the row does not belong to the partitions that the statement names",
         3140..=3158 | 4036..=4039 => "invalid JSON",
@@ -313,6 +320,10 @@ fn fix(number: u16) -> &'static str {
         4091 => {
             ". A connector's statements run in an XA transaction, where MySQL allows no temporary tables, not \
              even in a procedure. Use a permanent table, or ask an administrator to SET GLOBAL xa_detach_on_prepare = OFF"
+        }
+        REJECTED_BY_GROUP => {
+            ". Each table needs InnoDB and a primary key, and a multi-primary group allows no cascading foreign \
+             keys. The server's error log names the table"
         }
         1820 | 1862 => ". Give the account a new password: ALTER USER .. IDENTIFIED BY ..",
         3118 | 3955 => ". Unlock it: ALTER USER .. ACCOUNT UNLOCK",

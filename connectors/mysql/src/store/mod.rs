@@ -26,6 +26,9 @@ pub use session::{Session, SessionId};
 
 mod control_transaction;
 mod outbox;
+pub(crate) mod replication;
+#[doc(hidden)]
+pub use replication::requires_primary_key;
 mod row_size;
 
 mod sql;

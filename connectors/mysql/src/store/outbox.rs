@@ -15,6 +15,7 @@ use sqlx::{Executor, Row as _};
 use uuid::Uuid;
 
 use super::names::{literal, quote};
+use super::replication::ReplicationSettings;
 use super::tables::row;
 use super::{Mysql, Tx, check, classify, storage_of};
 
@@ -73,19 +74,7 @@ impl OutboxStore for Mysql {
         let columns = sqlx::query(COLUMNS).bind(schema).bind(table).bind(schema).bind(table);
         let columns =
             columns.fetch_all(tx.connection()).await?.iter().map(column).collect::<Result<_, _>>()?;
-        let hidden_writers = match tx
-            .connection()
-            .execute("SELECT count(*) FROM information_schema.INNODB_TRX")
-            .await
-        {
-            Ok(_) => None,
-            Err(error) if classify::number(&error) == Some(1227) => Some(format!(
-                "while another session holds an old snapshot, as a dump does, each poll of the outbox gets \
-                 slower. To avoid that, run: GRANT PROCESS ON *.* TO {}",
-                Self::account(tx).await?
-            )),
-            Err(error) => return Err(error.into()),
-        };
+        let hidden_writers = hidden_writers(tx).await?;
         let referrer = sqlx::query(REFERRER)
             .bind(schema)
             .bind(table)
@@ -172,6 +161,26 @@ impl OutboxStore for Mysql {
             }
         }
         Ok(is_new.then_some(writers))
+    }
+}
+
+/// Explains why `INNODB_TRX` does not show every transaction that may write to the outbox, if it does not.
+async fn hidden_writers(tx: &mut Tx) -> Result<Option<String>, Failure> {
+    const SLOWER: &str =
+        "while another session holds an old snapshot, as a dump does, each poll of the outbox gets slower";
+    if let Some(reason) = ReplicationSettings::read(tx).await?.other_writers() {
+        return Ok(Some(format!(
+            "the server {reason}, so the relay always reads the outbox from its beginning; {SLOWER}. Take \
+             dumps on another node"
+        )));
+    }
+    match tx.connection().execute("SELECT count(*) FROM information_schema.INNODB_TRX").await {
+        Ok(_) => Ok(None),
+        Err(error) if classify::number(&error) == Some(1227) => {
+            let account = Mysql::account(tx).await?;
+            Ok(Some(format!("{SLOWER}. To avoid that, run: GRANT PROCESS ON *.* TO {account}")))
+        }
+        Err(error) => Err(error.into()),
     }
 }
 

@@ -52,6 +52,8 @@ pub struct TableMappingSection {
     pub(crate) ignores_missing_row: bool,
     /// Whether a missing table is created.
     pub(crate) creates: bool,
+    /// Whether the server requires a primary key in the table that is to be created. This is not an option.
+    pub(crate) requires_primary_key: bool,
     /// Whether `unknown_fields = "add"` is set. It behaves like `"error"` if no column can be added.
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.
@@ -467,6 +469,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             sql,
             ignores_missing_row,
             creates: written.create,
+            requires_primary_key: false,
             adds_columns,
             naming: written.names,
             excluded: written.exclude,

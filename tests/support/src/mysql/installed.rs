@@ -60,6 +60,18 @@ impl Installed {
         })
     }
 
+    /// Returns the system's MariaDB, whichever server is chosen.
+    pub(super) fn mariadb() -> &'static Self {
+        static MARIADB: OnceLock<Installed> = OnceLock::new();
+        MARIADB.get_or_init(|| Self::by_name("mariadb"))
+    }
+
+    /// Returns the chosen server if it is MySQL, and otherwise the default release of MySQL.
+    pub(super) fn mysql() -> &'static Self {
+        static MYSQL: OnceLock<Installed> = OnceLock::new();
+        if Self::chosen().is_mariadb { MYSQL.get_or_init(|| Self::by_name(DEFAULT)) } else { Self::chosen() }
+    }
+
     fn by_name(name: &str) -> Self {
         if name == "mariadb" {
             // Debian keeps the server out of an ordinary account's search path.

@@ -1,5 +1,6 @@
 //! MySQL and MariaDB for tests: a server of our own, and databases in it or in a foreign one.
 
+mod cluster;
 mod database;
 mod guard;
 mod installed;

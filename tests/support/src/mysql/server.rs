@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use nix::unistd::User;
 use sqlx::{Connection, MySqlConnection};
 
 use super::Mysql;
@@ -33,6 +34,7 @@ pub struct MysqlServer {
 /// What the blocking work, done on other threads, needs.
 #[derive(Debug)]
 struct Instance {
+    installed: &'static Installed,
     url: String,
     port: u16,
     settings: Vec<(String, String)>,
@@ -58,7 +60,9 @@ impl MysqlServer {
     /// Starts a server on this disk.
     pub async fn start_on(disk: &Disk) -> Self {
         let disk = Some(disk.library());
-        tokio::task::spawn_blocking(|| Self::launch_on(disk, Vec::new())).await.expect("starting MySQL")
+        tokio::task::spawn_blocking(|| Self::launch_on(Installed::chosen(), disk, Vec::new()))
+            .await
+            .expect("starting MySQL")
     }
 
     /// As `start`, for callers outside of a runtime.
@@ -67,20 +71,25 @@ impl MysqlServer {
     }
 
     pub(super) fn launch(settings: Vec<(String, String)>) -> Self {
-        Self::launch_on(None, settings)
+        Self::launch_on(Installed::chosen(), None, settings)
     }
 
-    fn launch_on(disk: Option<PathBuf>, settings: Vec<(String, String)>) -> Self {
+    pub(super) fn launch_on(
+        installed: &'static Installed,
+        disk: Option<PathBuf>,
+        settings: Vec<(String, String)>,
+    ) -> Self {
         // MariaDB takes /dev/shm for persistent memory and maps its log there: a crash would lose nothing, whatever the settings.
-        let folder =
-            if Installed::chosen().is_mariadb { Workdir::on_disk("mysql") } else { Workdir::new("mysql") };
+        let folder = if installed.is_mariadb { Workdir::on_disk("mysql") } else { Workdir::new("mysql") };
         let mut copy = Command::new("cp");
-        copy.arg("-r").arg(Installed::chosen().template(&settings)).arg(folder.path().join("data"));
+        copy.arg("-r").arg(installed.template(&settings)).arg(folder.path().join("data"));
         run(copy);
+        // MySQL keeps its UUID in this file, and the members of a group need different ones.
+        let _ = fs::remove_file(folder.path().join("data/auto.cnf"));
         let port = ports::free();
         let url = format!("mysql://root@127.0.0.1:{port}");
         let mysql = Mysql::connect(&url);
-        let instance = Instance { url, port, settings, disk, process: Mutex::new(None), folder };
+        let instance = Instance { installed, url, port, settings, disk, process: Mutex::new(None), folder };
         instance.start();
         Self { mysql, instance: Arc::new(instance) }
     }
@@ -207,7 +216,7 @@ impl Instance {
             .append(true)
             .open(folder.join("server.log"))
             .expect("opening the server's log");
-        let installed = Installed::chosen();
+        let installed = self.installed;
         let mut command = Command::new(&installed.program);
         command.current_dir(folder);
         command.envs(self.disk.iter().map(|library| ("LD_PRELOAD", library)));
@@ -220,7 +229,14 @@ impl Instance {
         fs::create_dir_all(&scratch).expect("making a folder for temporary files");
         command.arg(format!("--tmpdir={}", scratch.display()));
         command.arg(format!("--port={}", self.port));
-        command.args(as_root());
+        if let Some(user) = self.unprivileged_user() {
+            let mut own = Command::new("chown");
+            own.arg("-R").arg(format!("{}:{}", user.uid, user.gid)).arg(folder);
+            run(own);
+            command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
+        } else {
+            command.args(as_root());
+        }
         command.args(installed.tuning());
         let tuned = TUNING.iter().map(|(key, value)| format!("--{key}={value}"));
         let given = self.settings.iter().map(|(key, value)| format!("--{key}={value}"));
@@ -228,6 +244,13 @@ impl Instance {
         command.stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the server's log")).stderr(log);
         command
+    }
+
+    /// A Galera node cannot run as root, because rsync would drop its privileges during the state transfer.
+    fn unprivileged_user(&self) -> Option<User> {
+        let is_galera = self.settings.iter().any(|(key, _)| key == "wsrep-provider");
+        (is_galera && as_root().is_some())
+            .then(|| User::from_name("nobody").ok().flatten().expect("the user nobody"))
     }
 
     fn ask(&self) -> sqlx::Result<()> {

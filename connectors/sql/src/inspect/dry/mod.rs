@@ -19,6 +19,8 @@ pub use self::declared::{DeclaredColumn, DeclaredTable, DeclaredType};
 pub use self::decoded::DecodedRecord;
 pub use self::effects::RowEffect;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
+#[doc(hidden)]
+pub use super::make::generated_key::{generated_key, with_primary_key};
 pub use super::make::limits::FEWER_COLUMNS;
 use crate::compat::capability::Target;
 use crate::config::WriteMode;

@@ -6,6 +6,7 @@
 
 mod absent;
 mod columns;
+pub(crate) mod generated_key;
 pub(crate) mod limits;
 mod room;
 mod sample;
@@ -114,7 +115,11 @@ impl<T: Table> TopicMappings<T> {
         })?;
         let (sql, result) = match &mapping.absent {
             Some(name) => {
-                (layout.create(name, target), (table_factory.table)(&layout.declared(name, target)))
+                let mut sql = layout.create(name, target);
+                if mapping.section.requires_primary_key {
+                    sql = generated_key::with_primary_key(&sql);
+                }
+                (sql, (table_factory.table)(&layout.declared(name, target)))
             }
             None => {
                 let more = layout.declared(&TableName { schema: None, table: table.clone() }, target);

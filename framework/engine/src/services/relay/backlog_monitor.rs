@@ -100,9 +100,13 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
         );
         self.warn_of_new_remarks(outbox.remarks());
         relay.end(&mut self.connection, tx, outbox).await?;
-        // A row below the floor comes from a position that was set by hand, a counter that was reset, or an
-        // insert that was not yet visible as an open transaction.
-        if backlog.positions.is_some_and(|(first, _)| first <= floor) {
+        if let Some((first, _)) = backlog.positions.filter(|(first, _)| *first <= floor) {
+            tracing::warn!(
+                "{}: an event has appeared at position {first}, after the relay had passed position {floor}. \
+                 It will be published, but possibly after later events of its aggregate. Check whether the \
+                 position was set by hand, its counter was reset, or another server writes to the outbox",
+                relay.settings.name
+            );
             self.running.progress().floor = ScanFloor::default();
         }
         Ok(backlog)

@@ -1,0 +1,93 @@
+//! Clusters on the loopback interface in which every node accepts writes.
+
+use std::time::Duration;
+
+use sqlx::{Executor, Row};
+
+use super::MysqlServer;
+use super::installed::Installed;
+use crate::{eventually, ports};
+
+const GALERA: &str = "/usr/lib/galera/libgalera_smm.so";
+const DEADLINE: Duration = Duration::from_secs(120);
+
+fn free_address() -> String {
+    format!("127.0.0.1:{}", ports::free())
+}
+
+impl MysqlServer {
+    /// Starts a Galera cluster with the system's MariaDB.
+    pub async fn start_galera(size: usize) -> Vec<Self> {
+        let (mut nodes, mut members) = (Vec::new(), Vec::<String>::new());
+        for nth in 0..size {
+            let address = free_address();
+            let options =
+                format!("gmcast.listen_addr=tcp://{address};ist.recv_addr={};gcache.size=8M", free_address());
+            let settings = [
+                ("wsrep-on", "ON"),
+                ("wsrep-provider", GALERA),
+                ("wsrep-provider-options", &options),
+                ("wsrep-cluster-address", &format!("gcomm://{}", members.join(","))),
+                ("wsrep-node-name", &format!("node{nth}")),
+                ("wsrep-node-address", &address),
+                ("wsrep-sst-method", "rsync"),
+                ("wsrep-sst-receive-address", &free_address()),
+                ("binlog-format", "ROW"),
+                ("innodb-autoinc-lock-mode", "2"),
+            ];
+            let node = Self::start_node(Installed::mariadb, &settings).await;
+            node.wait_for("SHOW STATUS LIKE 'wsrep_local_state_comment'", "Synced").await;
+            nodes.push(node);
+            members.push(address);
+        }
+        nodes
+    }
+
+    /// Starts MySQL servers with Group Replication in multi-primary mode.
+    pub async fn start_group(size: usize) -> Vec<Self> {
+        let (name, addresses) =
+            (uuid::Uuid::new_v4().to_string(), Vec::from_iter((0..size).map(|_| free_address())));
+        let mut nodes = Vec::new();
+        for (nth, address) in addresses.iter().enumerate() {
+            let settings = [
+                ("server-id", &*(nth + 1).to_string()),
+                ("report-host", "127.0.0.1"),
+                ("log-bin", "binlog"),
+                ("log-replica-updates", "ON"),
+                ("gtid-mode", "ON"),
+                ("enforce-gtid-consistency", "ON"),
+                ("performance-schema", "ON"),
+                ("plugin-load-add", "group_replication.so"),
+                ("group-replication-group-name", &name),
+                ("group-replication-local-address", address),
+                ("group-replication-group-seeds", &addresses[0]),
+                ("group-replication-ip-allowlist", "127.0.0.1"),
+                ("group-replication-bootstrap-group", if nth == 0 { "ON" } else { "OFF" }),
+                ("group-replication-start-on-boot", "OFF"),
+                ("group-replication-single-primary-mode", "OFF"),
+                ("group-replication-enforce-update-everywhere-checks", "ON"),
+            ];
+            let node = Self::start_node(Installed::mysql, &settings).await;
+            let started = node.connection().await.execute("START GROUP_REPLICATION USER = 'root'").await;
+            started.unwrap_or_else(|error| panic!("{error}\n{}", node.log()));
+            node.wait_for("SHOW VARIABLES LIKE 'read_only'", "OFF").await;
+            nodes.push(node);
+        }
+        nodes
+    }
+
+    async fn start_node(installed: fn() -> &'static Installed, settings: &[(&str, &str)]) -> Self {
+        let settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
+        let launch = move || Self::launch_on(installed(), None, settings);
+        tokio::task::spawn_blocking(launch).await.expect("starting a node")
+    }
+
+    /// Waits until a SHOW statement returns this value.
+    async fn wait_for(&self, show: &str, value: &str) {
+        let has_value = async || {
+            let row = self.connection().await.fetch_one(show).await.ok()?;
+            (row.get_unchecked::<String, _>(1) == value).then_some(())
+        };
+        eventually(DEADLINE, has_value).await;
+    }
+}
