@@ -117,7 +117,8 @@ async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
     let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains("cannot continue")), "{lines:#?}");
     let partition = format!("{}/0", rig.topic);
-    let (code, lines) = rig.command(&["skip", &partition, "--expect", "1"]).run(PATIENCE).await;
+    let (code, lines) =
+        rig.command(&["skip", &partition, "--expect", "1", "--reason", "test"]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
     rig.run_until_end().await;
     assert_eq!((rig.schema.count(&rig.topic).await, rig.stored(0).await), (2, 3));

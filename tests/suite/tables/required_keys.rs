@@ -38,14 +38,14 @@ async fn clusters_with_group_replication_get_a_key_and_refuse_tables_without_one
     sink.db
         .execute("ALTER TABLE made ADD PRIMARY KEY (id), ADD parent int, ADD FOREIGN KEY (parent) REFERENCES made (id) ON DELETE CASCADE")
         .await;
-    let updates = sink.config("table = { table = 'made', mode = 'update' }");
+    let updates = sink.config("table = { table = 'made', mode = 'update', delete = 'none' }");
     sink.db.execute("ALTER TABLE made DROP INDEX id").await;
     for config in [config, updates] {
         assert!(sink.run(&config, "check", 3).await.contains("no cascading foreign keys"));
     }
 
     // The table of a custom statement is not known in advance. Its records must wait, and not be skipped.
-    let sink = Pipeline::new(&server).await;
+    let sink = Pipeline::with_records(&server, [1, 2].map(|id| typed(id, &["name"]))).await;
     let config =
         sink.config("on_bad_record = 'skip'\ntable.sql = 'INSERT INTO made (id, name) VALUES (:id, :name)'");
     sink.db.execute("CREATE TABLE made (id int, name text)").await;
@@ -82,7 +82,7 @@ async fn create_tables(server: &MysqlServer) {
     for (options, key) in [
         ("mode = 'insert'", "oncesink_row_id"),
         ("mode = 'replace', rows = 'value', key = ['id']", "oncesink_row_id"),
-        ("mode = 'upsert'", "id"),
+        ("mode = 'upsert', delete = 'none'", "id"),
     ] {
         let sink = Pipeline::new(server).await;
         let config = sink.config(&section(&format!("{BOTH}, {options}")));
