@@ -32,6 +32,8 @@ use crate::util::plural::counted;
 /// one, before a start is refused.
 const SAMPLED: usize = 20;
 const READ_MAX: Duration = Duration::from_secs(5);
+/// An immediate retry could use a connection that librdkafka is just replacing.
+const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// The total time for fetching the schemas of all topics. It is enough to find out that the producers use
 /// another registry.
 const SCHEMAS_MAX: Duration = Duration::from_secs(8);
@@ -165,6 +167,7 @@ impl<K> Sampler<K> {
                 Err(failure) if may_retry && matches!(failure.class, Class::Transient | Class::Timeout) => {
                     may_retry = false;
                     self.may_retry.store(false, Ordering::Relaxed);
+                    tokio::time::sleep(RETRY_AFTER).await;
                 }
                 Err(failure) => {
                     let check = command_hints::command("check");

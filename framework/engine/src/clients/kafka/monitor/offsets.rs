@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use super::{Monitor, MonitorError, TIMEOUT, locked, missing};
+use super::{Monitor, MonitorClient, MonitorError, TIMEOUT, locked, missing};
 use crate::clients::kafka::ErrorCode;
-use crate::clients::kafka::ffi::{self, AdminError, ListedOffset, OffsetQuery};
+use crate::clients::kafka::ffi::{self, AdminError, IncludeAuthorizedOperations, ListedOffset, OffsetQuery};
 use crate::model::record::TopicPartition;
 
 /// A client that has not known a partition for this long is replaced.
@@ -97,7 +97,7 @@ impl Monitor {
             return Ok(queries.iter().map(|_| ListedOffsets::new()).collect());
         }
         let asked = places.to_vec();
-        let answers = self.ask(move |client| ffi::list_offsets(client, &asked, &queries, TIMEOUT)).await?;
+        let answers = self.ask(move |client| list_offsets(client, &asked, &queries)).await?;
         // All queries of one request use the same metadata, so checking the first is enough.
         if let Some(answers) = answers.first() {
             let mut unknown = locked(&self.0.unknown);
@@ -111,6 +111,22 @@ impl Monitor {
         }
         let by_place = |list: Vec<ListedOffset>| list.into_iter().map(|a| (a.place, a.found)).collect();
         Ok(answers.into_iter().map(by_place).collect())
+    }
+}
+
+/// When its last connection breaks, librdkafka forgets all brokers, and finds no leader until it has new
+/// metadata. `ListOffsets` fails at once in that time, whereas a description of a topic waits for a broker.
+fn list_offsets(
+    client: &MonitorClient,
+    places: &[TopicPartition],
+    queries: &[OffsetQuery],
+) -> Result<Vec<Vec<ListedOffset>>, AdminError> {
+    match (ffi::list_offsets(client, places, queries, TIMEOUT), places.first()) {
+        (Err(AdminError { code: ErrorCode::NoEnt, .. }), Some(place)) => {
+            ffi::describe_topics(client, &[&place.topic], IncludeAuthorizedOperations::Skip, TIMEOUT)?;
+            ffi::list_offsets(client, places, queries, TIMEOUT)
+        }
+        (listed, _) => listed,
     }
 }
 
