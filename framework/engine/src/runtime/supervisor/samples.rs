@@ -188,7 +188,8 @@ impl<K> Sampler<K> {
         let (settings, sink, topic) = (&self.settings, &*self.sink, &*sampled.name);
         let mut ranges = in_time(self.unread(sampled)).await?;
         let first = self.read::<S>(topic, &ranges).await?;
-        let foreseen = sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records)))?;
+        let foreseen =
+            sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records))).map_err(refused_ddl)?;
         let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
         let bad = warn_about_sample::<S, K>(altered, settings, topic, &first);
         let plain = without_schema::<S, K>(sink, topic, &first);
@@ -203,7 +204,9 @@ impl<K> Sampler<K> {
         if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
             return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
         }
-        let foreseen = sink.foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))?;
+        let foreseen = sink
+            .foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))
+            .map_err(refused_ddl)?;
         let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
         let bad = bad.filter(|_| {
             settings.bad_records_max.is_some() && all_bad::<S, K>(altered, settings, &last).is_some()
@@ -250,6 +253,11 @@ impl<K> Sampler<K> {
         }
         Ok(parts)
     }
+}
+
+/// Leaves out the statement and its fix, which the writer logs when it reaches the record.
+fn refused_ddl(failure: Failure) -> Failure {
+    Failure::new(failure.class, "they need a table or a column that the sink cannot add")
 }
 
 async fn in_time<T>(request: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
