@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 
-pub(crate) use self::dead_letters::{DeadLetterFilterArgs, DeadLettersCommand, DiscardArgs};
+pub(crate) use self::dead_letters::{DeadLetterFilterArgs, DeadLettersCommand, DeleteArgs, DiscardArgs};
 pub(crate) use self::dedupe::DedupeCommand;
 pub(crate) use self::demo::{ChildProcessArgs, DemoArgs, DemoCommand, NaiveConsumerArgs};
 pub(crate) use self::offsets::{ResetArgs, ResetPosition, SkipArgs};
@@ -200,7 +200,7 @@ pub(crate) enum CliCommand {
     #[command(after_help = examples(&["verify", "verify orders --values --examples 100"]))]
     Verify(crate::commands::verify::VerifyArgs),
 
-    /// List, inspect, replay or discard dead letters
+    /// List, inspect, replay, discard or delete dead letters
     ///
     /// A dead letter is a record that could not be written, and was saved in the table oncesink_dead_letters
     /// instead.

@@ -1,5 +1,7 @@
 //! The arguments of `dead-letters`.
 
+use std::time::Duration;
+
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use oncesink::letters::{DISCARDED, NEW, REPLAYED};
@@ -67,6 +69,35 @@ pub(crate) enum DeadLettersCommand {
     /// Discarded dead letters stay in their table, but are not counted or replayed.
     #[command(after_help = examples(&["dead-letters discard --code invalid_json --reason \"test data\""]))]
     Discard(DiscardArgs),
+
+    /// Delete replayed and discarded dead letters
+    ///
+    /// Pending dead letters are never deleted. `verify` needs a dead letter for as long as Kafka has its record,
+    /// so choose an age above the retention of the topic if you use that command.
+    #[command(after_help = examples(&["dead-letters delete --older-than 30days --reason \"monthly cleanup\""]))]
+    Delete(DeleteArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DeleteArgs {
+    #[command(flatten)]
+    pub(crate) filter: DeadLetterFilterArgs,
+
+    /// Select only dead letters that the sink last rejected at least this long ago, such as 30days or 12h
+    #[arg(long, value_name = "DURATION", value_parser = oncesink::config::parse_duration)]
+    pub(crate) older_than: Option<Duration>,
+
+    /// Select only dead letters with this status
+    #[arg(long, value_parser = [REPLAYED, DISCARDED])]
+    pub(crate) status: Option<String>,
+
+    /// Count the dead letters without deleting them
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+
+    /// An explanation, which is recorded in the table oncesink_events
+    #[arg(long, value_name = "TEXT", value_parser = explanation, required_unless_present = "dry_run")]
+    pub(crate) reason: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -104,4 +135,14 @@ pub(crate) struct DeadLetterFilterArgs {
 
 fn reason_code_parser() -> PossibleValuesParser {
     PossibleValuesParser::new(oncesink::BadRecord::codes())
+}
+
+/// Refuses a reason code, which was probably meant as a filter. Ignoring it would delete too much.
+fn explanation(text: &str) -> Result<String, String> {
+    if oncesink::BadRecord::codes().any(|code| code == text) {
+        return Err(format!(
+            "this is a reason code and not an explanation; to select by it, use --code {text}"
+        ));
+    }
+    filled(text)
 }

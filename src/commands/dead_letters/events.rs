@@ -44,6 +44,7 @@ impl<'c> SelectedDeadEvents<'c> {
                 &filter.places
             }
             DeadLettersCommand::Discard(discard) => &discard.filter.places,
+            DeadLettersCommand::Delete(delete) => &delete.filter.places,
         };
         let sinks = context.config.sinks.as_slice();
         let named = words
@@ -68,10 +69,12 @@ impl<'c> SelectedDeadEvents<'c> {
             DeadLettersCommand::List { limit, .. } => self.list(*limit as usize).await,
             DeadLettersCommand::Show { .. } => self.show().await,
             DeadLettersCommand::Replay { force, .. } => self.replay(*force).await,
-            DeadLettersCommand::Discard(_) => Err(CliError::refused(format!(
-                "{name} is a relay, and its dead events have no status. To give one up, delete its row from \
+            DeadLettersCommand::Discard(_) | DeadLettersCommand::Delete(_) => {
+                Err(CliError::refused(format!(
+                    "{name} is a relay, and its dead events have no status. To give one up, delete its row from \
                  oncesink_dead_events"
-            ))),
+                )))
+            }
         }
     }
 
@@ -252,7 +255,9 @@ fn option_for_sinks(command: &DeadLettersCommand) -> Option<&'static str> {
         DeadLettersCommand::Replay { write_again: true, .. } => return Some("--write-again"),
         DeadLettersCommand::List { filter, reason, .. }
         | DeadLettersCommand::Replay { filter, reason, .. } => (filter, reason),
-        DeadLettersCommand::Show { .. } | DeadLettersCommand::Discard(_) => return None,
+        DeadLettersCommand::Show { .. } | DeadLettersCommand::Discard(_) | DeadLettersCommand::Delete(_) => {
+            return None;
+        }
     };
     let options = [("--code", &filter.code), ("--reason", reason), ("--column", &filter.column)];
     options.into_iter().find(|(_, value)| value.is_some()).map(|(option, _)| option)

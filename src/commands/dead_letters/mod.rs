@@ -1,5 +1,6 @@
 //! `dead-letters`: determines which dead letters the command line selects, and implements `discard`.
 
+mod delete;
 mod events;
 mod list;
 mod replay;
@@ -20,14 +21,17 @@ pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) 
     }
     let (sink, selection) = match command {
         DeadLettersCommand::List { filter, reason, status, .. } => {
-            filtered_selection(context, filter, reason.as_deref(), status)?
+            filtered_selection(context, filter, reason.as_deref(), Some(status))?
         }
         DeadLettersCommand::Show { letter } => parse_selection(context, letter)?,
         DeadLettersCommand::Replay { filter, reason, .. } => {
-            filtered_selection(context, filter, reason.as_deref(), NEW)?
+            filtered_selection(context, filter, reason.as_deref(), Some(NEW))?
         }
         DeadLettersCommand::Discard(discard) => {
-            filtered_selection(context, &discard.filter, code_and_text(discard)?.0, NEW)?
+            filtered_selection(context, &discard.filter, code_and_text(discard)?.0, Some(NEW))?
+        }
+        DeadLettersCommand::Delete(delete) => {
+            filtered_selection(context, &delete.filter, None, delete.status.as_deref())?
         }
     };
     let store = context.store(sink)?;
@@ -41,6 +45,7 @@ pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) 
             dead_letters.replay(*force, *write_again).await
         }
         DeadLettersCommand::Discard(discard) => dead_letters.discard(code_and_text(discard)?.1).await,
+        DeadLettersCommand::Delete(delete) => dead_letters.delete(delete).await,
     }
 }
 
@@ -115,12 +120,12 @@ fn filtered_selection<'c>(
     context: &'c CommandContext,
     filter: &DeadLetterFilterArgs,
     code: Option<&str>,
-    status: &str,
+    status: Option<&str>,
 ) -> Result<(&'c SinkSection, DeadLetterFilter), CliError> {
     let (sink, mut selection) = parse_selection(context, &filter.places)?;
     selection.reason = filter.code.as_deref().or(code).map(str::to_owned);
     selection.column.clone_from(&filter.column);
-    selection.status = Some(status.to_owned());
+    selection.status = status.map(str::to_owned);
     Ok((sink, selection))
 }
 

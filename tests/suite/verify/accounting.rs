@@ -7,6 +7,7 @@ use super::{EQUAL, INSERT, command, load, numbered, rig, succeed, verify};
 use crate::harness::{Home, on_all};
 
 on_all!(
+    a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires,
     dead_letters_have_rows_only_after_a_replay,
     a_corrected_dead_letter_is_expected_as_it_was_replayed,
     skipped_bad_records_are_found_again_by_the_constraints,
@@ -34,6 +35,20 @@ async fn dead_letters_have_rows_only_after_a_replay<P: Home>() {
         .execute("DELETE FROM t WHERE id = 1; DELETE FROM oncesink_dead_letters WHERE record_offset = 3")
         .await;
     verify(&rig, "exit 1, missing 1, rejected_records").await;
+}
+
+async fn a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires<P: Home>() {
+    let tables = "CREATE TABLE parents (n integer PRIMARY KEY); INSERT INTO parents VALUES (0);
+                  CREATE TABLE t (id integer, n integer, FOREIGN KEY (n) REFERENCES parents (n))";
+    let lines = format!("on_bad_record = 'dead-letter'\nforeign_key_wait = '0s'\n{INSERT}");
+    let rig = rig::<P>(1, tables, &lines).await;
+    load(&rig, [numbered(0, 0, 1), numbered(0, 1, 0)]).await;
+    succeed(&rig, "dead-letters discard --reason test").await;
+    succeed(&rig, "dead-letters delete --reason test").await;
+    verify(&rig, "exit 4, unverified 1, deleted_dead_letters").await;
+    rig.kafka.delete_records(&rig.topic, 0, 1).await;
+    rig.schema.execute("DELETE FROM t").await;
+    verify(&rig, "exit 1, missing 1, retention").await;
 }
 
 async fn a_corrected_dead_letter_is_expected_as_it_was_replayed<P: Home>() {

@@ -5,10 +5,10 @@
 
 use async_trait::async_trait;
 use oncesink_engine::letters::{
-    DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
-    OffsetHistory, REPLAYED, ReplayOperations,
+    DEAD_LETTERS_DELETED, DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata,
+    DeadLetterStore, DeadLetterTally, OffsetHistory, REPLAYED, ReplayOperations,
 };
-use oncesink_engine::position::Interval;
+use oncesink_engine::position::{Interval, after};
 use oncesink_engine::store::halts::HaltKind;
 use oncesink_engine::store::{EventRow, Store};
 use oncesink_engine::{Class, Failure, TopicPartition};
@@ -173,6 +173,35 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
         }
         self.0.finish(transaction).await?;
         Ok(all)
+    }
+
+    async fn delete(&self, place: &TopicPartition, offsets: &[i64], why: &str) -> Result<u64, Failure> {
+        let statement = format!(
+            "DELETE FROM @dead_letters@ WHERE {PARTITION} AND record_offset IN ({}) AND status <> 'new'",
+            list(offsets)
+        );
+        let mut transaction = self.0.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
+        let deleted = transaction.execute(&statement, &self.partition(place)).await.map_err(|failure| {
+            match failure.sql_state.as_deref() {
+                // These mean a missing privilege in Postgres, and in MySQL and MariaDB.
+                Some("42501" | "42000") => {
+                    failure.context("this command needs the DELETE privilege on oncesink_dead_letters")
+                }
+                _ => failure,
+            }
+        })?;
+        if deleted > 0 {
+            let event = EventRow {
+                place: place.clone(),
+                kind: DEAD_LETTERS_DELETED,
+                old_offset: offsets.first().copied(),
+                new_offset: offsets.last().copied().map(after),
+                reason: format!("{deleted} of the dead letters: {why}"),
+            };
+            write_event(self.0, &mut transaction, &event).await?;
+        }
+        self.0.finish(transaction).await?;
+        Ok(deleted)
     }
 
     async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {

@@ -148,11 +148,25 @@ impl<T: Table> TableReplayFacts<'_, T> {
             doubts.push(UnverifiedReason::certain("retention", message, self.earlier_records()));
         }
         doubts.extend(self.compaction_doubt(source));
+        // Such a record may never have been written, or may have been corrected before its replay.
+        if source.partitions.values().any(|partition| {
+            partition.history.letters_deleted_until > partition.removed.map_or(0, |removed| removed.to)
+        }) {
+            let message = format!(
+                "dead letters of {topic} were deleted while Kafka still has their records, so it is not known \
+                 what was written for them"
+            );
+            doubts.push(UnverifiedReason::possible(
+                "deleted_dead_letters",
+                message,
+                ExplainableDifferences::ALL,
+            ));
+        }
         if findings.rejected > 0 {
             let message = format!(
                 "the replay rejected {} of the records of {topic} that have no dead letter, first {}. The \
-                 mapping, the table or on_bad_record may have changed, or the row that a record updates is \
-                 not in the topic",
+                 mapping, the table or on_bad_record may have changed, dead letters may have been deleted, or \
+                 the row that a record updates is not in the topic",
                 findings.rejected, findings.first_rejected
             );
             let absent_rows = ExplainableDifferences {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::letters::REPLAYED;
+use oncesink_engine::letters::{DEAD_LETTERS_DELETED, REPLAYED};
 use oncesink_engine::position::{Interval, after};
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -51,6 +51,8 @@ pub(super) struct PartitionHistory {
     /// Whether the first offset came from another consumer or from a `reset`, and not from the start policy.
     pub(super) was_taken_over: bool,
     pub(super) has_letters: bool,
+    /// The offset after the last dead letter that `dead-letters delete` has removed, or 0.
+    pub(super) letters_deleted_until: i64,
     /// The range that contains all replayed dead letters.
     replayed: Option<Interval>,
     passes: Vec<ConsumedRange>,
@@ -162,7 +164,8 @@ pub(super) async fn read<S: SinkTransactionSql>(
     let events = format!(
         "SELECT topic, partition_id, kind, old_offset, new_offset, {} FROM @events@ AS e
          WHERE consumer_group = $1
-           AND kind IN ('{STARTED}', 'adopted', 'reset', 'skipped', 'expired', '{ROWS_DELETED}')
+           AND kind IN ('{STARTED}', 'adopted', 'reset', 'skipped', 'expired', '{ROWS_DELETED}',
+                        '{DEAD_LETTERS_DELETED}')
          ORDER BY id",
         (S::Transaction::DIALECT.milliseconds)("e.at")
     );
@@ -170,6 +173,11 @@ pub(super) async fn read<S: SinkTransactionSql>(
     for row in S::fetch(tx, &events, &group).await? {
         let (place, kind) = (place(&row)?, row.text(2)?);
         let Some(history) = histories.get_mut(&place) else { continue };
+        if kind == DEAD_LETTERS_DELETED {
+            history.has_letters = true;
+            history.letters_deleted_until = history.letters_deleted_until.max(row.int(4)?);
+            continue;
+        }
         history.was_reset |= kind == "reset";
         if kind == ROWS_DELETED {
             // This event follows the moves of its reset, and names the partition of the first one.

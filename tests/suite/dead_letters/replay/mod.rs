@@ -2,6 +2,7 @@
 //!
 //! A record's key in Kafka is that of its row, so that the same holds whether or not a sink can say which rows a record touches.
 
+mod deleting;
 mod faults;
 mod kills;
 mod order;

@@ -1,9 +1,9 @@
-//! Saving, listing, discarding and replaying dead letters. See [`crate::letters`].
+//! Saving, listing, discarding, deleting and replaying dead letters. See [`crate::letters`].
 //!
 //! Invariant: a status changes only from `new`, and always together with an event and with the partition's
 //! counts of new dead letters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
 use base64::Engine;
@@ -17,9 +17,10 @@ use crate::model::error::{Class, Failure};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::HaltKind;
+use crate::model::store::operator_rules::OffsetMove;
 use crate::services::letters::{
-    DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
-    EVERY_OFFSET, NEW, OffsetHistory, REPLAYED, ReplayOperations,
+    DEAD_LETTERS_DELETED, DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata,
+    DeadLetterStore, DeadLetterTally, EVERY_OFFSET, NEW, OffsetHistory, REPLAYED, ReplayOperations,
 };
 
 impl Change {
@@ -135,7 +136,7 @@ impl GroupEntries {
         let counts = self.read_range::<LetterCountsEntry>(self.keys.all(keys::LETTER_COUNTS)).await?;
         let places = counts.iter().map(|(key, _)| keys::partition_of(key));
         let mut places = places.collect::<Result<Vec<_>, _>>()?;
-        places.retain(|place| selects_place(selection, place, None));
+        places.retain(|place| !selected_intervals(selection, place, EVERY_OFFSET).is_empty());
         places.sort();
         Ok(places)
     }
@@ -182,12 +183,16 @@ impl DeadLetterStore for GroupEntries {
         within: Interval,
         limit: usize,
     ) -> Result<Vec<DeadLetterMetadata>, Failure> {
-        let mut range = self.keys.letter(place, within.from)..self.keys.letter(place, within.to);
+        let to_keys = |Interval { from, to }| self.keys.letter(place, from)..self.keys.letter(place, to);
+        let mut ranges =
+            Vec::from_iter(selected_intervals(selection, place, within).into_iter().map(to_keys));
         let mut letters = Vec::new();
-        while !range.is_empty() && letters.len() < limit {
-            for (key, entry) in self.next_page::<LetterEntry>(&mut range).await? {
+        while letters.len() < limit
+            && let Some(range) = ranges.iter_mut().find(|range| range.start < range.end)
+        {
+            for (key, entry) in self.next_page::<LetterEntry>(range).await? {
                 let offset = keys::offset_of(&key)?;
-                if selects_place(selection, place, Some(offset)) && selects_letter(selection, &entry) {
+                if selects_letter(selection, &entry) {
                     let LetterEntry { status, reason, sql_state, table, column, attempts, last_seen, bytes } =
                         entry;
                     letters.push(DeadLetterMetadata {
@@ -257,6 +262,30 @@ impl DeadLetterStore for GroupEntries {
         Ok(total)
     }
 
+    async fn delete(&self, place: &TopicPartition, offsets: &[i64], why: &str) -> Result<u64, Failure> {
+        let mut change = self.change();
+        loop {
+            change.load(offsets.iter().map(|offset| self.keys.letter(place, *offset)).collect()).await?;
+            let mut deleted = Vec::new();
+            for &offset in offsets {
+                let key = self.keys.letter(place, offset);
+                if change.get::<LetterEntry>(&key)?.is_some_and(|letter| letter.status != NEW) {
+                    change.delete(key);
+                    change.delete(self.keys.letter_record(place, offset));
+                    deleted.push(offset);
+                }
+            }
+            let Some(&last) = deleted.last() else { return Ok(0) };
+            let range =
+                OffsetMove { place: place.clone(), old: deleted.first().copied(), new: Some(after(last)) };
+            let reason = format!("{} of the dead letters: {why}", deleted.len());
+            change.add_events(DEAD_LETTERS_DELETED, &reason, &[range]).await?;
+            if change.commit().await? {
+                return Ok(deleted.len() as u64);
+            }
+        }
+    }
+
     async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         Ok(self.read(self.keys.partition(place)).await?.map(history))
     }
@@ -302,14 +331,22 @@ fn is_paused(entry: &PartitionEntry) -> bool {
     HaltKind::of(entry.state.as_deref(), entry.state_reason.as_deref()) == Some(HaltKind::Paused)
 }
 
-/// Returns whether the selection includes this offset of a partition, or without an offset any of them.
-fn selects_place(selection: &DeadLetterFilter, place: &TopicPartition, offset: Option<i64>) -> bool {
-    selection.places.is_empty()
-        || selection.places.iter().any(|(topic, partition, selected)| {
-            **topic == *place.topic
-                && partition.is_none_or(|partition| partition == place.partition)
-                && selected.zip(offset).is_none_or(|(selected, offset)| selected == offset)
-        })
+/// Returns the parts of `within` that the selection includes for a partition, in order.
+fn selected_intervals(
+    selection: &DeadLetterFilter,
+    place: &TopicPartition,
+    within: Interval,
+) -> Vec<Interval> {
+    let named = selection.places.iter().filter(|(topic, partition, _)| {
+        **topic == *place.topic && partition.is_none_or(|partition| partition == place.partition)
+    });
+    match named.map(|(.., offset)| *offset).collect::<Option<BTreeSet<i64>>>() {
+        Some(mut offsets) if !selection.places.is_empty() => {
+            offsets.retain(|offset| (within.from..within.to).contains(offset));
+            offsets.into_iter().map(|from| Interval { from, to: after(from) }).collect()
+        }
+        _ => vec![within],
+    }
 }
 
 fn selects_letter(selection: &DeadLetterFilter, letter: &LetterEntry) -> bool {

@@ -37,6 +37,10 @@ pub const REPLAYED: &str = "replayed";
 /// The status of a dead letter that an operator has discarded.
 pub const DISCARDED: &str = "discarded";
 
+/// The kind of the event that records a deletion. Its old and new offsets enclose the deleted dead letters.
+#[doc(hidden)]
+pub const DEAD_LETTERS_DELETED: &str = "dead_letters_deleted";
+
 /// Every offset of a partition.
 pub const EVERY_OFFSET: Interval = Interval { from: 0, to: i64::MAX };
 
@@ -175,6 +179,13 @@ pub trait DeadLetterStore: Send + Sync {
     /// Atomically discards the selected dead letters that are new, and records an event for each partition.
     /// Returns how many were discarded.
     async fn discard(&self, selection: &DeadLetterFilter, why: &str) -> Result<u64, Failure>;
+
+    /// Atomically deletes the dead letters at these offsets unless they are new, and records an event. `offsets`
+    /// is sorted and never empty. Returns how many were deleted. The default implementation fails.
+    async fn delete(&self, place: &TopicPartition, offsets: &[i64], why: &str) -> Result<u64, Failure> {
+        let _ = (place, offsets, why);
+        Err(Failure::fatal("this store does not support dead-letters delete; nothing was done"))
+    }
 
     /// Reads a partition's history without a lock. Returns `None` if the partition has no stored offset.
     async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure>;

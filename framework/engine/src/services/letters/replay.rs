@@ -299,11 +299,12 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Splits the dead letters into transactions, and returns the offsets of each.
     fn batches(&self, letters: &[DeadLetterMetadata]) -> Vec<Vec<i64>> {
         let limits = self.settings.batch;
+        let rows = limits.rows.min(BATCH_MAX).min(self.store.batch_records_max().unwrap_or(usize::MAX));
         let (mut batches, mut bytes) = (Vec::<Vec<i64>>::new(), 0);
         for letter in letters {
             bytes += letter.bytes as usize;
             match batches.last_mut() {
-                Some(last) if last.len() < limits.rows.min(BATCH_MAX) && bytes <= limits.bytes => {
+                Some(last) if last.len() < rows && bytes <= limits.bytes => {
                     last.push(letter.offset);
                 }
                 _ => {
