@@ -10,6 +10,7 @@ use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{DeliveryGuarantee, SinkError, TopicIdSupport, Topics, command_hints};
 use serde::Serialize;
 
+use super::check_capacity::event_id_capacity;
 use super::check_records::{event_ids, ids_shared_by_topics, mapping};
 use super::cluster::StoredTopicStatus;
 use super::{CommandContext, cluster, obstacles, operator_name};
@@ -360,6 +361,9 @@ async fn check_target(
             findings.checks.extend(event_ids(context, sink, topic).await);
         }
         findings.checks.extend(ids_shared_by_topics(context, sink, topics).await);
+        findings
+            .checks
+            .extend(event_id_capacity(context, sink, topics, advice.event_id_capacity.as_ref()).await);
     }
     let offsets = preflight.offsets.clone();
     let mut halted = String::new();

@@ -4,6 +4,7 @@
 //! completed a part of its work, it reports which part.
 
 pub(crate) mod check;
+mod check_capacity;
 mod check_records;
 pub(crate) mod cluster;
 pub(crate) mod completions;

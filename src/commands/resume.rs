@@ -36,6 +36,11 @@ pub(crate) struct ResumeArgs {
     #[arg(long, value_name = "POSITION", value_parser = until, requires = "dead_letter")]
     until: Option<DeadLetterRangeEnd>,
 
+    /// Continue although Redis has loaded data that may not match the offsets. This repairs nothing and ends no
+    /// pause. It applies to all sinks that keep their offsets in the same keys
+    #[arg(long, requires = "reason", conflicts_with = "dead_letter")]
+    accept_damage: bool,
+
     /// An explanation, which is recorded in the table oncesink_events
     #[arg(long, value_name = "TEXT", value_parser = filled)]
     reason: Option<String>,
@@ -58,6 +63,9 @@ fn until(text: &str) -> Result<DeadLetterRangeEnd, String> {
 
 pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result<Exit, CliError> {
     let (sink, places) = place::parse_selectors(&resume.places, &context.config)?;
+    if resume.accept_damage {
+        return accept_damage(context, sink, resume.reason.as_deref().unwrap_or_default()).await;
+    }
     let (store, scopes) = (context.store(sink)?, scopes(&places));
     if matches!(resume.until, Some(DeadLetterRangeEnd::Offset(_)))
         && !matches!(scopes[..], [PauseScope::Partition(_)])
@@ -119,6 +127,18 @@ pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result
     lines.extend(plan.not_resumed.iter().cloned());
     let result = json!({ "sink": sink.name, "resumed": rows, "not_resumed": plan.not_resumed });
     context.output.print(&result, &lines.join("\n"))?;
+    Ok(Exit::Done)
+}
+
+async fn accept_damage(context: &CommandContext, sink: &SinkSection, reason: &str) -> Result<Exit, CliError> {
+    let (store, name) = (context.store(sink)?, &sink.name);
+    let controls = store.controls().ok_or_else(|| unsupported(sink, "resume --accept-damage"))?;
+    let Some(damage) = controls.accept_damage(reason).await.map_err(|failure| sink_error(sink, failure))?
+    else {
+        return Err(CliError::refused(format!("{name}: the target reports no damage; nothing was changed")));
+    };
+    let text = format!("{name}: accepted that {damage}; the sink can continue at its stored offsets");
+    context.output.print(&json!({ "sink": name, "accepted_damage": damage }), &text)?;
     Ok(Exit::Done)
 }
 

@@ -41,6 +41,12 @@ impl DedupeOptions {
         Self::by_all([place])
     }
 
+    /// Returns how long ids are remembered.
+    #[doc(hidden)]
+    pub fn retention(&self) -> Duration {
+        self.window
+    }
+
     /// Deduplicates by an id that consists of several parts. Each part is a path as for
     /// [`DedupeOptions::by`], or `topic`.
     ///

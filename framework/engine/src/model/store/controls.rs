@@ -110,6 +110,13 @@ pub trait OperatorControls: DeadLetterRangeSource {
     /// one.
     async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure>;
 
+    /// Lets sinks use a target again that has found its data damaged, and records an event. Returns a description
+    /// of the damage, or `None` if there is none.
+    async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {
+        let _ = reason;
+        Ok(None)
+    }
+
     /// Resumes a partition, and has its bad records before the offset `until` saved as dead letters.
     async fn resume_with_dead_letters(
         &self,

@@ -38,6 +38,8 @@ pub mod controls;
 pub mod halts;
 pub mod operator_rules;
 #[doc(hidden)]
+pub mod other_groups;
+#[doc(hidden)]
 pub mod pauses;
 pub(crate) mod seat;
 /// These module names were released, and must keep working.
@@ -308,6 +310,18 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the largest number of records that a batch may have, if there is a limit. It takes precedence
     /// over a larger `batch.rows`.
     fn batch_records_max(&self) -> Option<usize> {
+        None
+    }
+
+    /// Returns whether the target can lose all its data and offsets in normal operation, as in a restart.
+    #[doc(hidden)]
+    fn is_volatile(&self) -> bool {
+        false
+    }
+
+    /// Returns the other consumer groups of a store that has no [`tables`](Store::tables).
+    #[doc(hidden)]
+    fn other_groups(&self) -> Option<&dyn other_groups::OtherGroups> {
         None
     }
 

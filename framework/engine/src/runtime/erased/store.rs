@@ -13,6 +13,7 @@ use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
+use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::seat::SharedGroupMembership;
 use crate::model::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
@@ -98,6 +99,14 @@ macro_rules! forward_store {
 
             async fn may_begin(&self, target: &str) -> Result<(), Failure> {
                 self.store.may_begin(target).await
+            }
+
+            fn is_volatile(&self) -> bool {
+                self.store.is_volatile()
+            }
+
+            fn other_groups(&self) -> Option<&dyn OtherGroups> {
+                self.store.other_groups()
             }
 
             fn batch_records_max(&self) -> Option<usize> {

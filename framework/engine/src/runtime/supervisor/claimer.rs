@@ -8,6 +8,7 @@
 //! - Every database call has a timeout.
 //! - A slow claim does not delay the consumer group, because the rebalance has already been answered.
 
+mod lost_topics;
 mod position;
 mod ranges;
 
@@ -31,6 +32,7 @@ use crate::model::topics::Topics;
 use crate::runtime::metrics::emit;
 use crate::runtime::supervisor::handover::MirroredGroup;
 use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::preflight::EmptyTargetCheck;
 use crate::runtime::supervisor::stalls::{REFUSED, StallCause, StallScope};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::state::{ClaimFinding, PartitionHalt};
@@ -53,6 +55,8 @@ pub(crate) enum ClaimResult {
     Claimed { place: TopicPartition, topic_id: Arc<str>, claim: ClaimNumber, claimed: Claimed },
     /// The partition cannot run. `found` is what the claim learned about its row.
     Halted { place: TopicPartition, claim: ClaimNumber, halt: PartitionHalt, found: ClaimFinding },
+    /// The target has lost the offsets together with the data, so the sink can start over.
+    TargetEmptied,
 }
 
 impl ClaimResult {
@@ -123,6 +127,7 @@ pub(crate) struct Claimer<S> {
     /// The topics that have been claimed before. If the store has no record of such a topic, somebody has
     /// emptied its tables.
     pub(crate) claimed_topics: TopicSet,
+    pub(crate) empty_target_check: Option<EmptyTargetCheck>,
     /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
     pub(crate) waiting: LockWaitPermits,
@@ -216,16 +221,17 @@ impl<S: Store> Claimer<S> {
     async fn attempt(self: &Arc<Self>, wanted: &[NumberedClaim]) -> Result<UnclaimedPartitions, Failure> {
         let (topics, mut why) = self.registered(wanted).await?;
         let mut known: Vec<(Wanted, ClaimNumber)> = Vec::new();
-        let mut waiting = Vec::new();
+        let (mut waiting, mut lost) = (Vec::new(), Vec::new());
         for (place, claim) in wanted {
             match topics.get(&place.topic) {
                 Some(Some(topic)) => {
                     known.push((Wanted { place: place.clone(), topic: topic.clone() }, *claim));
                 }
-                Some(None) => self.halted(place, *claim, Claim::Missing),
+                Some(None) => lost.push((place.clone(), *claim)),
                 None => waiting.push((place.clone(), *claim)),
             }
         }
+        self.handle_lost_topics(&lost).await?;
         if known.is_empty() {
             return Ok(UnclaimedPartitions { busy: Vec::new(), waiting, why });
         }

@@ -6,8 +6,10 @@
 //! with `until_end` does not wait for a table to be fixed.
 
 mod brokers;
+mod emptied;
 mod filled_targets;
 mod matches;
+mod other_groups;
 mod registration;
 mod takeover;
 
@@ -17,8 +19,10 @@ use std::sync::Arc;
 
 pub(crate) use self::brokers::cluster_id;
 use self::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
+pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
 use self::matches::{PatternMatches, WritableTopics};
+use self::other_groups::refuse_other_groups;
 use self::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
 use self::takeover::InheritedTables;
 use crate::clients::kafka::{Monitor, TransactionContents};
@@ -224,7 +228,8 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
             let mut past = claimed_from_the_past(settings, store, &topics, &opened.tables).await?;
             past.retain(|topic| !takeover.fills_table_of(topic, &opened.tables));
             refuse_filled_targets(settings, store, opened.sink.as_ref(), &partitions, &opened.tables, &past)
-                .await
+                .await?;
+            refuse_other_groups(settings, &**store, &monitor, &opened, &past, wait).await
         })
         .await?;
     if let Some(sink) = &opened.sink {

@@ -36,6 +36,7 @@ use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::live::{ASSIGNED_ELSEWHERE, LiveSink, PartitionView, RunningPartition};
 use crate::runtime::supervisor::new_topics::{NewTopic, NewTopicWatcher};
 use crate::runtime::supervisor::preflight::{StartupCheckReport, check_for};
+use crate::runtime::supervisor::samples::BackgroundSamples;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{
@@ -77,14 +78,11 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     mut shutdown: Receiver<bool>,
 ) -> SinkOutcome {
     emit::begin(&settings.group, &settings.owner);
-    let checked = tokio::select! {
-        checked = check_for::<S, K>(&settings, &store, &config, Some(&live)) => checked,
-        () = shutdown_requested(&mut shutdown) => return stopped_during_startup(&live),
-    };
-    let (mut samples, checked) = match checked {
-        Ok(mut checked) => (std::mem::take(&mut checked.samples), Arc::new(checked)),
-        Err(failure) => return SinkOutcome::Refused(failure),
-    };
+    let (mut samples, mut checked) =
+        match run_startup_checks::<S, K>(&settings, &store, &config, &live, &mut shutdown).await {
+            Ok(checked) => checked,
+            Err(ended) => return ended,
+        };
     let mut attempts = 0;
     loop {
         let began = Instant::now();
@@ -123,6 +121,12 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
                 return ended;
             }
             SessionEnd::Ended(ended) => return ended,
+            SessionEnd::TargetEmptied => {
+                match run_startup_checks::<S, K>(&settings, &store, &config, &live, &mut shutdown).await {
+                    Ok(again) => (samples, checked) = again,
+                    Err(ended) => return ended,
+                }
+            }
             SessionEnd::ClientLost => {
                 attempts = if began.elapsed() > Duration::from_secs(60) { 1 } else { attempts + 1 };
                 tokio::select! {
@@ -131,6 +135,23 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
                 }
             }
         }
+    }
+}
+
+/// Returns how the sink ends if it is refused or stopped during the checks.
+async fn run_startup_checks<S: Store, K: Sink<S>>(
+    settings: &SinkConfig,
+    store: &Arc<S>,
+    config: &ConfigSource<K::Config>,
+    live: &LiveSink,
+    shutdown: &mut Receiver<bool>,
+) -> Result<(BackgroundSamples, Arc<StartupCheckReport>), SinkOutcome> {
+    tokio::select! {
+        checked = check_for::<S, K>(settings, store, config, Some(live)) => {
+            let mut checked = checked.map_err(SinkOutcome::Refused)?;
+            Ok((std::mem::take(&mut checked.samples), Arc::new(checked)))
+        }
+        () = shutdown_requested(shutdown) => Err(stopped_during_startup(live)),
     }
 }
 
@@ -160,6 +181,8 @@ pub(crate) fn stopped_during_startup(live: &LiveSink) -> SinkOutcome {
 enum SessionEnd {
     Ended(SinkOutcome),
     ClientLost,
+    /// The sink starts over, which includes the startup checks and what they store.
+    TargetEmptied,
 }
 
 /// The phase of a stop that is in progress.

@@ -279,6 +279,18 @@ impl StatusLogger {
                     halt.reason
                 );
             }
+            HaltCategory::Stopped if halt.is_topic_lost => {
+                let remedy = command_hints::command(format_args!(
+                    "reset {name} {topic} --to earliest --reason \"...\""
+                ));
+                tracing::error!(
+                    topic,
+                    partition,
+                    "{place} stopped: {}. {flow}. You can reset the topic to a time or to latest. To rebuild an \
+                     empty target, run: {remedy}",
+                    halt.reason
+                );
+            }
             HaltCategory::Stopped => {
                 let (purpose, options) = match halt.needed_reset().zip(stored) {
                     Some((needed, stored)) => (needed.purpose(), needed.options(stored)),

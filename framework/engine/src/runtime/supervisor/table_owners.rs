@@ -92,7 +92,11 @@ pub async fn refuse_swapped<S: Store>(store: &S, group: &str, topic: &str) -> Re
     }
 }
 
-async fn would_duplicate<S: Store, K: Sink<S>>(store: &S, sink: &K, topic: &str) -> Result<bool, Failure> {
+pub(super) async fn would_duplicate<S: Store, K: Sink<S>>(
+    store: &S,
+    sink: &K,
+    topic: &str,
+) -> Result<bool, Failure> {
     let mut tx = store.begin(store.connect().await?, K::statements_on(store)).await?;
     let holds_rows = sink.holds_rows(&mut tx, topic).await;
     store.rollback(tx).await;

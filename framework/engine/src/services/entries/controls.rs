@@ -14,6 +14,7 @@ use super::stored::{PartitionEntry, StoredPause};
 use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
+use crate::model::store::EventRow;
 use crate::model::store::controls::{DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent};
 use crate::model::store::operator_rules::{CommandError, OffsetMove};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
@@ -149,6 +150,15 @@ impl OperatorControls for GroupEntries {
                 return Ok(());
             }
         }
+    }
+
+    async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {
+        let Some(damage) = self.access.accept_damage().await? else { return Ok(None) };
+        let (place, reason) = (PauseScope::Sink.stored(), format!("{damage}: {reason}"));
+        let event = EventRow { place, kind: "damage_accepted", old_offset: None, new_offset: None, reason };
+        let recorded = self.record(&event).await;
+        recorded.map_err(|failure| failure.context("the damage is accepted, but no event was recorded"))?;
+        Ok(Some(damage))
     }
 
     async fn resume_with_dead_letters(

@@ -55,6 +55,11 @@ impl GroupKeys {
         self.of_partition("lock", place)
     }
 
+    /// Returns the key of the offsets that another group had in a topic when this group last started.
+    pub(super) fn other_group(&self, topic: &str, other: &str) -> String {
+        format!("{}/{}", self.of_topic("other-group", topic), utf8_percent_encode(other, ESCAPED))
+    }
+
     pub(super) fn pauses(&self) -> String {
         format!("{PAUSES}/{}", self.0)
     }

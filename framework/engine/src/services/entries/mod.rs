@@ -15,6 +15,7 @@ mod inbox;
 mod keys;
 mod letters;
 mod operator;
+mod other_groups;
 mod partitions;
 mod store;
 mod stored;
@@ -31,6 +32,8 @@ use serde::de::DeserializeOwned;
 pub use self::store::EntryStore;
 #[doc(hidden)]
 pub use self::survey::EntrySurvey;
+#[doc(hidden)]
+pub use self::target::EventIdCapacity;
 pub use self::target::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
 pub use self::transaction::EntryTx;
 use self::{change::Change, keys::GroupKeys};
@@ -45,6 +48,7 @@ trait EntryAccess: Send + Sync {
     async fn get(&self, keys: &[String]) -> Result<Vec<Option<String>>, Failure>;
     async fn scan(&self, keys: &Range<String>, limit: usize) -> Result<Vec<(String, String)>, Failure>;
     async fn replace(&self, update: &EntryUpdate) -> Result<bool, Failure>;
+    async fn accept_damage(&self) -> Result<Option<String>, Failure>;
 }
 
 #[async_trait]
@@ -67,6 +71,10 @@ impl<T: EntryTarget> EntryAccess for T {
 
     async fn replace(&self, update: &EntryUpdate) -> Result<bool, Failure> {
         EntryTarget::replace(self, update).await
+    }
+
+    async fn accept_damage(&self) -> Result<Option<String>, Failure> {
+        EntryTarget::accept_damage(self).await
     }
 }
 

@@ -11,13 +11,16 @@ use super::{EntryTarget, EntryTx, GroupEntries, TargetCheck};
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{Class, CommitFailure, Failure};
 use crate::model::inbox::SeenIds;
+use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
 use crate::model::store::operator_rules::OffsetMove;
+use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::pauses::PAUSED;
 use crate::model::store::{
     Claim, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
 };
+use crate::util::command_hints;
 
 /// A [`Store`] that keeps the offsets of one consumer group in an [`EntryTarget`]. A sink for the target `T`
 /// implements `Sink<EntryStore<T>>`.
@@ -95,6 +98,14 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         self.target.batch_records_max()
     }
 
+    fn is_volatile(&self) -> bool {
+        self.target.is_volatile()
+    }
+
+    fn other_groups(&self) -> Option<&dyn OtherGroups> {
+        Some(&self.entries)
+    }
+
     fn session_id((): &()) {}
 
     fn tx_session_id(_: &EntryTx<T>) {}
@@ -110,6 +121,19 @@ impl<T: EntryTarget> Store for EntryStore<T> {
     }
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
+        // A first start cannot be told from a start on a target that has lost everything.
+        if self.is_volatile()
+            && starts.policy == StartPolicy::Latest
+            && starts.first != starts.beginning
+            && self.recorded(std::slice::from_ref(&starts.topic.name)).await? == [None]
+        {
+            let (sink, topic) = (&identity.sink, &starts.topic.name);
+            tracing::warn!(
+                "{sink}: topic {topic} has no stored offsets, so start = \"latest\" skips its existing records. If \
+                 the target has lost its data, stop the sink, delete what it has written since, and run: {}",
+                command_hints::command(format_args!("reset {sink} {topic} --to earliest --reason \"...\""))
+            );
+        }
         self.entries.register(&identity.cluster_id, starts).await
     }
 

@@ -83,6 +83,20 @@ pub trait EntryTarget: Sized + Send + Sync + 'static {
         Ok(TargetCheck::default())
     }
 
+    /// Implements `resume --accept-damage` for a target that refuses to work when its data may not match its
+    /// entries. Returns a description of the damage, or `None` if there is none.
+    #[doc(hidden)]
+    async fn accept_damage(&self) -> Result<Option<String>, Failure> {
+        Ok(None)
+    }
+
+    /// Returns whether the storage system can lose all data and entries in normal operation. A running sink then
+    /// starts over, unless [`holds_rows`](crate::Sink::holds_rows) finds data.
+    #[doc(hidden)]
+    fn is_volatile(&self) -> bool {
+        false
+    }
+
     /// Returns the largest number of records that a batch may have, if there is a limit. It takes precedence
     /// over a larger `batch.rows`.
     fn batch_records_max(&self) -> Option<usize> {
@@ -152,4 +166,26 @@ pub struct TargetCheck {
     pub warnings: Vec<String>,
     /// Other facts that the `check` command prints.
     pub notes: Vec<String>,
+    /// How many event ids of `dedupe` fit, if the storage system has a limit.
+    #[doc(hidden)]
+    pub event_id_capacity: Option<EventIdCapacity>,
+}
+
+/// An estimate of how many event ids a target can store.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EventIdCapacity {
+    /// The name of the setting that limits the storage.
+    pub limit: &'static str,
+    /// The number that fits into the empty target.
+    pub total: u64,
+    /// The number that fits in addition to the current contents.
+    pub free: u64,
+}
+
+impl EventIdCapacity {
+    pub fn new(limit: &'static str, total: u64, free: u64) -> Self {
+        Self { limit, total, free }
+    }
 }

@@ -64,13 +64,12 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         {
             continue;
         }
-        let Some(topic) = topics.first() else { continue };
         store.may_begin(table).await?;
         let tx = match &mut looking {
             Some(tx) => tx,
             None => looking.insert(store.begin(store.connect().await?, K::statements_on(store)).await?),
         };
-        let holds = sink.holds_rows(tx, topic).await;
+        let holds = any_holds_rows::<S, K>(sink, tx, &topics, past).await;
         let name = &settings.name;
         let holds = holds.map_err(|error| {
             let failure = match error {
@@ -92,6 +91,11 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
             ))
         })?;
         if holds {
+            // The next query must not wait for this transaction.
+            looking = None;
+        }
+        // Another process of this group may have started and written the rows in the meantime.
+        if holds && !was_claimed_before(store, partitions, &topics).await? {
             return Err(Failure::fatal(format!(
                 "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it: \
                  reading from {} could duplicate rows that another group has written. If the group or the \
@@ -104,6 +108,21 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         }
     }
     Ok(())
+}
+
+/// Asks about each topic in `past`, because one target can be a template that depends on the topic.
+async fn any_holds_rows<S: Store, K: Sink<S>>(
+    sink: &K,
+    tx: &mut S::Tx,
+    topics: &[Arc<str>],
+    past: &BTreeSet<Arc<str>>,
+) -> Result<bool, SinkError> {
+    for topic in topics {
+        if past.contains(topic) && sink.holds_rows(tx, topic).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns whether any of these topics has been claimed by this group before, or has adopted offsets.

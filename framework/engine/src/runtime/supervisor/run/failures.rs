@@ -103,7 +103,37 @@ impl<S: Store> Supervisor<S> {
             )
         };
         let (old_offset, new_offset) = (expected, Some(found));
-        let event = EventRow { place: place.clone(), kind, old_offset, new_offset, reason: reason.into() };
+        self.record_rewind(EventRow {
+            place: place.clone(),
+            kind,
+            old_offset,
+            new_offset,
+            reason: reason.into(),
+        });
+    }
+
+    fn report_lost_pause(&self, place: &TopicPartition, offset: i64) {
+        let reason = "the target has lost the pause in a failover, a restore or a crash";
+        let pause = crate::util::command_hints::command(format_args!(
+            "pause {} {place} --reason \"...\"",
+            self.settings.name
+        ));
+        log_partition!(
+            warn,
+            place,
+            "{place}: {reason}, so the partition is running. To pause it again, run: {pause}"
+        );
+        let (place, offset) = (place.clone(), Some(offset));
+        self.record_rewind(EventRow {
+            place,
+            kind: "pause_lost",
+            old_offset: offset,
+            new_offset: offset,
+            reason: reason.into(),
+        });
+    }
+
+    fn record_rewind(&self, event: EventRow) {
         let store = Arc::clone(&self.store);
         tokio::spawn(async move {
             match tokio::time::timeout(NOTE_MAX, store.record(&event)).await {
@@ -176,7 +206,10 @@ impl<S: Store> Supervisor<S> {
         });
     }
 
-    pub(super) fn compare_with_memory(&self, place: &TopicPartition, claimed: &Claimed) {
+    pub(super) fn compare_with_memory(&mut self, place: &TopicPartition, claimed: &Claimed) {
+        if self.outside_changes.lost_pause(place, claimed.previous) {
+            self.report_lost_pause(place, claimed.offset);
+        }
         let Some(partition) = self.partitions.get(place) else { return };
         if self.outside_changes.went_back(partition, claimed.previous, claimed.offset) {
             self.rewound(place, partition.stored, claimed.offset);

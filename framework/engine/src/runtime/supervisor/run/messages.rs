@@ -1,6 +1,7 @@
 //! Turns the messages of the Kafka client, the writers and the claimer into events of the state machine.
 
 use super::*;
+use crate::runtime::supervisor::state::{ClaimFinding, HaltCategory};
 
 impl<S: Store> Supervisor<S> {
     pub(super) fn on_kafka_event(&mut self, event: kafka::ConsumerEvent) {
@@ -67,6 +68,23 @@ impl<S: Store> Supervisor<S> {
         self.session_end.get_or_insert(SessionEnd::ClientLost);
     }
 
+    /// Ends this session, so that the sink fills its emptied target again.
+    fn start_over(&mut self) {
+        if self.stopping.is_some() || self.session_end.is_some() {
+            return;
+        }
+        tracing::warn!(
+            "{}: the target has lost its data and offsets, and with them any pauses and dead letters. Starting \
+             over from {}; records that Kafka has deleted cannot be written again",
+            self.settings.name,
+            self.settings.start
+        );
+        self.subscription.topics().iter().for_each(|topic| emit::rewound(&self.settings.group, topic));
+        self.step(PartitionEvent::ClientLost);
+        self.joined = false;
+        self.session_end = Some(SessionEnd::TargetEmptied);
+    }
+
     pub(super) fn on_writer_message(&mut self, writer: usize, message: WriterMessage) {
         match message {
             WriterMessage::HandedOver { place, claim } => {
@@ -131,9 +149,11 @@ impl<S: Store> Supervisor<S> {
     }
 
     pub(super) fn claim_ended(&mut self, result: ClaimResult) {
-        let (ClaimResult::Claimed { place, .. } | ClaimResult::Halted { place, .. }) = &result;
-        self.live.stall_table().clear_stall(&place.into(), StallCause::Claim, Instant::now());
+        if let ClaimResult::Claimed { place, .. } | ClaimResult::Halted { place, .. } = &result {
+            self.live.stall_table().clear_stall(&place.into(), StallCause::Claim, Instant::now());
+        }
         match result {
+            ClaimResult::TargetEmptied => self.start_over(),
             ClaimResult::Claimed { place, topic_id, claim, claimed } => {
                 if !self.partitions.is_current(&place, claim) {
                     return;
@@ -155,6 +175,9 @@ impl<S: Store> Supervisor<S> {
                 }
             }
             ClaimResult::Halted { place, claim, halt, found } => {
+                if let (HaltCategory::Paused, ClaimFinding::Ours { fence, .. }) = (&halt.state, found) {
+                    self.outside_changes.found_paused(&place, fence);
+                }
                 self.partitions.learn(&place, claim, found);
                 self.step(PartitionEvent::ClaimHalted { place, claim, halt });
             }

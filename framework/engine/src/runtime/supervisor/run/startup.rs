@@ -3,6 +3,7 @@
 use super::*;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::handover;
+use crate::runtime::supervisor::preflight::empty_target_check;
 
 impl<S: Store> Supervisor<S> {
     /// Starts the Kafka client, the writers and the background tasks.
@@ -70,6 +71,7 @@ impl<S: Store> Supervisor<S> {
             subscription: subscription.clone(),
             mirror: checked.handover.own.clone(),
             claimed_topics: checked.claimed_topics.clone(),
+            empty_target_check: empty_target_check::<S, K>(settings, store, config, &subscription),
             topics_without_id: checked.topics_without_id.clone(),
             waiting: LockWaitPermits::default(),
             reading: tokio::sync::Mutex::default(),

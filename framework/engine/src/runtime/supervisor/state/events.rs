@@ -66,6 +66,8 @@ pub(crate) struct PartitionHalt {
     /// Whether the row belongs to this topic and cluster, and only the name of the sink or its target
     /// differs.
     pub(crate) renamed: bool,
+    /// Whether the store has no record of the topic, so that only a reset of the whole topic works.
+    pub(crate) is_topic_lost: bool,
 }
 
 impl PartitionHalt {
@@ -81,6 +83,7 @@ impl PartitionHalt {
             gone: None,
             read_to: None,
             renamed: false,
+            is_topic_lost: false,
         }
     }
 

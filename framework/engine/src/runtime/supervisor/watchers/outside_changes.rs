@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use uuid::Uuid;
 
+use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Row};
 use crate::runtime::supervisor::state::AssignedPartition;
 use crate::runtime::supervisor::watch::KnownRow;
@@ -16,12 +17,24 @@ use crate::runtime::supervisor::watch::KnownRow;
 pub(crate) struct ExternalChangeDetector {
     /// The token of each writer's latest settle.
     settles: HashMap<usize, Uuid>,
+    /// The epoch of the latest claim of each partition that was paused then.
+    paused: HashMap<TopicPartition, i64>,
 }
 
 impl ExternalChangeDetector {
     /// Records that a writer is about to settle a commit in doubt with this token.
     pub(crate) fn settles(&mut self, writer: usize, token: Uuid) {
         self.settles.insert(writer, token);
+    }
+
+    pub(crate) fn found_paused(&mut self, place: &TopicPartition, fence: Fence) {
+        self.paused.insert(place.clone(), fence.epoch);
+    }
+
+    /// Returns whether a claim that found this fence and no pause shows that a pause was lost. `resume` would
+    /// have raised the epoch.
+    pub(crate) fn lost_pause(&mut self, place: &TopicPartition, previous: Fence) -> bool {
+        self.paused.remove(place).is_some_and(|epoch| previous.epoch < epoch)
     }
 
     /// Returns whether somebody else has changed a row. That is so if its fence is not the last one that we
@@ -61,7 +74,6 @@ impl ExternalChangeDetector {
 mod tests {
     use super::*;
     use crate::clients::kafka::AssignmentEpoch;
-    use crate::model::record::TopicPartition;
     use crate::runtime::supervisor::state::{
         PartitionEffect, PartitionEvent, PartitionMachine, StartPosition,
     };

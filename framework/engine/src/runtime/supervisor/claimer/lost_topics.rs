@@ -1,0 +1,32 @@
+//! Handles the partitions of topics that were claimed before, and of which the store has no record now.
+
+use super::*;
+
+impl<S: Store> Claimer<S> {
+    /// Has the sink start over if its data was lost together with the offsets, and stops the partitions otherwise.
+    pub(super) async fn handle_lost_topics(&self, lost: &[NumberedClaim]) -> Result<(), Failure> {
+        if lost.is_empty() {
+            return Ok(());
+        }
+        let places = Vec::from_iter(lost.iter().map(|(place, _)| place.clone()));
+        if let Some(is_empty) = &self.empty_target_check
+            && self.read("reading the offsets", self.store.rows(&places)).await?.is_empty()
+            && self.read("searching for the sink's data", is_empty()).await?
+        {
+            self.send_result(ClaimResult::TargetEmptied);
+            return Ok(());
+        }
+        for (place, claim) in lost.iter().cloned() {
+            if self.store.seat().is_some() {
+                self.halted(&place, claim, Claim::Missing);
+                continue;
+            }
+            let reason = "its offset row is missing, and so is the record of its topic, although the topic was \
+                          claimed before. They were deleted, or the target has lost its data. Whatever is still in \
+                          the target is written again by a reset to an earlier position";
+            let halt = PartitionHalt { is_topic_lost: true, ..PartitionHalt::stopped(reason) };
+            self.send_result(ClaimResult::Halted { place, claim, halt, found: ClaimFinding::NoRow });
+        }
+        Ok(())
+    }
+}
