@@ -104,9 +104,9 @@ impl Sink<EntryStore<Redis>> for RedisSink {
     }
 
     async fn holds_rows(&self, tx: &mut EntryTx<Redis>, topic: &str) -> Result<bool, SinkError> {
-        let accumulating = self.writing(topic).filter(|mapping| mapping.command.accumulates());
-        for template in accumulating.map(|mapping| &mapping.key) {
-            if tx.may_have_key(template).await? {
+        for (index, mapping) in self.mappings(topic).iter().enumerate() {
+            let of_all_topics = Vec::from_iter(self.by_topic.values().map(|mappings| &mappings[index].key));
+            if mapping.command.accumulates() && tx.may_have_key(&mapping.key, &of_all_topics).await? {
                 return Ok(true);
             }
         }

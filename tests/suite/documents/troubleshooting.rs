@@ -6,13 +6,14 @@ use std::path::Path;
 use oncesink_test_support::documents::{Page, root};
 
 const PAGE: &str = "docs/operations/troubleshooting.md";
-const SOURCES: [&str; 6] = [
+const SOURCES: [&str; 7] = [
     "src",
     "framework/engine/src",
     "connectors/sql/src",
     "connectors/postgres/src",
     "connectors/mysql/src",
     "connectors/sqlite/src",
+    "connectors/redis/src",
 ];
 
 /// Appends the code below a folder, without tests and comments. Continued string literals are joined.

@@ -38,13 +38,32 @@ impl RedisServer {
     }
 
     /// Starts a server with further lines for `redis.conf`, such as `("appendfsync", "always")`. They
-    /// override the defaults. The user `default` must keep its rights and must not get a password.
+    /// override the defaults.
     pub fn start_with(settings: &[(&str, &str)]) -> Self {
         let settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
         let server =
             Self { port: ports::free(), settings, process: Mutex::new(None), folder: Workdir::new("redis") };
         server.restart();
         server
+    }
+
+    /// Starts a sentinel that monitors a primary under the name `main`, with a quorum of two.
+    pub fn sentinel(primary: &Self, settings: &[(&str, &str)]) -> Self {
+        let monitor = format!("monitor main 127.0.0.1 {} 2", primary.port);
+        let lines = [&*monitor, "down-after-milliseconds main 2000", "failover-timeout main 4000"];
+        Self::start_with(&[&lines.map(|line| ("sentinel", line))[..], settings].concat())
+    }
+
+    /// Replaces the value of a setting, from the next restart on.
+    pub fn replace_setting(&mut self, old: &str, new: &str) {
+        self.settings.iter_mut().find(|(_, value)| value == old).expect("the setting").1 = new.to_owned();
+    }
+
+    /// Returns the part of the append-only file to which the server appends.
+    pub fn append_only_file(&self) -> PathBuf {
+        let folder = self.folder.path().join("appendonlydir");
+        let manifest = fs::read_to_string(folder.join("appendonly.aof.manifest")).expect("the manifest");
+        folder.join(manifest.split_whitespace().rfind(|word| word.ends_with(".incr.aof")).expect("a file"))
     }
 
     /// Returns the server's port, which stays the same after a restart.
@@ -64,7 +83,7 @@ impl RedisServer {
         server.with_file_name(name)
     }
 
-    /// Opens a connection as the user `default`.
+    /// Opens a connection as a user that has all permissions.
     pub fn connect(&self) -> Connection {
         self.try_connect().expect("connecting to Redis")
     }
@@ -123,15 +142,19 @@ impl RedisServer {
         self.stop();
         let folder = self.folder.path();
         let mut lines = format!(
-            "port {}\nbind 127.0.0.1\ndir \"{}\"\nappendonly yes\nappendfsync everysec\nsave \"\"\n",
+            "port {}\nbind 127.0.0.1\ndir \"{}\"\nuser tests on >tests ~* &* +@all\n",
             self.port,
             folder.display()
         );
+        let is_sentinel = self.settings.iter().any(|(key, _)| key == "sentinel");
+        if !is_sentinel {
+            lines += "appendonly yes\nappendfsync everysec\nsave \"\"\n";
+        }
         lines.extend(self.settings.iter().map(|(key, value)| format!("{key} {value}\n")));
         fs::write(folder.join("redis.conf"), lines).expect("writing the configuration of Redis");
         let log = File::options().create(true).append(true).open(folder.join("server.log")).expect("a log");
         let mut command = Command::new(program());
-        command.arg(folder.join("redis.conf")).stdin(Stdio::null());
+        command.arg(folder.join("redis.conf")).args(is_sentinel.then_some("--sentinel")).stdin(Stdio::null());
         command.stderr(log.try_clone().expect("a log")).stdout(log);
         let process = Guarded::spawn(command, Signal::SIGKILL).unwrap_or_else(|error| {
             panic!("cannot start {}: {error}. scripts/install installs it", program().display())
@@ -146,7 +169,8 @@ impl RedisServer {
     }
 
     fn try_connect(&self) -> redis::RedisResult<Connection> {
-        redis::Client::open(self.url())?.get_connection_with_timeout(DEADLINE)
+        redis::Client::open(self.url().replace("://", "://tests:tests@"))?
+            .get_connection_with_timeout(DEADLINE)
     }
 
     fn slot(&self) -> MutexGuard<'_, Option<Guarded>> {

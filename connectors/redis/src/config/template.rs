@@ -97,9 +97,37 @@ impl Template {
         self.fill("0", str::to_owned)
     }
 
+    /// Returns whether a name matches the template's [pattern](Self::pattern).
+    pub(crate) fn matches(&self, name: &[u8]) -> bool {
+        let Some(mut rest) = name.strip_prefix(self.prefix.as_bytes()) else { return false };
+        let Some((last, others)) = self.placeholders.split_last() else { return rest.is_empty() };
+        for suffix in others.iter().map(|placeholder| placeholder.suffix.as_bytes()) {
+            let Some(after) = (0..=rest.len()).find_map(|at| rest[at..].strip_prefix(suffix)) else {
+                return false;
+            };
+            rest = after;
+        }
+        rest.ends_with(last.suffix.as_bytes())
+    }
+
     /// Returns a pattern for SCAN that matches every name that the template can produce.
     pub(crate) fn pattern(&self) -> String {
         let escape = |next: char| "\\*?[]".contains(next).then_some('\\').into_iter().chain([next]);
         self.fill("*", |text| text.chars().flat_map(escape).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_matches_if_it_has_the_fixed_texts_in_order() {
+        let template = Template::parse("${topic}:${key.a}:${key.b}:n", Some("t"), |_, _| Ok(0)).unwrap();
+        for (name, matches) in
+            [("t:1:2:n", true), ("t:::n", true), ("t:1:n", false), ("u:1:2:n", false), ("t:1:2:nn", false)]
+        {
+            assert_eq!(template.matches(name.as_bytes()), matches, "{name}");
+        }
     }
 }

@@ -1,14 +1,19 @@
 //! Inspects a server and the user's permissions, for `check` and before a sink starts.
 
 use oncesink_engine::Failure;
-use oncesink_engine::entries::TargetCheck;
+use oncesink_engine::entries::{EventIdCapacity, TargetCheck};
 
-use super::Redis;
+use super::client::InspectedConnection;
 use super::connection::{CallError, Connection};
+use super::risks::RiskFactors;
+use super::{Redis, expiring_operations};
 use crate::config::{Command, OperationMapping};
 
 /// Asks whether the user may run a command, without running it.
 const IS_ALLOWED: &str = "#!lua flags=no-writes\nreturn redis.acl_check_cmd(unpack(ARGV)) and 1 or 0";
+
+/// The memory that one event ID takes, as measured on Redis 7.0.
+const EVENT_ID_BYTES: u64 = 340;
 
 /// The commands that every sink runs on oncesink's own keys, with arguments of the right number.
 const ON_OWN_KEYS: [&str; 7] =
@@ -45,24 +50,61 @@ pub(super) async fn check(target: &Redis) -> Result<TargetCheck, Failure> {
 
 async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure> {
     let address = target.client.address()?;
-    let (mut connection, info) = target.client.connect().await?;
+    let InspectedConnection { mut connection, info, server, .. } = target.client.connect().await?;
     check.server_version = Some(info.version());
     check.entries = Some(target.own.entries.clone());
-    check.user = Some(address.user.unwrap_or_else(|| "default".to_owned()));
+    check.user = Some(address.login.user.clone().unwrap_or_else(|| "default".to_owned()));
     check.encryption = Some(if address.tls.is_some() { "TLS" } else { "not encrypted" }.to_owned());
     check.problems = info.problems();
     if !check.problems.is_empty() {
         return Ok(());
     }
     info.require_ready()?;
-    let (appendfsync, save) =
-        (setting(&mut connection, "appendfsync").await?, setting(&mut connection, "save").await?);
-    let no_sync_on_rewrite = setting(&mut connection, "no-appendfsync-on-rewrite").await?;
-    info.explain_risks(appendfsync.as_deref(), no_sync_on_rewrite.as_deref(), save.as_deref(), check);
-    info.explain_torn_file(setting(&mut connection, "aof-load-truncated").await?.as_deref(), check);
+    let default_user_may_write = match address.login.user.as_deref() {
+        None | Some("default") => Some(true),
+        Some(_) => default_user_may_write(target, &mut connection).await?,
+    };
+    let risks = RiskFactors {
+        info: &info,
+        appendfsync: setting(&mut connection, "appendfsync").await?,
+        no_sync_on_rewrite: setting(&mut connection, "no-appendfsync-on-rewrite").await?,
+        save: setting(&mut connection, "save").await?,
+        load_truncated: setting(&mut connection, "aof-load-truncated").await?,
+        default_user_may_write,
+        rewrites_aof: address.rewrites_aof,
+        expiring: expiring_operations(&target.mappings),
+    };
+    risks.explain(check);
+    if let Some(sentinels) = target.client.sentinels.get() {
+        check.notes.push(format!(
+            "the sentinels name the primary {server}; a failover can lose the latest batches together with their \
+             offsets, and their records are then read again"
+        ));
+        check.warnings.extend(sentinels.problems().await);
+    }
+    if let limit @ 1.. = info.number("maxmemory") {
+        let free = limit.saturating_sub(info.number("used_memory"));
+        check.event_id_capacity =
+            Some(EventIdCapacity::new("maxmemory", limit / EVENT_ID_BYTES, free / EVENT_ID_BYTES));
+    }
+    if address.rewrites_aof && !is_available(&mut connection, &["BGREWRITEAOF"]).await? {
+        let problem = "url has rewrite_aof=true, but the user may not run BGREWRITEAOF; grant +bgrewriteaof";
+        check.problems.push(problem.to_owned());
+    }
+    check_permissions(target, &mut connection, check).await?;
+    if check.problems.is_empty() {
+        target.client.damage.require_intact(&mut connection, &info).await?;
+    }
+    Ok(())
+}
 
+async fn check_permissions(
+    target: &Redis,
+    connection: &mut Connection,
+    check: &mut TargetCheck,
+) -> Result<(), Failure> {
     let own_key = &target.own.entries;
-    let missing = denied(&mut connection, &ON_OWN_KEYS, own_key).await?;
+    let missing = denied(connection, &ON_OWN_KEYS, own_key).await?;
     if !missing.is_empty() {
         check.problems.push(format!(
             "the user lacks permissions for the offsets; grant ~oncesink:* {}",
@@ -71,9 +113,9 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
     }
     for mapping in &target.mappings {
         let (name, commands, example) = (&mapping.name, commands_of(mapping), mapping.key.example());
-        let on_example = denied(&mut connection, &commands, &example).await?;
+        let on_example = denied(connection, &commands, &example).await?;
         // The example may be unlike the real keys, so only a command that is denied on both keys is certain.
-        let mut on_both = denied(&mut connection, &commands, own_key).await?;
+        let mut on_both = denied(connection, &commands, own_key).await?;
         on_both.retain(|permission| on_example.contains(permission));
         if !on_both.is_empty() {
             check
@@ -92,8 +134,10 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
 async fn denied(connection: &mut Connection, commands: &[&str], key: &str) -> Result<Vec<String>, Failure> {
     let mut missing = Vec::new();
     for command in commands {
-        let words = Vec::from_iter(command.split(' ').map(|word| if word == "KEY" { key } else { word }));
-        if !connection.call::<bool>(redis::cmd("EVAL").arg(IS_ALLOWED).arg(0).arg(words)).await? {
+        if !connection
+            .call::<bool>(redis::cmd("EVAL").arg(IS_ALLOWED).arg(0).arg(words(command, key)))
+            .await?
+        {
             let name = command.split(" KEY").next().unwrap_or_default();
             missing.push(format!("+{}", name.to_lowercase().replace(' ', "|")));
         }
@@ -101,10 +145,56 @@ async fn denied(connection: &mut Connection, commands: &[&str], key: &str) -> Re
     Ok(missing)
 }
 
+fn words<'w>(command: &'w str, key: &'w str) -> Vec<&'w str> {
+    command.split(' ').map(|word| if word == "KEY" { key } else { word }).collect()
+}
+
+/// Returns whether the user `default` may run the sink's commands, or `None` if our user may not ask.
+async fn default_user_may_write(
+    target: &Redis,
+    connection: &mut Connection,
+) -> Result<Option<bool>, Failure> {
+    let operations = target.mappings.iter().map(|mapping| (commands_of(mapping), mapping.key.example()));
+    let mut all = Vec::from_iter(operations);
+    all.push((ON_OWN_KEYS.to_vec(), target.own.entries.clone()));
+    for (commands, key) in all {
+        for command in commands {
+            let question = [vec!["ACL", "DRYRUN", "default"], words(command, &key)].concat();
+            match optional::<String>(connection, &question).await?.map(|answer| answer == "OK") {
+                Some(true) => {}
+                other => return Ok(other),
+            }
+        }
+    }
+    Ok(Some(true))
+}
+
 /// Returns a setting of the server, or `None` if the user may not read it.
 async fn setting(connection: &mut Connection, name: &str) -> Result<Option<String>, Failure> {
-    match connection.call::<Vec<String>>(redis::cmd("CONFIG").arg("GET").arg(name)).await {
-        Ok(mut pair) => Ok(pair.pop()),
+    Ok(optional::<Vec<String>>(connection, &["CONFIG", "GET", name]).await?.and_then(|mut pair| pair.pop()))
+}
+
+/// Runs a command if it is available. A denied command is not tried, because the server's count of denials is
+/// evidence of a damaged append-only file.
+async fn optional<T: redis::FromRedisValue>(
+    connection: &mut Connection,
+    words: &[&str],
+) -> Result<Option<T>, Failure> {
+    if !is_available(connection, words).await? {
+        return Ok(None);
+    }
+    unless_rejected(connection.call(redis::Cmd::new().arg(words)).await)
+}
+
+/// Returns whether the server has a command, and the user may run it.
+async fn is_available(connection: &mut Connection, words: &[&str]) -> Result<bool, Failure> {
+    let reply = connection.call(redis::cmd("EVAL").arg(IS_ALLOWED).arg(0).arg(words)).await;
+    Ok(unless_rejected(reply)?.unwrap_or(false))
+}
+
+fn unless_rejected<T>(reply: Result<T, CallError>) -> Result<Option<T>, Failure> {
+    match reply {
+        Ok(reply) => Ok(Some(reply)),
         Err(CallError::NotApplied(_)) => Ok(None),
         Err(CallError::Unanswered(failure)) => Err(failure),
     }

@@ -1,8 +1,9 @@
 //! [`Client`], which gives each call a connection of its own, and keeps it for the next call.
 //!
-//! Invariant: a command runs only on a connection whose server was found suitable within the last second.
+//! Invariant: a command runs only on a connection whose server was found suitable within the last second, and
+//! whose data was found intact when the connection was opened.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::config::Secret;
@@ -10,8 +11,11 @@ use oncesink_engine::{Class, Failure};
 use redis::{Cmd, FromRedisValue};
 use tokio::time::timeout;
 
-use super::address::Address;
+use super::address::{Address, Endpoint};
 use super::connection::{CallError, Connection, refused};
+use super::integrity::{DamageGuard, rewrite_once};
+use super::risks::EvictionWatcher;
+use super::sentinel::Sentinels;
 use super::server::ServerInfo;
 
 /// The time allowed for connecting and for inspecting the server.
@@ -19,79 +23,157 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a connection inspects its server, whose settings can change at any time.
 const INSPECT_EVERY: Duration = Duration::from_secs(1);
 
-/// The connections to one server.
+/// A connection with the result of its last inspection.
+pub(super) struct InspectedConnection {
+    pub(super) connection: Connection,
+    pub(super) info: ServerInfo,
+    pub(super) server: Endpoint,
+    inspected_at: Instant,
+    rewrites_aof: bool,
+}
+
+/// The connections to one server, or to the primary that the sentinels name.
 pub(super) struct Client {
     url: Secret,
     password: Option<Secret>,
-    /// The unused connections, each with the time of its last inspection.
-    idle: Mutex<Vec<(Connection, Instant)>>,
+    pub(super) damage: DamageGuard,
+    evictions: Option<EvictionWatcher>,
+    /// The first connection starts the polling, if the URL names sentinels.
+    pub(super) sentinels: OnceLock<Sentinels>,
+    idle: Mutex<Vec<InspectedConnection>>,
 }
 
 impl Client {
-    pub(super) fn new(url: Secret, password: Option<Secret>) -> Self {
-        Self { url, password, idle: Mutex::default() }
+    pub(super) fn new(
+        url: Secret,
+        password: Option<Secret>,
+        damage: DamageGuard,
+        evictions: Option<EvictionWatcher>,
+    ) -> Self {
+        Self { url, password, damage, evictions, sentinels: OnceLock::new(), idle: Mutex::default() }
     }
 
     /// Returns the address with the current contents of the secrets' files.
     pub(super) fn address(&self) -> Result<Address, Failure> {
-        let mut address = self.url.current().and_then(|url| Address::parse(&url)).map_err(refused)?;
+        let mut address = Address::current(&self.url)?;
         if let Some(password) = &self.password {
-            address.password = Some(password.current().map_err(refused)?.into_bytes());
+            address.login.password = Some(password.current().map_err(refused)?.into_bytes());
         }
         Ok(address)
     }
 
     /// Opens a connection to a server that may be unsuitable.
-    pub(super) async fn connect(&self) -> Result<(Connection, ServerInfo), Failure> {
+    pub(super) async fn connect(&self) -> Result<InspectedConnection, Failure> {
         let address = self.address()?;
-        let connecting = async {
-            let mut connection = Connection::open(&address).await?;
-            let info = ServerInfo(connection.call(&redis::cmd("INFO")).await?);
-            // In cluster mode, the error of SELECT would hide the real problem.
-            if address.database != 0 && info.problems().is_empty() {
-                connection.call::<()>(redis::cmd("SELECT").arg(address.database)).await?;
-            }
-            Ok((connection, info))
-        };
-        timeout(CONNECT_TIMEOUT, connecting).await.unwrap_or_else(|_| {
-            let message =
-                format!("Redis did not answer within {} s of connecting", CONNECT_TIMEOUT.as_secs());
-            Err(Failure::new(Class::Transient, message))
-        })
+        if address.sentinel.is_none() {
+            return connect_to(&address.endpoints[0], &address).await;
+        }
+        let sentinels = self.sentinels.get_or_init(|| Sentinels::start(&self.url, &address.endpoints));
+        let primary = sentinels.primary().await?;
+        let connected = connect_to(&primary, &address).await;
+        connected.map_err(|failure| failure.context(&format!("the sentinels name the primary {primary}")))
     }
 
+    /// Opens a connection to a suitable server, whose data may be damaged.
+    pub(super) async fn connect_suitable(&self) -> Result<InspectedConnection, Failure> {
+        let open = self.connect().await?;
+        self.inspect(&open.info)?;
+        Ok(open)
+    }
+
+    /// Runs a command that only reads.
     pub(super) async fn call<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, CallError> {
-        let (mut connection, inspected) = self.take_connection().await.map_err(CallError::NotApplied)?;
-        let reply = connection.call(command).await;
+        self.call_on(self.take_connection().await.map_err(CallError::NotApplied)?, command).await
+    }
+
+    /// Runs a command that may write.
+    pub(super) async fn write<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, CallError> {
+        let mut open = self.take_connection().await.map_err(CallError::NotApplied)?;
+        if open.rewrites_aof {
+            rewrite_once(&mut open.connection, &mut open.info).await.map_err(CallError::NotApplied)?;
+        }
+        self.call_on(open, command).await
+    }
+
+    async fn call_on<T: FromRedisValue>(
+        &self,
+        mut open: InspectedConnection,
+        command: &Cmd,
+    ) -> Result<T, CallError> {
+        let reply = tokio::select! {
+            reply = open.connection.call(command) => reply,
+            failure = self.failover_from(&open.server) => Err(CallError::Unanswered(failure)),
+        };
         match reply {
-            Ok(_) => self.idle().push((connection, inspected)),
+            Ok(_) => self.idle().push(open),
             // The other connections are probably broken too, or lead to a former primary.
             Err(_) => self.idle().clear(),
         }
         reply
     }
 
-    async fn take_connection(&self) -> Result<(Connection, Instant), Failure> {
+    /// Completes when the sentinels have replaced a server, which may then never answer.
+    async fn failover_from(&self, server: &Endpoint) -> Failure {
+        let Some(sentinels) = self.sentinels.get() else { return std::future::pending().await };
+        sentinels.replaced(server).await;
+        Failure::new(Class::Transient, format!("the sentinels have replaced the primary {server}"))
+    }
+
+    async fn take_connection(&self) -> Result<InspectedConnection, Failure> {
         let idle = self.idle().pop();
-        if let Some((mut connection, inspected)) = idle {
-            if inspected.elapsed() < INSPECT_EVERY {
-                return Ok((connection, inspected));
-            }
-            if let Ok(Ok(info)) = timeout(CONNECT_TIMEOUT, connection.call(&redis::cmd("INFO"))).await
-                && require_suitable(&ServerInfo(info)).is_ok()
-            {
-                return Ok((connection, Instant::now()));
+        if let Some(mut open) = idle {
+            if self.is_usable(&mut open).await {
+                return Ok(open);
             }
             self.idle().clear();
         }
-        let (connection, info) = self.connect().await?;
-        require_suitable(&info)?;
-        Ok((connection, Instant::now()))
+        let mut open = self.connect_suitable().await?;
+        self.damage.require_intact(&mut open.connection, &open.info).await?;
+        Ok(open)
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<(Connection, Instant)>> {
+    async fn is_usable(&self, open: &mut InspectedConnection) -> bool {
+        if self.sentinels.get().is_some_and(|sentinels| !sentinels.is_primary(&open.server)) {
+            return false;
+        }
+        if open.inspected_at.elapsed() < INSPECT_EVERY {
+            return true;
+        }
+        let Ok(Ok(info)) = timeout(CONNECT_TIMEOUT, ServerInfo::read(&mut open.connection)).await else {
+            return false;
+        };
+        (open.info, open.inspected_at) = (info, Instant::now());
+        self.inspect(&open.info).is_ok()
+    }
+
+    fn inspect(&self, info: &ServerInfo) -> Result<(), Failure> {
+        if let Some(evictions) = &self.evictions {
+            evictions.observe(info);
+        }
+        require_suitable(info)
+    }
+
+    fn idle(&self) -> MutexGuard<'_, Vec<InspectedConnection>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+async fn connect_to(server: &Endpoint, address: &Address) -> Result<InspectedConnection, Failure> {
+    let connecting = async {
+        let mut connection = Connection::open(server, address.tls.as_ref()).await?;
+        connection.log_in(&address.login).await?;
+        let info = ServerInfo::read(&mut connection).await?;
+        // In cluster mode, the error of SELECT would hide the real problem.
+        if address.database != 0 && info.problems().is_empty() {
+            connection.call::<()>(redis::cmd("SELECT").arg(address.database)).await?;
+        }
+        let (server, rewrites_aof) = (server.clone(), address.rewrites_aof);
+        Ok(InspectedConnection { connection, info, server, inspected_at: Instant::now(), rewrites_aof })
+    };
+    timeout(CONNECT_TIMEOUT, connecting).await.unwrap_or_else(|_| {
+        let message = format!("Redis did not answer within {} s of connecting", CONNECT_TIMEOUT.as_secs());
+        Err(Failure::new(Class::Transient, message))
+    })
 }
 
 fn require_suitable(info: &ServerInfo) -> Result<(), Failure> {

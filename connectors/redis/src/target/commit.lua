@@ -1,14 +1,14 @@
 -- Checks the expected entries, applies a batch, and writes the new entries. Redis has no rollback, so nothing
 -- is written until it is known that every command will succeed. script.rs builds the arguments.
 --
--- KEYS: the hash of entries, its index, the counters, and the keys of the other commands.
+-- KEYS: the hash of entries, its index, the counters, the keys of the other commands, and the script counter.
 -- ARGV: five counts, the counters' amounts, the expected entries (pairs), the entries that must be absent,
 -- the entries to write (pairs), the entries to delete, and the commands. A command consists of its name, the
 -- index of its key, the number of its other arguments, and those arguments.
 local KEYS, ARGV = KEYS, ARGV
 local call, try, is_allowed = redis.call, redis.pcall, redis.acl_check_cmd
 local type, tonumber, unpack, min = type, tonumber, unpack, math.min
-local entries, index = KEYS[1], KEYS[2]
+local entries, index, scripts = KEYS[1], KEYS[2], KEYS[#KEYS]
 local counters = tonumber(ARGV[1])
 local expected_at = 6 + counters
 local absent_at = expected_at + 2 * tonumber(ARGV[2])
@@ -62,6 +62,15 @@ require_permission('HSET', entries, '', '')
 require_permission('ZADD', index, '0', '')
 require_permission('HDEL', entries, '')
 require_permission('ZREM', index, '')
+require_permission('ZADD', scripts, '0', '')
+
+local members, script_counts = read('ZRANGE', scripts, '0', '-1', 'WITHSCORES'), { begun = 0, finished = 0 }
+for at = 1, #members, 2 do
+  script_counts[members[at]] = tonumber(members[at + 1])
+end
+if script_counts.begun ~= script_counts.finished then
+  return { 'incomplete_script' }
+end
 
 -- Step 2: simulate the commands.
 
@@ -295,6 +304,16 @@ local function write()
   return { 'committed' }
 end
 
+-- The first write is relative and the last is absolute. The two counts therefore differ for good if the server
+-- ever loads a part of this script, or loads it in addition to the script that replaced it. Two writes also
+-- make the server log every script as a transaction, so offsets are never loaded by other rules than data.
+local function write_counted()
+  local count = call('ZADD', scripts, 'INCR', '1', 'begun')
+  local reply = write()
+  call('ZADD', scripts, count, 'finished')
+  return reply
+end
+
 -- An error reply must always mean that nothing was written.
-local finished, reply = pcall(write)
+local finished, reply = pcall(write_counted)
 return finished and reply or { 'interrupted' }

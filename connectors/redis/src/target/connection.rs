@@ -12,7 +12,7 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWrite
 use tokio::net::TcpStream;
 use tokio_native_tls::native_tls::{Certificate, Identity, TlsConnector};
 
-use super::address::{Address, TlsFiles};
+use super::address::{Endpoint, Login, TlsFiles};
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -39,14 +39,14 @@ pub(super) fn refused(message: impl Into<String>) -> Failure {
     Failure { refused: true, ..Failure::new(Class::Transient, message) }
 }
 
-/// An open connection that has logged in.
+/// An open connection.
 pub(super) struct Connection(BufReader<Box<dyn Stream>>);
 
 impl Connection {
-    pub(super) async fn open(address: &Address) -> Result<Self, Failure> {
-        let Address { host, port, .. } = address;
+    pub(super) async fn open(endpoint: &Endpoint, tls: Option<&TlsFiles>) -> Result<Self, Failure> {
+        let Endpoint { host, port } = endpoint;
         let unreachable = |error| Failure::new(Class::Transient, format!("cannot connect to Redis: {error}"));
-        let tls = address.tls.as_ref().map(tls_connector).transpose().map_err(refused)?;
+        let tls = tls.map(tls_connector).transpose().map_err(refused)?;
         let socket = TcpStream::connect((host.as_str(), *port)).await.map_err(unreachable)?;
         socket.set_nodelay(true).map_err(unreachable)?;
         let stream: Box<dyn Stream> = match tls {
@@ -58,16 +58,17 @@ impl Connection {
                 ))
             })?),
         };
-        let mut connection = Self(BufReader::new(stream));
-        match (&address.user, &address.password) {
-            (None, None) => {}
+        Ok(Self(BufReader::new(stream)))
+    }
+
+    pub(super) async fn log_in(&mut self, login: &Login) -> Result<(), CallError> {
+        match (&login.user, &login.password) {
+            (None, None) => Ok(()),
             // A user that has `nopass` accepts any password.
             (user, password) => {
-                let password = password.as_deref().unwrap_or_default();
-                connection.call::<()>(redis::cmd("AUTH").arg(user).arg(password)).await?;
+                self.call(redis::cmd("AUTH").arg(user).arg(password.as_deref().unwrap_or_default())).await
             }
         }
-        Ok(connection)
     }
 
     pub(super) async fn call<T: FromRedisValue>(&mut self, command: &Cmd) -> Result<T, CallError> {
@@ -157,7 +158,11 @@ fn classify(code: &str, details: &str) -> Failure {
             ),
         },
         "NOAUTH" | "WRONGPASS" => refused(format!("{said} Check the user in url, and the option password")),
-        "OOM" => Failure::new(Class::Transient, "Redis is out of memory; raise maxmemory, or delete keys"),
+        "OOM" => Failure::new(
+            Class::Transient,
+            "Redis is out of memory; raise maxmemory, or delete keys or dead letters. The event IDs of dedupe \
+             expire only after their sink has caught up",
+        ),
         "READONLY" | "MASTERDOWN" => Failure::new(Class::WrongServer, said),
         "LOADING" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Failure::new(Class::Transient, said),
         _ if details.starts_with("max number of clients") => Failure::new(Class::Transient, said),

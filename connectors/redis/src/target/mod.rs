@@ -7,12 +7,15 @@ mod address;
 mod check;
 mod client;
 mod connection;
+mod integrity;
+mod risks;
 mod script;
+mod search;
+mod sentinel;
 mod server;
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
@@ -22,33 +25,39 @@ use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCh
 use self::address::Address;
 use self::client::Client;
 use self::connection::{CallError, refused};
+use self::integrity::{Damage, DamageGuard};
+use self::risks::EvictionWatcher;
 use self::script::{ScriptCall, ScriptMode};
+use self::search::KeySearch;
 use crate::config::{Command, OperationMapping, RedisConfig, Template};
 use crate::operation::{Operation, RESERVED_PREFIX};
 
 /// Returns the names in a range of the index, each followed by its value.
 const SCAN_ENTRIES: &str = "#!lua flags=no-writes
-local found = {}
-for _, name in ipairs(redis.call('ZRANGE', KEYS[2], ARGV[1], ARGV[2], 'BYLEX', 'LIMIT', '0', ARGV[3])) do
-  found[#found + 1] = name
-  found[#found + 1] = redis.call('HMGET', KEYS[1], name)[1]
+local names, found = redis.call('ZRANGE', KEYS[2], ARGV[1], ARGV[2], 'BYLEX', 'LIMIT', '0', ARGV[3]), {}
+for first = 1, #names, 1000 do
+  local values = redis.call('HMGET', KEYS[1], unpack(names, first, math.min(first + 999, #names)))
+  for nth = 1, #values do
+    found[#found + 1] = names[first + nth - 1]
+    found[#found + 1] = values[nth]
+  end
 end
 return found";
 
 /// How long a script should keep the server busy at most, in microseconds.
 const SCRIPT_MICROS: usize = 4_000;
-/// How long the search for existing keys may take.
-const KEY_SEARCH_MAX: Duration = Duration::from_secs(5);
 
 /// The keys that hold the entries.
 struct OwnKeys {
     entries: String,
     index: String,
+    /// Counts the scripts that have begun and finished. It is a sorted set, because every sink may run ZADD.
+    scripts: String,
 }
 
 impl OwnKeys {
     fn damaged(&self) -> Failure {
-        let Self { entries, index } = self;
+        let Self { entries, index, .. } = self;
         refused(format!(
             "{entries} must be a hash and {index} its sorted set, but one of them was deleted or replaced; \
              restore it from a backup"
@@ -73,6 +82,7 @@ impl fmt::Debug for Redis {
 /// The operations of a transaction. They stay in memory until the commit.
 pub struct RedisTx {
     client: Arc<Client>,
+    search: KeySearch,
     pub(crate) parts: Vec<Arc<Vec<Operation>>>,
 }
 
@@ -84,25 +94,13 @@ impl fmt::Debug for RedisTx {
 
 impl RedisTx {
     /// Returns whether a key that fits the template exists, or the database is too large to find out.
-    pub(crate) async fn may_have_key(&self, template: &Template) -> Result<bool, Failure> {
-        if template.placeholders.is_empty() {
-            return Ok(self.client.call(redis::cmd("EXISTS").arg(&template.prefix)).await?);
-        }
-        let (began, pattern, mut cursor) = (Instant::now(), template.pattern(), 0u64);
-        while began.elapsed() < KEY_SEARCH_MAX {
-            let mut scan = redis::cmd("SCAN");
-            scan.arg(cursor).arg("MATCH").arg(&pattern).arg("COUNT").arg(1000);
-            let (next, keys): (u64, Vec<Vec<u8>>) = self.client.call(&scan).await?;
-            let found = keys.iter().any(|key| !key.starts_with(RESERVED_PREFIX.as_bytes()));
-            if found || next == 0 {
-                return Ok(found);
-            }
-            cursor = next;
-        }
-        tracing::warn!(
-            "the Redis database is too large to search for {pattern}; assuming that such keys exist"
-        );
-        Ok(true)
+    /// `related` has the templates that this transaction may ask about next.
+    pub(crate) async fn may_have_key(
+        &mut self,
+        template: &Template,
+        related: &[&Template],
+    ) -> Result<bool, Failure> {
+        self.search.may_find(&self.client, template, related).await
     }
 }
 
@@ -115,7 +113,7 @@ impl Redis {
     ) -> Result<CommitOutcome, Failure> {
         loop {
             let call = ScriptCall::new(operations, mode);
-            let reply: Vec<String> = match self.client.call(&call.command(&self.own, update, mode)).await {
+            let reply: Vec<String> = match self.client.write(&call.command(&self.own, update, mode)).await {
                 Ok(reply) => reply,
                 Err(CallError::NotApplied(failure)) => return Ok(CommitOutcome::Rejected(failure)),
                 Err(CallError::Unanswered(failure)) => return Err(failure),
@@ -124,6 +122,9 @@ impl Redis {
                 Some("committed") => CommitOutcome::Committed,
                 Some("conflict") => CommitOutcome::Conflict,
                 Some("damaged") => CommitOutcome::Rejected(self.own.damaged()),
+                Some("incomplete_script") => {
+                    CommitOutcome::Rejected(self.client.damage.refusal(Damage::IncompleteScript))
+                }
                 Some("counter_failed" | "bad") if call.has_counters() => {
                     mode = ScriptMode::Simulated;
                     continue;
@@ -138,6 +139,16 @@ impl Redis {
             });
         }
     }
+}
+
+/// Returns the names of the operations that accumulate in keys with an expiry, if there are any.
+fn expiring_operations(mappings: &[OperationMapping]) -> Option<String> {
+    // One operation can set the expiry of a key in which another accumulates.
+    let expires = |key: &Template| {
+        mappings.iter().any(|other| other.expiry_ms.is_some() && other.key.pattern() == key.pattern())
+    };
+    let expiring = mappings.iter().filter(|mapping| mapping.command.accumulates() && expires(&mapping.key));
+    expiring.map(|mapping| mapping.name.to_string()).reduce(|names, name| format!("{names}, {name}"))
 }
 
 /// Estimates how many microseconds the script needs for an operation.
@@ -157,7 +168,16 @@ fn script_micros(mapping: &OperationMapping) -> usize {
 
 #[async_trait]
 impl EntryTarget for Redis {
-    const SCHEMES: &'static [&'static str] = &["redis", "rediss", "valkey", "valkeys"];
+    const SCHEMES: &'static [&'static str] = &[
+        "redis",
+        "rediss",
+        "valkey",
+        "valkeys",
+        "redis+sentinel",
+        "rediss+sentinel",
+        "valkey+sentinel",
+        "valkeys+sentinel",
+    ];
     const EXAMPLE: &'static str = "redis://localhost:6379";
     type Tx = RedisTx;
 
@@ -166,10 +186,14 @@ impl EntryTarget for Redis {
         // The monitor has no operations, and invalid ones are reported when the sink's options are read.
         let mappings = sink.sink_config::<RedisConfig>().ok().and_then(|config| config.mappings(None).ok());
         let name = |part| format!("{RESERVED_PREFIX}{}:{part}", target.offsets);
+        let own = OwnKeys { entries: name("entries"), index: name("index"), scripts: name("scripts") };
+        let mappings = mappings.unwrap_or_default();
+        let damage = DamageGuard { key: own.scripts.clone(), sink: sink.name.clone() };
+        let evictions = expiring_operations(&mappings).map(EvictionWatcher::new);
         Ok(Self {
-            client: Arc::new(Client::new(target.url.clone(), target.password.clone())),
-            own: OwnKeys { entries: name("entries"), index: name("index") },
-            mappings: mappings.unwrap_or_default(),
+            client: Arc::new(Client::new(target.url.clone(), target.password.clone(), damage, evictions)),
+            own,
+            mappings,
             has_dedupe: sink.dedupe.is_some(),
         })
     }
@@ -190,7 +214,7 @@ impl EntryTarget for Redis {
     }
 
     async fn begin(&self) -> Result<RedisTx, Failure> {
-        Ok(RedisTx { client: Arc::clone(&self.client), parts: Vec::new() })
+        Ok(RedisTx { client: Arc::clone(&self.client), search: KeySearch::default(), parts: Vec::new() })
     }
 
     async fn commit(&self, tx: RedisTx, update: &EntryUpdate) -> Result<CommitOutcome, Failure> {
@@ -207,6 +231,16 @@ impl EntryTarget for Redis {
 
     async fn check(&self) -> Result<TargetCheck, Failure> {
         check::check(self).await
+    }
+
+    async fn accept_damage(&self) -> Result<Option<String>, Failure> {
+        let mut open = self.client.connect_suitable().await?;
+        let damage = self.client.damage.accept(&mut open.connection, &open.info).await?;
+        Ok(damage.map(|damage| damage.summary().to_owned()))
+    }
+
+    fn is_volatile(&self) -> bool {
+        true
     }
 
     fn batch_records_max(&self) -> Option<usize> {

@@ -13,8 +13,8 @@ use crate::operation::{Change, FIELDS_MAX, Operation};
 
 /// The first line makes the server refuse the whole script if it is read-only or out of memory.
 const COMMIT: &str = concat!("#!lua\n", include_str!("commit.lua"));
-/// This variant also runs when the memory is full, so that an operator can still pause the sink.
-const COMMIT_ENTRIES: &str = concat!("#!lua flags=allow-oom\n", include_str!("commit.lua"));
+/// This variant also runs when the memory is full, so that operator commands and deletes still work.
+const COMMIT_WHEN_FULL: &str = concat!("#!lua flags=allow-oom\n", include_str!("commit.lua"));
 
 /// How the script treats a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -155,15 +155,26 @@ impl<'o> ScriptCall<'o> {
         !self.counters.is_empty()
     }
 
+    /// Returns whether the call only deletes data, and adds no entry such as a dead letter or an event ID.
+    fn needs_no_memory(&self, existing: &[(&str, &str)], writes: &[(&str, &str)]) -> bool {
+        if self.has_counters() || !self.commands.iter().all(|command| command.operation.change.deletes()) {
+            return false;
+        }
+        let existing: HashSet<&str> = existing.iter().map(|(key, _)| *key).collect();
+        writes.iter().all(|(key, _)| existing.contains(key))
+    }
+
     /// Returns the EVAL command. See `commit.lua` for the order of its arguments.
     pub(super) fn command(&self, own: &OwnKeys, update: &EntryUpdate, mode: ScriptMode) -> Cmd {
         let ((expected, absent), (writes, deletes)) = (split(&update.expected), split(&update.writes));
         let mut eval = redis::cmd("EVAL");
-        eval.arg(if mode == ScriptMode::EntriesOnly { COMMIT_ENTRIES } else { COMMIT });
-        eval.arg(2 + self.counters.len() + self.keys.len()).arg(&own.entries).arg(&own.index);
+        let runs_when_full = mode == ScriptMode::EntriesOnly || self.needs_no_memory(&expected, &writes);
+        eval.arg(if runs_when_full { COMMIT_WHEN_FULL } else { COMMIT });
+        eval.arg(3 + self.counters.len() + self.keys.len()).arg(&own.entries).arg(&own.index);
         for key in self.counters.iter().map(|(key, _)| key).chain(&self.keys) {
             eval.arg(*key);
         }
+        eval.arg(&own.scripts);
         eval.arg(&[self.counters.len(), expected.len(), absent.len(), writes.len(), deletes.len()]);
         for (_, amount) in &self.counters {
             eval.arg(amount);

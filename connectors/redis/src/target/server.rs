@@ -1,13 +1,23 @@
 //! Decides from the reply to INFO whether a server can keep the guarantee.
 
-use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::{Class, Failure};
 
+use super::connection::Connection;
+
 /// The reply to INFO.
-pub(super) struct ServerInfo(pub(super) String);
+pub(super) struct ServerInfo(String);
 
 impl ServerInfo {
-    fn get(&self, name: &str) -> Option<&str> {
+    pub(super) async fn read(connection: &mut Connection) -> Result<Self, Failure> {
+        Ok(Self(connection.call(&redis::cmd("INFO")).await?))
+    }
+
+    /// Returns a numeric field, or 0 if the server does not report it.
+    pub(super) fn number(&self, name: &str) -> u64 {
+        self.get(name).and_then(|text| text.parse().ok()).unwrap_or(0)
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
     }
 
@@ -43,9 +53,14 @@ impl ServerInfo {
                 "maxmemory-policy is {policy}, so the server could evict the offsets and records would be \
                  applied again; run CONFIG SET maxmemory-policy noeviction"
             )),
+            None if self.get("sentinel_masters").is_some() => problems.push(
+                "this server is a sentinel; write url as redis+sentinel://HOST:PORT,HOST:PORT/NAME, where NAME \
+                 is the name of the primary"
+                    .to_owned(),
+            ),
             None => problems.push(
                 "the server does not report its maxmemory-policy, so it might evict the offsets; connect \
-                 directly to a data server, not to a sentinel or a proxy"
+                 directly to a data server, not to a proxy"
                     .to_owned(),
             ),
         }
@@ -55,8 +70,8 @@ impl ServerInfo {
     /// Fails if the server cannot be written at the moment.
     pub(super) fn require_ready(&self) -> Result<(), Failure> {
         if self.get("role") == Some("slave") {
-            let message =
-                "the Redis server is a replica, so it cannot be written; url must lead to the primary";
+            let message = "the Redis server is a replica, so it cannot be written; url must lead to the primary or \
+                 name its sentinels";
             return Err(Failure::new(Class::WrongServer, message));
         }
         if self.get("loading") == Some("1") {
@@ -65,60 +80,29 @@ impl ServerInfo {
         Ok(())
     }
 
-    /// Explains what a crash or a full memory would do. The arguments are the settings `appendfsync`,
-    /// `no-appendfsync-on-rewrite` and `save`, or `None` if the user may not read them.
-    pub(super) fn explain_risks(
-        &self,
-        appendfsync: Option<&str>,
-        no_sync_on_rewrite: Option<&str>,
-        save: Option<&str>,
-        check: &mut TargetCheck,
-    ) {
-        const READ_AGAIN: &str = "together with their offsets. Their records are then read again, provided that \
-             Kafka still has them";
-        const ALL_LOST: &str = "a restart of the server loses the data together with the offsets, and the sink \
-             then starts again as its option start says. Set appendonly yes to keep them";
-        match (self.get("aof_enabled") == Some("1"), appendfsync, save) {
-            (true, Some("always"), _) if no_sync_on_rewrite == Some("yes") => check.notes.push(format!(
-                "append-only file with no-appendfsync-on-rewrite yes: a crash during a rewrite or a snapshot can \
-                 lose the latest batches {READ_AGAIN}"
-            )),
-            (true, Some("always"), _) => check
-                .notes
-                .push("append-only file with appendfsync always: a crash loses no committed batch".to_owned()),
-            (true, appendfsync, _) => check.notes.push(format!(
-                "append-only file with appendfsync {}: a crash can lose the latest batches {READ_AGAIN}",
-                appendfsync.unwrap_or("unknown (the user may not run CONFIG GET)")
-            )),
-            (false, _, Some("")) => check.warnings.push(format!("no persistence: {ALL_LOST}")),
-            (false, _, Some(_)) => check
-                .notes
-                .push(format!("snapshots only: a crash loses the batches since the last snapshot {READ_AGAIN}")),
-            (false, _, None) => check.warnings.push(format!(
-                "no append-only file, and the user may not run CONFIG GET to see whether there are snapshots. \
-                 Without them, {ALL_LOST}"
-            )),
-        }
-        if let Some(policy) = self.get("maxmemory_policy").filter(|policy| policy.starts_with("volatile-")) {
-            check.notes.push(format!(
-                "maxmemory-policy is {policy}: the offsets are safe, but keys with an expiry can be evicted early"
-            ));
-        }
+    pub(super) fn has_append_only_file(&self) -> bool {
+        self.number("aof_enabled") == 1
     }
 
-    /// Warns if the server would repair a torn append-only file by itself. It then leaves the start of the
-    /// last batch in the file, and a later restart applies those commands without their offsets.
-    pub(super) fn explain_torn_file(&self, load_truncated: Option<&str>, check: &mut TargetCheck) {
-        const RISK: &str = "if a crash cuts off the append-only file within a batch, a later restart can apply \
-             a part of that batch twice";
-        match load_truncated {
-            _ if self.get("aof_enabled") != Some("1") => {}
-            Some("no") => {}
-            Some(_) => check.warnings.push(format!(
-                "aof-load-truncated is yes: {RISK}. Set it to no, and repair such a file with redis-check-aof --fix"
-            )),
-            None => check.notes.push(format!("make sure that aof-load-truncated is no. Otherwise, {RISK}")),
-        }
+    /// Returns whether commands in the append-only file seem to have failed for lack of permissions. The server
+    /// counts errors by their recipient and by their code, but not by both.
+    pub(super) fn denied_commands_while_loading(&self) -> bool {
+        self.has_append_only_file()
+            && self.number("unexpected_error_replies") > 0
+            && self.get("errorstat_NOPERM").is_some()
+    }
+
+    pub(super) fn is_rewriting(&self) -> bool {
+        self.number("aof_rewrite_in_progress") + self.number("aof_rewrite_scheduled") > 0
+    }
+
+    /// Returns whether the server still uses the append-only file from which it started.
+    pub(super) fn may_have_fragment(&self) -> bool {
+        // The server counts a rewrite when it begins.
+        let has_failed = self.get("aof_last_bgrewrite_status") == Some("err");
+        let failed = self.number("aof_rewrites_consecutive_failures").max(u64::from(has_failed));
+        self.has_append_only_file()
+            && self.number("aof_rewrites") <= failed + self.number("aof_rewrite_in_progress")
     }
 }
 

@@ -44,7 +44,7 @@ async fn a_batch_is_applied_only_if_the_entries_are_as_expected() {
             other => assert!(!commits && matches!(other, CommitOutcome::Conflict), "{other:?}"),
         }
     }
-    assert_eq!((fixture.read("GET n:a"), fixture.read("KEYS *")), ("2".to_owned(), "n:a".to_owned()));
+    assert_eq!((fixture.read("GET n:a"), fixture.keys().join(" ")), ("2".to_owned(), "n:a".to_owned()));
 }
 
 #[tokio::test]
@@ -184,6 +184,20 @@ async fn a_full_memory_rejects_data_but_not_entries() {
 }
 
 #[tokio::test]
+async fn a_full_memory_accepts_a_batch_that_only_deletes() {
+    let fixture = Fixture::new(ANY);
+    fixture.run("MSET a 1 b 1");
+    fixture.run("CONFIG SET maxmemory 1");
+    let (deletes, mixed) = (batch(&records("del a 0, del b 0")), batch(&records("del a 0, set b 2")));
+    let (creates, advances) = (update(None, Some("1")), update(Some("1"), Some("2")));
+    assert!(matches!(fixture.commit(&deletes, &creates).await, CommitOutcome::Rejected(_)));
+    assert!(fixture.target.replace(&creates).await.unwrap());
+    assert!(matches!(fixture.commit(&mixed, &advances).await, CommitOutcome::Rejected(_)));
+    assert!(matches!(fixture.commit(&deletes, &advances).await, CommitOutcome::Committed));
+    assert_eq!(fixture.read("EXISTS a b"), "0");
+}
+
+#[tokio::test]
 async fn a_batch_that_crosses_the_memory_limit_is_applied_whole() {
     let fixture = Fixture::new("[{ command = 'xadd', key = 'x', fields.f = { constant = 'x' } }]");
     fixture.write(&["{}"]).await;
@@ -212,7 +226,7 @@ async fn more_values_than_lua_can_unpack_are_written() {
         assert!(matches!(fixture.commit(&batch, &update).await, CommitOutcome::Committed));
         assert_eq!(fixture.target.scan("e0000", "e8999", usize::MAX).await.unwrap().len(), left);
     }
-    assert_eq!((fixture.read("DBSIZE"), fixture.read("GET n:e8999")), ("9000".to_owned(), "2".to_owned()));
+    assert_eq!((fixture.read("DBSIZE"), fixture.read("GET n:e8999")), ("9001".to_owned(), "2".to_owned()));
 
     let wide = format!("{{{}}}", Vec::from_iter(keys.iter().map(|key| format!(r#""{key}":1"#))).join(","));
     let hash = Fixture::new("[{ command = 'hset', key = 'h' }]");

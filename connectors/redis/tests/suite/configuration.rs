@@ -46,6 +46,12 @@ fn a_wrong_url_is_refused_without_quoting_it() {
         ("rediss://localhost?password=ter2", "another parameter"),
         ("redis://localhost?cacert=ter2", "need TLS"),
         ("rediss://localhost?cert=ter2", "need each other"),
+        ("redis://localhost?rewrite_aof=ter2", "true or false"),
+        ("redis://localhost?sentinel_password=ter2", "another parameter"),
+        ("redis://:ter2@one:6379,two:6379", "several hosts"),
+        ("redis+sentinel://:ter2@one,[::1]:26379", "name of the primary"),
+        ("redis+sentinel://app:12/ter2@one/0", "name of the primary"),
+        ("redis+sentinel://one,/main", "no host"),
     ] {
         let error = section(&format!("url = '{url}'"), COUNT).unwrap_err();
         assert!(error.contains(expected) && !error.contains("ter2"), "{url}: {error}");

@@ -144,15 +144,22 @@ impl Fixture {
         text(self.server.query(&Vec::from_iter(command.split(' '))))
     }
 
+    /// Returns the keys in order. The script counter is left out, because it also counts a script that has
+    /// taken its increments back.
+    pub(crate) fn keys(&self) -> Vec<String> {
+        let mut keys: Vec<String> = self.server.query(&["KEYS", "*"]);
+        keys.retain(|key| key != "oncesink:kafka_offsets:scripts");
+        keys.sort();
+        keys
+    }
+
     /// Returns every key with its serialized value and its expiry.
     pub(crate) fn contents(&self) -> Vec<(String, Value, i64)> {
-        let mut keys: Vec<String> = self.server.query(&["KEYS", "*"]);
-        keys.sort();
         let read = |key: String| {
             let (value, expiry) =
                 (self.server.query(&["DUMP", &key]), self.server.query(&["PEXPIRETIME", &key]));
             (key, value, expiry)
         };
-        keys.into_iter().map(read).collect()
+        self.keys().into_iter().map(read).collect()
     }
 }

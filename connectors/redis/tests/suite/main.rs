@@ -7,5 +7,6 @@ mod atomicity;
 mod configuration;
 mod conformance;
 mod fixture;
+mod integrity;
 mod operations;
 mod server;

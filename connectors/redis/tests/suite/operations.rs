@@ -104,7 +104,7 @@ async fn different_records_never_share_a_key() {
     assert_eq!(before_topic.bad(&["a => {}", "a-b => {}"]).await, [(1, "rejected")]);
     let escaped = Fixture::new("[{ command = 'incrby', key = '${value.a|escape}:${value.b}' }]");
     escaped.write(&[r#"{"a":"1:2%","b":"3"}"#]).await;
-    assert_eq!(escaped.read("KEYS *"), "1%3A2%25:3");
+    assert_eq!(escaped.keys().join(" "), "1%3A2%25:3");
 
     let record = [r#"{"tenant":1,"id":2} => {"x":1}"#];
     assert_eq!(
@@ -151,7 +151,7 @@ async fn a_change_stream_keeps_a_cache_of_hashes() {
             r#"{"id":3} => "#,
         ])
         .await;
-    assert_eq!(fixture.read("KEYS *"), "boats:1");
+    assert_eq!(fixture.keys().join(" "), "boats:1");
     assert_eq!(fixture.read("HGETALL boats:1"), "id 1 log long");
     assert_eq!(fixture.bad(&[event(1, "u", partial), event(2, "u", partial)]).await, [(1, "missing_row")]);
     let truncate = [r#"{"op":"t","before":null,"after":null,"source":{}}"#];
@@ -181,12 +181,12 @@ async fn del_deletes_its_key_whatever_the_value_is() {
     let fixture = Fixture::new("[{ command = 'del', key = '${key}' }]");
     fixture.run("MSET a 1 b 1 c 1 d 1 e 1 kept 1");
     fixture.write(&["a => []", "b => [1,2]", "c => 7", "d => not json", "e => {}"]).await;
-    assert_eq!(fixture.read("KEYS *"), "kept");
+    assert_eq!(fixture.keys().join(" "), "kept");
 
     let by_field = Fixture::new("[{ command = 'del', key = '${value.id}' }]");
     by_field.run("MSET 1 x 2 x 3 x kept x");
     by_field.write(&[r#"{"id":1}"#, r#"[{"id":2},{"id":3}]"#]).await;
-    assert_eq!(by_field.read("KEYS *"), "kept");
+    assert_eq!(by_field.keys().join(" "), "kept");
 }
 
 #[tokio::test]

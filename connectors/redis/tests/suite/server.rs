@@ -109,11 +109,18 @@ async fn check_explains_the_persistence() {
 
 #[tokio::test]
 async fn the_documented_permissions_suffice_and_check_names_a_missing_one() {
-    let page = Page::read("docs/guides/redis.md");
+    let page = Page::read("docs/guides/redis-servers.md");
     let (_, rules) = page.blocks("text")[0].trim().split_once(">secret ").unwrap();
     let fixture = Fixture::with_user(rules, "[{ command = 'incrby', key = 'views:${value.k}' }]");
+    fixture.run("CONFIG SET aof-load-truncated no");
     let check = fixture.target.check().await.unwrap();
     assert!(check.problems.is_empty() && check.warnings.is_empty(), "{check:?}");
+    fixture.run("ACL SETUSER app -config|get -acl|dryrun");
+    let check = fixture.target.check().await.unwrap();
+    assert!(
+        check.warnings[0].contains("+config|get") && check.warnings[1].contains("+acl|dryrun"),
+        "{check:?}"
+    );
     assert!(check.notes[0].contains("may not run CONFIG GET"), "{check:?}");
     let outcome = fixture.commit(&batch(&[RECORD]), &update(None, Some("1"))).await;
     assert!(matches!(outcome, CommitOutcome::Committed), "{outcome:?}");
@@ -141,7 +148,7 @@ async fn a_password_is_read_again_and_never_shown() {
     assert!(!format!("{failure:?} {:?}", fixture.target).contains("hunter"));
     std::fs::write(&file, "hunter2\n").unwrap();
     fixture.write(&[RECORD]).await;
-    assert!(fixture.read("INFO keyspace").contains("db3:keys=1"));
+    assert!(fixture.read("INFO keyspace").contains("db3:keys=2"));
 }
 
 #[tokio::test]
@@ -173,4 +180,19 @@ async fn tls_verifies_the_server_and_presents_a_client_certificate() {
     let fixture = Fixture::on(server, &url("127.0.0.1", &format!("cacert={ours}&{identity}")), COUNT);
     fixture.write(&[RECORD]).await;
     assert_eq!(fixture.target.check().await.unwrap().encryption.as_deref(), Some("TLS"));
+
+    let sentinel_port = free_port();
+    let in_folder = |name: &str| folder.path().join(name).display().to_string();
+    let _sentinel = RedisServer::start_with(&[
+        ("sentinel", &format!("monitor main 127.0.0.1 {port} 1")),
+        ("tls-replication", "yes"),
+        ("tls-port", &sentinel_port.to_string()),
+        ("tls-ca-cert-file", &ours),
+        ("tls-cert-file", &in_folder("server-cert")),
+        ("tls-key-file", &in_folder("server-key")),
+    ]);
+    let target = format!("url = 'rediss+sentinel://127.0.0.1:{sentinel_port}/main?cacert={ours}&{identity}'");
+    let fixture = Fixture::on(fixture.server, &target, COUNT);
+    fixture.write(&[RECORD]).await;
+    assert_eq!(fixture.read("GET n:a"), "2");
 }

@@ -1,9 +1,14 @@
 //! The commands with a Redis target. The tests of the script and of the operations are in the connector's crate.
 
+mod guards;
+mod memory;
+mod restarts;
+mod sentinel;
+
 use std::ops::Range;
 
 use oncesink_test_support::kafka::{Kafka, Record};
-use oncesink_test_support::process::Launch;
+use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::redis::RedisServer;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
@@ -16,27 +21,39 @@ struct RedisRig {
     redis: RedisServer,
     topic: String,
     sink_lines: &'static str,
+    url: String,
+    topics: Vec<String>,
+    group: String,
+    /// The options of the `incrby` operation.
+    operation: &'static str,
 }
 
 impl RedisRig {
     async fn new(stem: &str, sink_lines: &'static str) -> Self {
+        Self::with_settings(stem, sink_lines, &[]).await
+    }
+
+    async fn with_settings(stem: &str, sink_lines: &'static str, settings: &[(&str, &str)]) -> Self {
         let kafka = Servers::shared().await.kafka();
-        Self { kafka, redis: RedisServer::start(), topic: kafka.topic(stem, 2).await, sink_lines }
+        let (redis, topic) = (RedisServer::start_with(settings), kafka.topic(stem, 2).await);
+        let (url, topics, group) = (redis.url(), vec![topic.clone()], topic.clone());
+        Self { kafka, redis, topic, sink_lines, url, topics, group, operation: "key = 'views:${value.page}'" }
     }
 
     fn command(&self, line: &str) -> Launch {
-        let (brokers, url, Self { topic, sink_lines, .. }) = (self.kafka.bootstrap(), self.redis.url(), self);
+        let (brokers, Self { url, topics, group, sink_lines, operation, .. }) =
+            (self.kafka.bootstrap(), self);
         let config = format!(
-            "kafka.brokers = '{brokers}'\nhttp.listen = '127.0.0.1:0'\n[sinks.views]\ntopics = ['{topic}']\n\
-             group = '{topic}'\ntarget = {{ kind = 'redis', url = '{url}' }}\n{sink_lines}\n\
-             [[sinks.views.operations]]\ncommand = 'incrby'\nkey = 'views:${{value.page}}'\n"
+            "kafka.brokers = '{brokers}'\nhttp.listen = '127.0.0.1:0'\n[sinks.views]\ntopics = {topics:?}\n\
+             group = '{group}'\ntarget = {{ kind = 'redis', url = '{url}' }}\n{sink_lines}\n\
+             [[sinks.views.operations]]\ncommand = 'incrby'\n{operation}\n"
         );
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &config);
-        launch.file("records.jsonl", "{\"value\":{}}\n").args(line.split(' '))
+        launch.env("RUST_LOG", "info").file("records.jsonl", "{\"value\":{}}\n").args(line.split(' '))
     }
 
-    /// Runs a command, and checks whether it succeeds and what it prints.
-    async fn expect(&self, line: &str, succeeds: bool, expected: &[&str]) {
+    /// Runs a command, and checks whether it succeeds and what it prints. Returns the output.
+    async fn expect(&self, line: &str, succeeds: bool, expected: &[&str]) -> String {
         let (code, lines) = self.command(line).run(PATIENCE).await;
         let text = String::from_iter(lines.iter().map(|line| format!("{}\n", line.text)));
         let has_all = expected.iter().all(|part| text.contains(part));
@@ -44,6 +61,7 @@ impl RedisRig {
             (code == 0) == succeeds && has_all,
             "{line}: exit code {code}, expected {expected:?}:\n{text}"
         );
+        text
     }
 
     async fn produce(&self, page: &str, ids: Range<i32>) {
@@ -59,6 +77,15 @@ impl RedisRig {
         let seen = eventually_within(PATIENCE, || async { self.views(page) }, |seen| *seen >= count).await;
         assert_eq!(seen, count);
     }
+
+    async fn wait_until_ready(&self, process: &Process) {
+        let endpoint = Http::of(process).await;
+        eventually_within(PATIENCE, || endpoint.get("/readyz"), |(code, _)| *code == 200).await;
+    }
+}
+
+async fn wait_for_log(process: &Process, text: &'static str) -> String {
+    process.wait_for_line(move |line| line.text.contains(text), PATIENCE).await.text
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -74,7 +101,7 @@ async fn a_sink_is_checked_run_watched_and_paused() {
     rig.expect("preview", true, &["key = \"views:home\"", "value += 1"]).await;
     assert_eq!(rig.redis.query::<i64>(&["DBSIZE"]), 0);
 
-    let process = rig.command("run").env("RUST_LOG", "info").start();
+    let process = rig.command("run").start();
     rig.wait_for_views("home", 5_000).await;
     let endpoint = Http::of(&process).await;
     let written = || async { endpoint.scrape().await.sum("oncesink_records_written_total", &[]) };
@@ -94,6 +121,7 @@ async fn a_sink_is_checked_run_watched_and_paused() {
     rig.produce("home", 0..10).await;
     rig.redis.restart();
     rig.wait_for_views("home", 5_020).await;
+    assert!(!process.text().contains("lost the pause"), "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
