@@ -361,9 +361,7 @@ async fn check_target(
             findings.checks.extend(event_ids(context, sink, topic).await);
         }
         findings.checks.extend(ids_shared_by_topics(context, sink, topics).await);
-        findings
-            .checks
-            .extend(event_id_capacity(context, sink, topics, advice.event_id_capacity.as_ref()).await);
+        findings.checks.extend(event_id_capacity(context, sink, topics).await);
     }
     let offsets = preflight.offsets.clone();
     let mut halted = String::new();

@@ -18,15 +18,17 @@ pub(super) async fn event_id_capacity(
     context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
-    capacity: Option<&EventIdCapacity>,
 ) -> Option<CheckFinding> {
-    let EventIdCapacity { limit, total, free, .. } = capacity?;
-    let warning = match count_records(context, sink, topics, sink.dedupe.as_ref()?.retention()).await {
-        Ok((unread, _)) if unread > *free => format!(
+    let window = sink.dedupe.as_ref()?.retention();
+    // The check of the target reports why it cannot be reached.
+    let store = context.store(sink).ok()?;
+    let EventIdCapacity { limit, total, free, .. } = store.controls()?.event_id_capacity().await.ok()??;
+    let warning = match count_records(context, sink, topics, window).await {
+        Ok((unread, _)) if unread > free => format!(
             "up to {unread} records are unread, but {limit} leaves room for only about {free} more event IDs. IDs \
              expire only after the sink has caught up, so it would fill the server and stop; raise {limit}"
         ),
-        Ok((_, recent)) if recent > *total => format!(
+        Ok((_, recent)) if recent > total => format!(
             "up to {recent} records arrived within dedupe_for, but {limit} has room for only about {total} event \
              IDs; raise {limit}, or shorten dedupe_for"
         ),

@@ -1,7 +1,7 @@
 //! Inspects a server and the user's permissions, for `check` and before a sink starts.
 
 use oncesink_engine::Failure;
-use oncesink_engine::entries::{EventIdCapacity, TargetCheck};
+use oncesink_engine::entries::TargetCheck;
 
 use super::client::InspectedConnection;
 use super::connection::{CallError, Connection};
@@ -11,9 +11,6 @@ use crate::config::{Command, OperationMapping};
 
 /// Asks whether the user may run a command, without running it.
 const IS_ALLOWED: &str = "#!lua flags=no-writes\nreturn redis.acl_check_cmd(unpack(ARGV)) and 1 or 0";
-
-/// The memory that one event ID takes, as measured on Redis 7.0.
-const EVENT_ID_BYTES: u64 = 340;
 
 /// The commands that every sink runs on oncesink's own keys, with arguments of the right number.
 const ON_OWN_KEYS: [&str; 7] =
@@ -81,11 +78,6 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
              offsets, and their records are then read again"
         ));
         check.warnings.extend(sentinels.problems().await);
-    }
-    if let limit @ 1.. = info.number("maxmemory") {
-        let free = limit.saturating_sub(info.number("used_memory"));
-        check.event_id_capacity =
-            Some(EventIdCapacity::new("maxmemory", limit / EVENT_ID_BYTES, free / EVENT_ID_BYTES));
     }
     if address.rewrites_aof && !is_available(&mut connection, &["BGREWRITEAOF"]).await? {
         let problem = "url has rewrite_aof=true, but the user may not run BGREWRITEAOF; grant +bgrewriteaof";

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::config::{Choice, SinkSection};
-use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
+use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, EventIdCapacity, TargetCheck};
 
 use self::address::Address;
 use self::client::Client;
@@ -46,6 +46,9 @@ return found";
 
 /// How long a script should keep the server busy at most, in microseconds.
 const SCRIPT_MICROS: usize = 4_000;
+
+/// The memory that one event ID takes, as measured on Redis 7.0.
+const EVENT_ID_BYTES: u64 = 340;
 
 /// The keys that hold the entries.
 struct OwnKeys {
@@ -237,6 +240,14 @@ impl EntryTarget for Redis {
         let mut open = self.client.connect_suitable().await?;
         let damage = self.client.damage.accept(&mut open.connection, &open.info).await?;
         Ok(damage.map(|damage| damage.summary().to_owned()))
+    }
+
+    async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure> {
+        let info = self.client.connect().await?.info;
+        let limit = info.number("maxmemory");
+        let free = limit.saturating_sub(info.number("used_memory"));
+        Ok((limit > 0)
+            .then(|| EventIdCapacity::new("maxmemory", limit / EVENT_ID_BYTES, free / EVENT_ID_BYTES)))
     }
 
     fn is_volatile(&self) -> bool {

@@ -110,6 +110,11 @@ pub trait OperatorControls: DeadLetterRangeSource {
     /// one.
     async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure>;
 
+    /// Returns how many event ids of `dedupe` fit, if the target has a limit.
+    async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure> {
+        Ok(None)
+    }
+
     /// Lets sinks use a target again that has found its data damaged, and records an event. Returns a description
     /// of the damage, or `None` if there is none.
     async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {
@@ -124,4 +129,23 @@ pub trait OperatorControls: DeadLetterRangeSource {
         until: i64,
         reason: Option<&str>,
     ) -> Result<OffsetMove, CommandError>;
+}
+
+/// An estimate of how many event ids a target can store.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EventIdCapacity {
+    /// The name of the setting that limits the storage.
+    pub limit: &'static str,
+    /// The number that fits into the empty target.
+    pub total: u64,
+    /// The number that fits in addition to the current contents.
+    pub free: u64,
+}
+
+impl EventIdCapacity {
+    pub fn new(limit: &'static str, total: u64, free: u64) -> Self {
+        Self { limit, total, free }
+    }
 }

@@ -15,7 +15,9 @@ use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::store::EventRow;
-use crate::model::store::controls::{DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent};
+use crate::model::store::controls::{
+    DeadLetterRangeSource, EventFilter, EventIdCapacity, OperatorControls, StoredEvent,
+};
 use crate::model::store::operator_rules::{CommandError, OffsetMove};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 
@@ -150,6 +152,10 @@ impl OperatorControls for GroupEntries {
                 return Ok(());
             }
         }
+    }
+
+    async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure> {
+        self.access.event_id_capacity().await
     }
 
     async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {

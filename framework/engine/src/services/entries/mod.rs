@@ -32,12 +32,12 @@ use serde::de::DeserializeOwned;
 pub use self::store::EntryStore;
 #[doc(hidden)]
 pub use self::survey::EntrySurvey;
-#[doc(hidden)]
-pub use self::target::EventIdCapacity;
 pub use self::target::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
 pub use self::transaction::EntryTx;
 use self::{change::Change, keys::GroupKeys};
 use crate::model::error::Failure;
+#[doc(hidden)]
+pub use crate::model::store::controls::EventIdCapacity;
 
 /// The number of entries that one call of [`EntryTarget::scan`] asks for.
 const PAGE: usize = 500;
@@ -49,6 +49,7 @@ trait EntryAccess: Send + Sync {
     async fn scan(&self, keys: &Range<String>, limit: usize) -> Result<Vec<(String, String)>, Failure>;
     async fn replace(&self, update: &EntryUpdate) -> Result<bool, Failure>;
     async fn accept_damage(&self) -> Result<Option<String>, Failure>;
+    async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure>;
 }
 
 #[async_trait]
@@ -75,6 +76,10 @@ impl<T: EntryTarget> EntryAccess for T {
 
     async fn accept_damage(&self) -> Result<Option<String>, Failure> {
         EntryTarget::accept_damage(self).await
+    }
+
+    async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure> {
+        EntryTarget::event_id_capacity(self).await
     }
 }
 

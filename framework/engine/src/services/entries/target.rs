@@ -4,6 +4,7 @@ use async_trait::async_trait;
 
 use crate::config::{OptionalFeature, SinkSection};
 use crate::model::error::{BadRecord, Class, Failure};
+use crate::model::store::controls::EventIdCapacity;
 
 /// A storage system that can keep oncesink's *entries* next to the data of a sink, and can change both in one
 /// atomic step.
@@ -81,6 +82,12 @@ pub trait EntryTarget: Sized + Send + Sync + 'static {
     /// implementation finds no problems.
     async fn check(&self) -> Result<TargetCheck, Failure> {
         Ok(TargetCheck::default())
+    }
+
+    /// Returns how many event ids of `dedupe` fit, if the target has a limit.
+    #[doc(hidden)]
+    async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure> {
+        Ok(None)
     }
 
     /// Implements `resume --accept-damage` for a target that refuses to work when its data may not match its
@@ -166,26 +173,4 @@ pub struct TargetCheck {
     pub warnings: Vec<String>,
     /// Other facts that the `check` command prints.
     pub notes: Vec<String>,
-    /// How many event ids of `dedupe` fit, if the storage system has a limit.
-    #[doc(hidden)]
-    pub event_id_capacity: Option<EventIdCapacity>,
-}
-
-/// An estimate of how many event ids a target can store.
-#[doc(hidden)]
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct EventIdCapacity {
-    /// The name of the setting that limits the storage.
-    pub limit: &'static str,
-    /// The number that fits into the empty target.
-    pub total: u64,
-    /// The number that fits in addition to the current contents.
-    pub free: u64,
-}
-
-impl EventIdCapacity {
-    pub fn new(limit: &'static str, total: u64, free: u64) -> Self {
-        Self { limit, total, free }
-    }
 }
