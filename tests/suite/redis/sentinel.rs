@@ -45,6 +45,8 @@ async fn a_failover_from_a_frozen_primary_to_a_lagging_replica_counts_each_recor
     let former = std::mem::replace(&mut rig.redis, replica);
     former.freeze();
     rig.produce("home", 0..1_000).await;
+    // The promotion closes all connections to the replica, so the test must not query it before then.
+    wait_for_log(&process, "the primary has moved").await;
     rig.wait_for_views("home", 3_000).await;
     wait_for_log(&process, "reading again from there").await;
 

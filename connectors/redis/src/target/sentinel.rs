@@ -32,11 +32,13 @@ struct SentinelAnswers {
     latest: Vec<Option<Result<NamedPrimary, Failure>>>,
     /// The primary with the highest epoch. It stays in use while no sentinel answers.
     primary: Option<Endpoint>,
+    /// The epoch in which `primary` was named.
+    epoch: u64,
 }
 
 impl SentinelAnswers {
     fn new(sentinels: usize) -> Self {
-        Self { latest: (0..sentinels).map(|_| None).collect(), primary: None }
+        Self { latest: (0..sentinels).map(|_| None).collect(), primary: None, epoch: 0 }
     }
 
     fn named(&self) -> impl Iterator<Item = &NamedPrimary> {
@@ -55,19 +57,25 @@ impl SentinelAnswers {
         if let (Some(Ok(_)), Err(failure)) = (&self.latest[index], &answer) {
             tracing::warn!("{failure}; trying again");
         }
+        let has_answered = answer.is_ok();
         self.latest[index] = Some(answer);
-        // The first sentinel to answer may be one that has missed a failover.
-        if !self.is_complete() && 2 * self.named().count() <= self.latest.len() {
+        let Some(newest) = self.named().max_by_key(|named| named.epoch).cloned() else { return };
+        // A minority may have missed a failover. A majority with a lower epoch has been set up again.
+        let has_majority = 2 * self.named().count() > self.latest.len();
+        let is_trusted = match self.primary {
+            None => has_majority || self.is_complete(),
+            Some(_) => has_answered && (has_majority || newest.epoch >= self.epoch),
+        };
+        if !is_trusted {
             return;
         }
-        let Some(newest) = self.named().max_by_key(|named| named.epoch).cloned() else { return };
         if let Some(old) = self.primary.as_ref().filter(|old| **old != newest.endpoint) {
             tracing::info!(
                 "the sentinels report that the primary has moved from {old} to {}",
                 newest.endpoint
             );
         }
-        self.primary = Some(newest.endpoint);
+        (self.primary, self.epoch) = (Some(newest.endpoint), newest.epoch);
     }
 }
 
@@ -184,6 +192,7 @@ mod tests {
             answers.primary.as_ref().map(|primary| primary.port)
         };
         assert_eq!([record(0, Some(1)), record(1, Some(2)), record(2, Some(1))], [None, Some(2), Some(2)]);
-        assert_eq!([record(0, None), record(2, None), record(1, None)], [Some(2); 3]);
+        assert_eq!([record(1, None), record(2, None), record(0, None)], [Some(2); 3]);
+        assert_eq!([record(0, Some(1)), record(2, Some(1))], [Some(2), Some(1)]);
     }
 }
