@@ -3,6 +3,7 @@
 //!
 //! The loop must not make decisions about partitions itself, or wait for a broker or a database.
 
+mod effects;
 mod epochs;
 mod failures;
 mod login;
@@ -13,6 +14,7 @@ mod oversized;
 mod shutdown;
 mod stall_notes;
 mod startup;
+mod ticks;
 mod unknown_schemas;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -308,188 +310,6 @@ impl<S: Store> Supervisor<S> {
             }
         }
         self.close(channels.kafka).await
-    }
-
-    fn step(&mut self, event: PartitionEvent) {
-        let stored = matches!(event, PartitionEvent::Stored { .. });
-        // These events end no claim in progress and occur for each of thousands of partitions, so they skip
-        // the cleanup below.
-        let goes_on = matches!(
-            event,
-            PartitionEvent::Claimed { .. }
-                | PartitionEvent::HandedOver { .. }
-                | PartitionEvent::Positioned { .. }
-        );
-        if !stored {
-            self.mirror();
-        }
-        let effects = self.partitions.step(event);
-        self.dirty = true;
-        if stored {
-            // This is by far the most frequent event, and it has no effects.
-            return;
-        }
-        for effect in effects {
-            match effect {
-                PartitionEffect::Claim { place, claim, attempts } => {
-                    self.claimer.current.set(&place, claim);
-                    self.claims.entry(attempts).or_default().push((place, claim));
-                }
-                other => self.carry_out(other),
-            }
-        }
-        if !goes_on {
-            self.claimer.current.retain(|place, claim| self.partitions.is_current(place, claim));
-        }
-    }
-
-    fn begin_claims(&mut self) {
-        for (attempts, wanted) in std::mem::take(&mut self.claims) {
-            tokio::spawn(Arc::clone(&self.claimer).claim(wanted, attempts));
-        }
-    }
-
-    fn carry_out(&mut self, effect: PartitionEffect) {
-        match effect {
-            PartitionEffect::Claim { .. } => {}
-            PartitionEffect::HandOver { writer, place, claim, fence, start, alone } => {
-                let waited = self.foreign_key_waits.waited(&place, Instant::now());
-                let (start, dead_letter_until) = (start.offset, self.claimer.ranges.end(&place));
-                self.instruct(
-                    writer,
-                    WriterInstruction::HandOver {
-                        place,
-                        claim,
-                        fence,
-                        start,
-                        alone,
-                        waited,
-                        dead_letter_until,
-                    },
-                );
-            }
-            PartitionEffect::Release { writer, place, claim, finish } => {
-                self.instruct(writer, WriterInstruction::Release { place, claim, finish });
-            }
-            PartitionEffect::Assign { writer, place, tenure, claim, start } => {
-                let StartPosition { offset, leader_epoch } = start;
-                self.starts.push(kafka::FetchStart { place, tenure, claim, offset, leader_epoch, writer });
-            }
-            PartitionEffect::Unassign { place } => {
-                // If a partition is assigned and unassigned within one burst, the assignment must be sent
-                // first. Otherwise the partition would stay assigned without the supervisor knowing.
-                if self.starts.iter().any(|start| start.place == place) {
-                    self.flush_consumer_commands();
-                }
-                self.unassigns.push(place);
-            }
-            PartitionEffect::AwaitRevoke => {
-                self.revoke = Some(Instant::now() + REVOKE_MAX);
-            }
-            PartitionEffect::AnswerRevoke { places } => {
-                self.revoke = None;
-                if let Some(lasted) = self.rebalance_stalls.answered(Instant::now()) {
-                    emit::stall(&self.settings.group, "revoke", lasted);
-                }
-                self.consumer.send(ConsumerCommand::Unassign { places, revoke: true });
-            }
-            PartitionEffect::Halted { place, halt } => self.halted(&place, &halt),
-            PartitionEffect::Drained => self.session_end = Some(SessionEnd::Ended(SinkOutcome::Stopped)),
-        }
-    }
-
-    /// Sends the pending unassignments and assignments to the consumer, as one command each. A partition is
-    /// never in both lists, because a claim lies between its unassignment and its next assignment, and a
-    /// pending assignment is sent before it is unassigned.
-    fn flush_consumer_commands(&mut self) {
-        if !self.unassigns.is_empty() {
-            let places = std::mem::take(&mut self.unassigns);
-            self.consumer.send(ConsumerCommand::Unassign { places, revoke: false });
-        }
-        if !self.starts.is_empty() {
-            self.consumer.send(ConsumerCommand::Assign(std::mem::take(&mut self.starts)));
-        }
-    }
-
-    fn instruct(&self, writer: usize, instruction: WriterInstruction) {
-        if let Some(writer) = self.writers.get(writer) {
-            // Sending fails only if the writer has ended, and it has then reported why.
-            let _ = writer.instructions.send(instruction);
-        }
-    }
-
-    fn tick(&mut self) {
-        self.step(PartitionEvent::Tick(self.began.elapsed()));
-        self.look_for_oversized();
-        self.resume_with_new_schemas();
-        self.watch_login();
-        self.update_watch_list();
-        self.live.log_lasting_stalls();
-        self.note();
-        self.watchdog();
-        self.status_logger.tick();
-        if self.settings.until_end && !self.reading_ends && self.stopping.is_none() {
-            self.read_ends();
-        }
-        let now = Instant::now();
-        match self.stopping {
-            Some(StopPhase::Draining { until }) if until <= now => self.withdraw(),
-            Some(StopPhase::Withdrawing { until }) if until <= now => {
-                self.session_end = Some(SessionEnd::Ended(SinkOutcome::DrainPassed));
-            }
-            _ => {}
-        }
-    }
-
-    fn watchdog(&mut self) {
-        let slowest =
-            self.writers.iter().map(WriterHandle::idle_for).fold(self.consumer.last_tick(), Duration::max);
-        self.live.beat(slowest);
-        if self.writers.iter().any(WriterHandle::is_finished) && self.session_end.is_none() {
-            self.remember_fences();
-            let failure = Failure::fatal("a writer thread ended unexpectedly; this is a bug");
-            self.session_end = Some(SessionEnd::Ended(SinkOutcome::Fatal(failure)));
-        }
-    }
-
-    /// Publishes the current partition states to the metrics and health checks.
-    fn publish_state(&mut self) {
-        if !std::mem::take(&mut self.dirty) {
-            return;
-        }
-        let here = |partition: &AssignedPartition| !partition.is_leaving();
-        let halted =
-            |place: &TopicPartition| self.partitions.get(place).is_some_and(AssignedPartition::is_halted);
-        let is_here = |place: &TopicPartition| self.partitions.get(place).is_some_and(here);
-        self.live.stall_table().tidy(Instant::now(), is_here, halted);
-        let mut shown = self.live.partitions();
-        shown.retain(|place, shown| is_here(place) || shown.state == ASSIGNED_ELSEWHERE);
-        for (place, partition) in self.partitions.iter().filter(|(_, partition)| here(partition)) {
-            let ends = shown.get(place).and_then(|shown| shown.ends);
-            shown.insert(
-                place.clone(),
-                PartitionView { state: partition.state(), stored: partition.stored, ends },
-            );
-        }
-        drop(shown);
-        self.live.set_joined(self.joined);
-        let first = self
-            .partitions
-            .iter()
-            .next()
-            .filter(|(_, first)| matches!(first.lifecycle, PartitionState::Running { .. }));
-        self.live
-            .held
-            .send_replace(first.and_then(|(_, first)| {
-                Some(RunningPartition { fence: first.fence?, stored: first.stored? })
-            }));
-        let has_settled =
-            |place: &TopicPartition| self.partitions.get(place).is_none_or(AssignedPartition::is_settled);
-        for (kind, lasted) in self.rebalance_stalls.settled(has_settled, Instant::now()) {
-            emit::stall(&self.settings.group, kind, lasted);
-        }
-        let settled = self.partitions.iter().all(|(_, partition)| partition.is_settled());
-        self.status_logger.settled(settled, &self.partitions);
     }
 }
 

@@ -5,7 +5,9 @@
 //! a record of an earlier assignment is never mistaken for one of a later assignment. A transaction runs as a
 //! separate task, and only its gate or its timeouts can interrupt it.
 
+mod attempts;
 mod outcome;
+mod records;
 mod suspect;
 mod thread;
 
@@ -320,90 +322,6 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         parts
     }
 
-    /// Polls the queue and dispatches its items. Returns whether the queue may hold more.
-    fn drain(&mut self, queue: &mut WriterQueueReader) -> bool {
-        let now = Instant::now();
-        for _ in 0..DRAIN_MAX {
-            if self.batch_builder.is_full() {
-                return true;
-            }
-            match queue.poll() {
-                None => {
-                    self.backlog.drained();
-                    self.last_empty.tick();
-                    return false;
-                }
-                Some(QueueItem::Record(record)) => self.record(&record, now),
-                Some(QueueItem::End { topic, partition, offset }) => self.end(&topic, partition, offset),
-                Some(QueueItem::Broken {
-                    topic, partition, out_of_range, truncated, intact, reason, ..
-                }) => {
-                    let place = self.batch_builder.place(&topic, partition);
-                    let why = match (truncated, out_of_range) {
-                        (true, _) => ReadInterruption::Truncated { intact },
-                        (false, true) => ReadInterruption::OutOfRange,
-                        (false, false) => ReadInterruption::Error,
-                    };
-                    tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
-                    self.step(WriterEvent::Broken { place, why });
-                }
-                Some(QueueItem::Other) => {}
-            }
-        }
-        true
-    }
-
-    fn record(&mut self, record: &RawRecord<'_>, now: Instant) {
-        let place = self.batch_builder.place(record.topic(), record.partition());
-        match self.state.take(&place, record.offset()) {
-            RecordAcceptance::From(from) => {
-                let builder = match self.batch_builder.follow(&place, from) {
-                    Ok(builder) => builder,
-                    Err(at) => return self.missing(place, at, from),
-                };
-                let before = builder.bytes();
-                builder.push(
-                    record.offset(),
-                    record.timestamp(),
-                    record.leader_epoch(),
-                    record.key(),
-                    record.value(),
-                    record.headers(),
-                );
-                let bytes = builder.bytes() - before;
-                self.batch_builder.pushed(bytes, now);
-                self.buffered_counts.touch();
-                if from < record.offset() {
-                    self.meter(&place.topic).gap(OffsetGapCause::Missing);
-                }
-            }
-            RecordAcceptance::Below => self.meter(&place.topic).gap(OffsetGapCause::Below),
-            RecordAcceptance::Unwanted => self.meter(&place.topic).gap(OffsetGapCause::Unwanted),
-        }
-    }
-
-    fn end(&mut self, topic: &str, partition: i32, offset: i64) {
-        let place = self.batch_builder.place(topic, partition);
-        if self.settings.reports_ends
-            && let Some(claim) = self.state.claim(&place)
-        {
-            self.send_message(WriterMessage::AtEnd { place: place.clone(), claim });
-        }
-        if let RecordAcceptance::From(from) = self.state.pass(&place, offset) {
-            match self.batch_builder.follow(&place, from) {
-                Ok(builder) => builder.pass_to(offset),
-                Err(at) => return self.missing(place, at, from),
-            }
-            self.meter(&place.topic).gap(OffsetGapCause::Missing);
-        }
-    }
-
-    /// Reports that records were lost between the queue and the batch. The records before the gap are
-    /// complete, and no later record is accepted.
-    fn missing(&mut self, place: TopicPartition, from: i64, to: i64) {
-        self.step(WriterEvent::Broken { place, why: ReadInterruption::Missing { from, to } });
-    }
-
     /// Starts the next transaction if the writer is idle. Otherwise closes the current batch if it is full.
     fn begin_next(&mut self) {
         if !self.state.is_idle() {
@@ -511,84 +429,6 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.backlog.discard(place);
         self.buffered_counts.discard(place);
         self.schema_wait.iter_mut().for_each(|wait| wait.discard(place));
-    }
-
-    fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, suspected: bool) {
-        self.buffered_counts.run(&parts);
-        // Any earlier commit in doubt has been resolved, or is left to the partitions' next owners.
-        (self.settle_token, self.in_doubt_batch) = (None, None);
-        // During a retry, the prepared batch may be a later one. In that case it is kept.
-        let ours = self.next.take_if(|next| next.parts() == parts);
-        let mut batch = ours.unwrap_or_else(|| Batch::new(parts));
-        if suspected {
-            batch.suspect();
-        }
-        if let Some(sink) = &self.sink {
-            // An error occurs again in the attempt, which handles it in the right order.
-            let _ = sink.encode::<S>(&mut batch);
-        }
-        let attempt =
-            WriteAttempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
-        let connection = self.connection.take();
-        self.attempt = Some(self.runtime.spawn(attempt.run(connection)));
-    }
-
-    fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<S, K> {
-        self.sinks_opened += 1;
-        self.gate = Arc::new(CommitGate::default());
-        WriteAttempt {
-            store: Arc::clone(&self.store),
-            config: Arc::clone(&self.config),
-            batch,
-            steps,
-            gate: Arc::clone(&self.gate),
-            policy: self.settings.policy,
-            inbox: self.settings.inbox.clone(),
-            reread: false,
-            call_max: self.settings.call_max,
-            next_number: self.sinks_opened,
-            sink: None,
-            took: PhaseDurations::default(),
-        }
-    }
-
-    fn settle(&mut self, steps: Vec<Step>) {
-        let token = self.settle_token.unwrap_or_else(Uuid::new_v4);
-        if self.settle_token.replace(token).is_none() {
-            // Announce the token before writing it, or the supervisor would mistake our write for somebody
-            // else's.
-            self.send_message(WriterMessage::SettleToken(token));
-        }
-        // Close the old connection. Resolving the commit fences its session.
-        self.connection = None;
-        let (store, call_max) = (Arc::clone(&self.store), self.settings.call_max);
-        self.settle = Some(self.runtime.spawn(async move {
-            match tokio::time::timeout(call_max, store.settle(&steps, token)).await {
-                Ok(answer) => answer,
-                Err(_) => Err(Failure::new(
-                    Class::Timeout,
-                    "checking the result of a commit: the database did not answer in time",
-                )),
-            }
-        }));
-    }
-
-    fn settled(&mut self, answer: Result<Result<Vec<Settled>, Failure>, tokio::task::JoinError>) {
-        self.settle = None;
-        match answer {
-            Ok(Ok(verdicts)) => {
-                self.settle_token = None;
-                self.step(WriterEvent::Settled { verdicts });
-            }
-            Ok(Err(failure)) => {
-                self.report_database_down(&failure);
-                self.step(WriterEvent::SettleFailed);
-            }
-            Err(error) => {
-                tracing::error!("the task that checks the result of a commit failed: {error}");
-                self.step(WriterEvent::SettleFailed);
-            }
-        }
     }
 }
 

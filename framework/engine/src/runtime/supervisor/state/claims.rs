@@ -1,0 +1,93 @@
+//! Claims newly assigned partitions, and hands each claimed partition to a writer.
+
+use super::*;
+
+impl PartitionMachine {
+    pub(super) fn assigned(
+        &mut self,
+        places: Vec<TopicPartition>,
+        tenure: AssignmentEpoch,
+        effects: &mut Vec<PartitionEffect>,
+    ) {
+        if self.ending {
+            return;
+        }
+        for place in places {
+            if let Some(partition) = self.map.get_mut(&place) {
+                partition.tenure = tenure;
+                self.take_out(&place, AfterRelease::Claim, effects);
+                continue;
+            }
+            let claim = self.next_claim();
+            let partition = AssignedPartition {
+                lifecycle: PartitionState::Claiming,
+                claim,
+                tenure,
+                attempts: 0,
+                alone: false,
+                fence: None,
+                seen: None,
+                stored: None,
+                started: None,
+                stray: None,
+                intact: None,
+                broken_since: None,
+                fenced: Vec::new(),
+                other: None,
+            };
+            self.map.insert(place.clone(), partition);
+            effects.push(PartitionEffect::Claim { place, claim, attempts: 0 });
+        }
+    }
+
+    fn next_claim(&mut self) -> ClaimNumber {
+        self.last_claim += 1;
+        ClaimNumber(self.last_claim)
+    }
+
+    pub(super) fn claimed(
+        &mut self,
+        place: TopicPartition,
+        claim: ClaimNumber,
+        fence: Fence,
+        start: StartPosition,
+        effects: &mut Vec<PartitionEffect>,
+    ) {
+        self.learn(&place, claim, ClaimFinding::Ours { fence, offset: start.offset });
+        let writer = self.least_loaded();
+        let Some(partition) = self.current(&place, claim) else { return };
+        if partition.lifecycle != PartitionState::Claiming {
+            return;
+        }
+        partition.started = Some(start.offset);
+        if let Some(halt) = partition.invalid_position(start.offset) {
+            partition.lifecycle = PartitionState::Halted(halt.clone());
+            effects.push(PartitionEffect::Halted { place, halt });
+            return;
+        }
+        partition.lifecycle = PartitionState::HandingOver { writer, start };
+        let alone = partition.alone;
+        effects.push(PartitionEffect::HandOver { writer, place, claim, fence, start, alone });
+    }
+
+    /// Claims a partition again after a record bypassed its writer, so that the record is read again. A
+    /// record below the claim's start is left over from an earlier claim, and is ignored.
+    pub(super) fn stray(&mut self, place: &TopicPartition, offset: i64, effects: &mut Vec<PartitionEffect>) {
+        let Some(partition) = self.map.get_mut(place) else { return };
+        if partition.started.is_none_or(|started| offset < started) {
+            return;
+        }
+        partition.stray = Some(partition.stray.map_or(offset, |known| known.min(offset)));
+        self.take_out(place, AfterRelease::Claim, effects);
+    }
+
+    fn least_loaded(&self) -> usize {
+        let mut loads = vec![0_usize; self.writers.max(1)];
+        for writer in self.map.values().filter_map(AssignedPartition::writer) {
+            if let Some(load) = loads.get_mut(writer) {
+                *load += 1;
+            }
+        }
+        loads.iter().enumerate().min_by_key(|(_, load)| **load).map_or(0, |(writer, _)| writer)
+    }
+}
