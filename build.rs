@@ -39,7 +39,8 @@ fn of_the_repository() -> Option<String> {
 
 /// What the program is made of.
 fn sources() -> Vec<String> {
-    let fixed = ["Cargo.toml", "Cargo.lock", "src", "framework/src", "framework/engine/src"];
+    let fixed =
+        ["Cargo.toml", "Cargo.lock", "src", "framework/src", "framework/engine/src", "framework/mapping/src"];
     let connectors = std::fs::read_dir("connectors").into_iter().flatten().flatten();
     let connectors = connectors
         .flat_map(|entry| ["src", "migrations"].map(|name| entry.path().join(name)))

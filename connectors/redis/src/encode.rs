@@ -5,8 +5,8 @@
 use std::borrow::Cow;
 
 use oncesink_engine::{BadRecord, Counts, Reason, Record};
-use oncesink_sql::extract::{Action, Extracted, ExtractedRow, RowConsumer};
-use oncesink_sql::value::Fault;
+use oncesink_mapping::extract::{Action, Extracted, ExtractedRow, RowConsumer};
+use oncesink_mapping::value::Fault;
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 
 use crate::config::{Command, OperationMapping, Template};

@@ -1,7 +1,7 @@
 //! Parses amounts and scores. A number that Redis would have to round is an error.
 
 use oncesink_engine::Reason;
-use oncesink_sql::value::{self, Decimal, Fault};
+use oncesink_mapping::value::{self, Decimal, Fault};
 
 /// The number of significant digits that distinguishes every 64-bit float from its neighbours.
 const DIGITS_MAX: usize = 17;

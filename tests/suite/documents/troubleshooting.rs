@@ -6,9 +6,10 @@ use std::path::Path;
 use oncesink_test_support::documents::{Page, root};
 
 const PAGE: &str = "docs/operations/troubleshooting.md";
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "src",
     "framework/engine/src",
+    "framework/mapping/src",
     "connectors/sql/src",
     "connectors/postgres/src",
     "connectors/mysql/src",

@@ -19,6 +19,7 @@ pub mod documents;
 pub mod events;
 mod eventually;
 pub mod kafka;
+pub mod layers;
 pub mod mysql;
 mod names;
 mod ports;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use oncesink_engine::config::parse_duration;
 use oncesink_engine::path::Path;
-use oncesink_sql::extract::{Selection, ValueKind};
+use oncesink_mapping::extract::{Selection, ValueKind};
 use serde_json::{Map, Value, json};
 
 use super::{Command, DeleteOption, OperationOptions, Template};

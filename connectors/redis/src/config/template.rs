@@ -2,7 +2,7 @@
 //!
 //! Invariant: two different lists of values never render to the same name.
 
-use oncesink_sql::plan;
+use oncesink_mapping::plan;
 
 /// A part of a name that comes from the record.
 #[derive(Clone, Debug)]

@@ -16,7 +16,8 @@ use oncesink_engine::position::Interval;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 pub use oncesink_engine::verify::TopicRangeReader;
-use oncesink_engine::{Failure, Origin, Record, TopicPartition};
+use oncesink_engine::{Failure, Origin, TopicPartition};
+pub use oncesink_mapping::internal::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 
 pub(super) use self::history::record_replaced_logs;
 use self::obstacles::rows;
@@ -30,39 +31,6 @@ use super::{QueryParameter, SqlStore, SqlTransaction, status};
 
 /// The kind of the event that records a deletion.
 pub(crate) const ROWS_DELETED: &str = "rows_deleted";
-
-/// A table whose rows store the partition and offset of the record that they came from.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct TableWithSourceOffsets {
-    /// The name that messages and stored offsets use.
-    pub name: String,
-    /// The table and its columns, quoted for SQL.
-    pub origin: Origin,
-}
-
-/// The number of rows that a record produces in each table, or the reason code if it is a bad record.
-pub type ProducedRows = Result<Vec<u64>, &'static str>;
-
-/// A sink that can find the rows of a range of records.
-pub trait FindRowsByOffset: Sync {
-    /// Returns all tables of a topic, in the order in which they are written.
-    ///
-    /// # Errors
-    /// Returns the reason if deleting rows would not undo what the topic's records did.
-    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
-
-    /// Returns what each record would write to the [traced tables](Self::traced_tables) of its topic.
-    ///
-    /// # Errors
-    /// Fails if the sink was not opened for the topic.
-    fn produced_rows(
-        &self,
-        topic: &str,
-        tables: &[TableWithSourceOffsets],
-        records: &[Record<'_>],
-    ) -> Result<Vec<ProducedRows>, Failure>;
-}
 
 /// The rows to delete along with a reset, and the means to check that they can be written again.
 #[derive(Clone, Copy)]

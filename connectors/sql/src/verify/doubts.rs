@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use oncesink_engine::config::{OnBadRecord, SinkSection};
+use oncesink_mapping::internal::{ColumnUsage, DestinationTable};
 
 use super::RealTableBehaviour;
 use super::report::VerificationGap;
 use super::sources::SourceTopic;
-use crate::inspect::scratch::{ColumnUsage, DestinationTable};
 use crate::plan::Table;
 
 /// The number of partitions that a message lists.

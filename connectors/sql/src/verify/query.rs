@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use oncesink_engine::Failure;
+use oncesink_mapping::internal::RECORD_COLUMNS;
 
 use super::compare::{ColumnMatchRule, ComparedColumn, ComparisonLayout, ComparisonSide, TableComparison};
 use super::doubts::TableReplayFacts;
 use super::{RowVisitor, VerifiableDatabase};
-use crate::compat::capability::Class;
-use crate::inspect::scratch::RECORD_COLUMNS;
 use crate::plan::Table;
+use crate::plan::capability::Class;
 
 /// Returns the columns that records have written, with those that identify a row first.
 pub(super) fn layout<T: Table>(evidence: &TableReplayFacts<'_, T>) -> ComparisonLayout {

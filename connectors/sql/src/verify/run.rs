@@ -7,6 +7,7 @@ use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::store::Store;
 use oncesink_engine::verify::{RangeChunk, TopicRangeReader};
 use oncesink_engine::{Failure, SinkError, SinkSettings, Topics};
+use oncesink_mapping::internal::DestinationTable;
 
 use super::compare::{ComparisonSide, TableComparison};
 use super::doubts::TableReplayFacts;
@@ -16,8 +17,7 @@ use super::report::{RecordCounts, SinkReport, TableReport, VerificationGap, Veri
 use super::sources::{ReplayFindings, SourceTopic};
 use super::{RealTableBehaviour, ScratchOptions, VerifiableDatabase, VerifyRequest, query};
 use crate::TableSink;
-use crate::inspect::scratch::DestinationTable;
-use crate::plan::{ConfiguredTableMappings, Mode, Table};
+use crate::plan::{ConfiguredTableMappings, Table};
 
 /// Rolling back to this savepoint releases the locks that reading a table has taken.
 const READING: &str = "SAVEPOINT oncesink_reading";
@@ -314,10 +314,7 @@ impl<'r, D: VerifiableDatabase> VerificationRun<'r, D> {
             partitions.reverse();
         }
         // Rows have to exist before they can be updated.
-        partitions.sort_by_key(|(source, _)| {
-            let mappings = self.sink.mappings().all_of(&source.name).unwrap_or_default();
-            mappings.iter().all(|mapping| mapping.mode == Mode::Update)
-        });
+        partitions.sort_by_key(|(source, _)| self.sink.mappings().only_updates(&source.name));
         let ranges = partitions.into_iter().flat_map(|(source, number)| {
             source.partitions[&number].ranges.iter().map(move |range| (source.place(number), *range))
         });
@@ -374,14 +371,7 @@ impl<'r, D: VerifiableDatabase> VerificationRun<'r, D> {
                 None => self.destinations.iter().any(|other| is_parent(other) && other.may_delete),
             }
         };
-        let has_statement = |topic: &String| {
-            self.sink
-                .mappings()
-                .all_of(topic)
-                .unwrap_or_default()
-                .iter()
-                .any(|mapping| mapping.is_statement())
-        };
+        let has_statement = |topic: &String| self.sink.mappings().runs_custom_sql(topic);
         let may_refuse = |(other, (_, facts)): (&&DestinationTable<D::Table>, &(_, RealTableBehaviour))| {
             let needs_rows = other.only_updates && !std::ptr::eq(*other, destination);
             (needs_rows || facts.has_other_constraints || facts.has_other_unique_indexes)
@@ -459,16 +449,15 @@ impl<'r, D: VerifiableDatabase> VerificationRun<'r, D> {
             limits.push(VerificationGap::new("not_started", message));
         }
         for source in self.sources.iter().filter(|source| source.was_read()) {
-            let (topic, mappings) =
-                (&source.name, self.sink.mappings().all_of(&source.name).unwrap_or_default());
-            if mappings.iter().any(|mapping| mapping.is_statement()) {
+            let (topic, mappings) = (&source.name, self.sink.mappings());
+            if mappings.runs_custom_sql(topic) {
                 let message = format!(
                     "{topic} has a table mapping with sql. Its statement cannot be replayed without changing \
                      your tables, so what it wrote was not compared"
                 );
                 limits.push(VerificationGap::new("custom_sql", message));
             }
-            for table in mappings.iter().filter_map(|mapping| mapping.absent.as_ref()) {
+            for table in mappings.absent_tables(topic) {
                 let message =
                     format!("the sink has read {topic}, but table {} does not exist", table.display());
                 limits.push(VerificationGap::new("no_table", message));

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use oncesink_engine::schemas::{Language, RegisteredSchema, SchemaId, Schemas};
-use oncesink_sql::plan::TableMappingSection;
+use oncesink_mapping::plan::TableMappingSection;
 
 use crate::transcript::{TestRecord, replay};
 use crate::{Transcripts, digest, repository};

@@ -91,7 +91,8 @@ pub(crate) fn transcripts() -> Transcripts {
                 }
             }
             let (name, options) = (format!("{layout}-{mode}"), json!({"table": section}));
-            if serde_json::from_value::<oncesink_sql::plan::ConfiguredTableMappings>(options.clone()).is_err()
+            if serde_json::from_value::<oncesink_mapping::plan::ConfiguredTableMappings>(options.clone())
+                .is_err()
             {
                 continue;
             }

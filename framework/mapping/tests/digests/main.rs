@@ -63,7 +63,7 @@ fn compare(group: &str, transcripts: &Transcripts) {
     assert!(
         changed.is_empty(),
         "these cases have another outcome than {} records: {changed:?}. Their transcripts are in {}, and the \
-         top of connectors/sql/tests/digests/main.rs explains how to compare them",
+         top of framework/mapping/tests/digests/main.rs explains how to compare them",
         path.display(),
         folder.display()
     );

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
-use oncesink_sql::plan::capability::Target;
-use oncesink_sql::plan::dry::{self, DeclaredTable, OfflineConnector, TableFactory};
-use oncesink_sql::plan::{
+use oncesink_mapping::plan::capability::Target;
+use oncesink_mapping::plan::dry::{self, DeclaredTable, OfflineConnector, TableFactory};
+use oncesink_mapping::plan::{
     AcceptedValueKind, Cell, Column, ConfiguredTableMappings, EncodedBatch, SelectedRows, Table,
 };
-use oncesink_sql::value::{ColumnReadOptions, ConversionError};
+use oncesink_mapping::value::{ColumnReadOptions, ConversionError};
 
 /// Each connector with the name of the SQL dialect in which its tables are declared.
 pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [

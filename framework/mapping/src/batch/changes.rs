@@ -1,0 +1,192 @@
+//! The changes that a batch makes to one target table, in the form that connectors read.
+
+use super::merge::MergeRules;
+use super::rows::{RowGroup, RowGroups, RowPosition};
+
+/// The position of a record in its batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RecordPosition {
+    /// The index of the batch part that contains the record.
+    pub part: usize,
+    /// The record's offset.
+    pub offset: i64,
+}
+
+/// A selection of rows from a group. The source records of each row are kept only if an error may have to
+/// name them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RowSelection {
+    pub(crate) rows: Vec<usize>,
+    pub(crate) sources: Vec<Vec<RecordPosition>>,
+}
+
+impl RowSelection {
+    fn in_group<'c>(&'c self, group: &'c RowGroup) -> SelectedRows<'c> {
+        SelectedRows { group, rows: &self.rows, sources: &self.sources }
+    }
+}
+
+/// The changes to write to one target table: first the deletes, then the rows of each group.
+///
+/// A truncate, [`Changes::updates`] and a [`MergeRules`] result only from options that
+/// [`TableConfig`](crate::config::table_config::TableConfig) does not have.
+#[derive(Debug)]
+pub struct Changes {
+    pub(crate) groups: RowGroups,
+    /// The rows to write, indexed by group.
+    pub(crate) rows: Vec<RowSelection>,
+    pub(crate) updates: Vec<RowSelection>,
+    pub(crate) deletes: (RowGroup, RowSelection),
+    /// The deleted rows that earlier records of the batch updated, with those records.
+    pub(crate) before: RowSelection,
+    pub(crate) order: Vec<RowPosition>,
+    pub(crate) truncate: Option<RecordPosition>,
+    pub(crate) merge: MergeRules,
+    pub(crate) is_one_each: bool,
+}
+
+/// The rows of a group that are to be written.
+#[derive(Clone, Copy, Debug)]
+pub struct SelectedRows<'c> {
+    /// The group that holds the encoded rows.
+    pub group: &'c RowGroup,
+    /// The indices of the rows within the group, in the order in which they are written.
+    pub rows: &'c [usize],
+    /// The source records of each row. The slice is empty if no error can have to name them.
+    pub sources: &'c [Vec<RecordPosition>],
+}
+
+impl<'c> SelectedRows<'c> {
+    /// Returns the cells of the `nth` row.
+    pub fn cells(&self, nth: usize) -> super::rows::EncodedCellIter<'c> {
+        self.group.cells(self.rows.get(nth).copied().unwrap_or(usize::MAX))
+    }
+
+    /// Returns the number of rows.
+    pub fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// Returns whether there are no rows.
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty()
+    }
+}
+
+impl Changes {
+    /// Returns empty changes, for which the caller then selects rows from `groups`.
+    pub(crate) fn empty(groups: RowGroups) -> Self {
+        Self {
+            rows: vec![RowSelection::default(); groups.groups().len()],
+            updates: vec![RowSelection::default(); groups.groups().len()],
+            groups,
+            deletes: (RowGroup::new(Vec::new(), 0), RowSelection::default()),
+            before: RowSelection::default(),
+            order: Vec::new(),
+            truncate: None,
+            merge: MergeRules::default(),
+            is_one_each: false,
+        }
+    }
+
+    /// Returns changes that write every row of every group in record order. `order` is the order across all
+    /// groups, and `sources` belongs to the rows of the first group. Both may be empty.
+    pub(crate) fn from_all_rows(
+        groups: RowGroups,
+        order: Vec<RowPosition>,
+        mut sources: Vec<Vec<RecordPosition>>,
+    ) -> Self {
+        let rows = groups.groups().iter().map(|group| RowSelection {
+            rows: (0..group.len()).collect(),
+            sources: std::mem::take(&mut sources),
+        });
+        Self { rows: rows.collect(), order, is_one_each: true, ..Self::empty(groups) }
+    }
+
+    /// Removes the truncate and the deletes, and returns them as separate changes.
+    pub(crate) fn take_deletes(&mut self) -> Self {
+        let mut taken = Self {
+            truncate: self.truncate.take(),
+            before: std::mem::take(&mut self.before),
+            merge: self.merge.clone(),
+            ..Self::empty(RowGroups::default())
+        };
+        std::mem::swap(&mut taken.deletes, &mut self.deletes);
+        taken
+    }
+
+    /// Returns the record that truncates the table, if there is one. The truncate must run before all other
+    /// changes.
+    pub fn truncate(&self) -> Option<RecordPosition> {
+        self.truncate
+    }
+
+    /// Returns how the rows and deletes are combined with existing rows.
+    pub fn merge(&self) -> &MergeRules {
+        &self.merge
+    }
+
+    /// Returns whether every record of the batch has at most one row, and the rows of each group are in
+    /// record order.
+    pub fn is_one_each(&self) -> bool {
+        self.is_one_each
+    }
+
+    /// Returns the deleted rows that earlier records of the batch updated. Those updates require the rows to
+    /// exist, so the connector must check for them before it runs the deletes.
+    pub fn changed_before_deletes(&self) -> SelectedRows<'_> {
+        self.before.in_group(&self.deletes.0)
+    }
+
+    /// Returns the rows of all groups in record order.
+    ///
+    /// This order is needed for `insert-ignore` without a key, where the first of two conflicting rows wins.
+    /// The iterator is empty in all other modes.
+    pub fn in_order(&self) -> impl Iterator<Item = (&RowGroup, usize)> {
+        self.order.iter().filter_map(|at| Some((self.groups.groups().get(at.group)?, at.row)))
+    }
+
+    /// Returns the keys of the rows to delete, before any row is written. The group has the key columns and
+    /// the [`MergeRules::version`] column, which is null for a delete without a version.
+    pub fn deletes(&self) -> SelectedRows<'_> {
+        self.deletes.1.in_group(&self.deletes.0)
+    }
+
+    /// Returns the rows to write after the deletes, grouped by the columns that they have values for.
+    pub fn groups(&self) -> impl Iterator<Item = SelectedRows<'_>> {
+        self.chosen(&self.rows)
+    }
+
+    /// Returns the rows that must be written as in `update` mode although the mode is `upsert`. Their keys
+    /// differ from those in [`Changes::groups`]. If such a row does not exist, its source records are bad
+    /// records. A soft delete has no source records, so its row may be missing.
+    pub fn updates(&self) -> impl Iterator<Item = SelectedRows<'_>> {
+        self.chosen(&self.updates)
+    }
+
+    fn chosen<'c>(&'c self, picked: &'c [RowSelection]) -> impl Iterator<Item = SelectedRows<'c>> {
+        picked
+            .iter()
+            .zip(self.groups.groups())
+            .map(|(picked, group)| picked.in_group(group))
+            .filter(|chosen| !chosen.is_empty())
+    }
+
+    /// Returns a name for each kind of statement that these changes need.
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = &'static str> {
+        let kinds = [
+            ("truncate", self.truncate.is_some()),
+            ("delete", !self.deletes().is_empty()),
+            ("write", self.groups().next().is_some()),
+            ("update", self.updates().next().is_some()),
+        ];
+        kinds.into_iter().filter_map(|(kind, is_needed)| is_needed.then_some(kind))
+    }
+
+    /// Whether there is nothing to do.
+    pub fn is_empty(&self) -> bool {
+        self.truncate.is_none()
+            && self.deletes().is_empty()
+            && self.groups().chain(self.updates()).next().is_none()
+    }
+}

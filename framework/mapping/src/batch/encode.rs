@@ -1,0 +1,193 @@
+//! Encodes a batch as rows. This happens before the transaction begins and does not use the database.
+//!
+//! Invariant: the result depends only on the batch and on the catalog as it was read. Either every record of
+//! the batch is counted, or all of its bad records are reported. Records are folded by key here, after the
+//! parts of the batch have been chosen, so a batch is folded again whenever a part is removed.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
+
+use super::changes::{Changes, RecordPosition};
+use super::equal_keys::EqualKeys;
+use super::stages::StageBuilder;
+use crate::map::mapping::Mapping;
+use crate::route::topic::{TableRoute, TopicRoutes};
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// A table with a write mode and a key. Topics that have all three in common are written together.
+#[derive(Debug)]
+pub struct WriteTarget<T> {
+    /// The table.
+    pub table: Arc<T>,
+    /// How rows are written.
+    pub mode: Mode,
+    /// The indices of the key columns.
+    pub key: Vec<usize>,
+}
+
+/// The mappings of a sink's topics.
+#[derive(Debug)]
+pub struct TopicMappings<T> {
+    pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
+    targets: Vec<WriteTarget<T>>,
+    /// Present if the mappings write to the scratch tables of a verification.
+    pub(crate) usages: Option<super::usage::ColumnUsageByTable>,
+}
+
+impl<T> Default for TopicMappings<T> {
+    fn default() -> Self {
+        Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None }
+    }
+}
+
+impl<T: Table> TopicMappings<T> {
+    /// Adds a topic with a single table mapping.
+    pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
+        self.add_sections(topic, vec![TableRoute::Write(Box::new(mapping))]);
+    }
+
+    /// Adds a topic with all its table mappings. Targets are written in the order of their indices, so a
+    /// topic with several mappings does not share targets with other topics.
+    pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<TableRoute<T>>) {
+        let mut targets: Vec<usize> = Vec::new();
+        for section in &sections {
+            let Some(mapping) = section.mapping() else {
+                targets.push(usize::MAX);
+                continue;
+            };
+            let is_alike = |other: &Mapping<T>| {
+                Arc::ptr_eq(&other.table, &mapping.table)
+                    && (other.mode, &other.key, &other.merge) == (mapping.mode, &mapping.key, &mapping.merge)
+            };
+            let others =
+                self.by_topic.values().filter(|other| other.sections.len() == 1 && sections.len() == 1);
+            let mut known = others
+                .flat_map(|other| other.sections.iter().zip(&other.targets))
+                .chain(sections.iter().zip(&targets));
+            let known =
+                known.find(|(other, _)| other.mapping().is_some_and(is_alike)).map(|(_, target)| *target);
+            targets.push(known.unwrap_or_else(|| {
+                let (table, mode, key) = (Arc::clone(&mapping.table), mapping.mode, mapping.key.clone());
+                self.targets.push(WriteTarget { table, mode, key });
+                self.targets.len() - 1
+            }));
+        }
+        self.by_topic.insert(topic.to_owned(), TopicRoutes { sections, targets });
+    }
+
+    /// Returns the mapping of a topic, or the first one if the topic has several.
+    pub fn of(&self, topic: &str) -> Option<&Mapping<T>> {
+        self.topic(topic).ok()?.mappings().next()
+    }
+
+    /// Returns all mappings of a topic, or `None` if the topic is unknown.
+    pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
+        Some(self.topic(topic).ok()?.mappings().collect())
+    }
+
+    pub(crate) fn topic(&self, topic: &str) -> Result<&TopicRoutes<T>, Failure> {
+        self.by_topic.get(topic).ok_or_else(|| not_opened(topic))
+    }
+
+    /// Returns the target tables of all topics.
+    pub fn targets(&self) -> &[WriteTarget<T>] {
+        &self.targets
+    }
+
+    /// Encodes a batch.
+    ///
+    /// # Errors
+    /// Returns all bad records of the batch, or a `StaleCatalog` failure for a topic that did not exist when
+    /// the sink was opened.
+    pub fn encode(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
+        self.encode_same(batch, &EqualKeys::default())
+    }
+
+    /// Encodes a batch, and treats the keys in `same` as equal because the database does.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`TopicMappings::encode`].
+    pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
+        let mut stages = StageBuilder::new(self.targets.len(), batch, same);
+        for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
+            stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
+        }
+        stages.finish(batch).map(|planned| self.confine_to_scratch(planned))
+    }
+}
+
+/// Returns a `MissingRow` bad record for each of `records`, in batch order. Call it for the updates whose
+/// rows do not exist.
+pub fn missing_rows<'r>(
+    batch: &Batch,
+    table: &str,
+    records: impl Iterator<Item = &'r RecordPosition>,
+) -> Vec<BadRecord> {
+    missing_row_errors(batch, table, format!("no row of {table} has this key"), records)
+}
+
+/// Checks that the custom `UPDATE` statement of every record matched a row. `records` are those for which it
+/// did not.
+///
+/// # Errors
+/// Returns `records` as bad records, unless there are none.
+pub fn none_unmatched<'r>(
+    batch: &Batch,
+    records: impl Iterator<Item = &'r RecordPosition>,
+) -> Result<(), SinkError> {
+    let message = "the UPDATE in sql matches no row (set missing_row = \"ignore\" to allow that)";
+    let bad = missing_row_errors(batch, crate::statement::NAME, message.to_owned(), records);
+    if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
+}
+
+fn missing_row_errors<'r>(
+    batch: &Batch,
+    table: &str,
+    message: String,
+    records: impl Iterator<Item = &'r RecordPosition>,
+) -> Vec<BadRecord> {
+    let wanted: HashSet<(usize, i64)> = records.map(|at| (at.part, at.offset)).collect();
+    if wanted.is_empty() {
+        return Vec::new();
+    }
+    let parts = batch.parts().iter().enumerate();
+    let records = parts.flat_map(|(nth, part)| part.records().map(move |record| (nth, record)));
+    records
+        .filter(|(nth, record)| wanted.contains(&(*nth, record.offset())))
+        .map(|(_, record)| {
+            let mut bad = record.bad_record(Reason::MissingRow, message.clone());
+            bad.table = Some(table.to_owned());
+            bad
+        })
+        .collect()
+}
+
+fn not_opened(topic: &str) -> Failure {
+    Failure::new(Class::StaleCatalog, format!("topic {topic:?} did not exist when the sink was opened"))
+}
+
+/// An encoded batch: the changes that the sink's `write` method has to apply.
+#[derive(Debug)]
+pub struct EncodedBatch {
+    /// The changes in the order in which they must be written, each with the index of its target in
+    /// [`TopicMappings::targets`]. A target appears more than once if its records cannot be folded into one
+    /// change per key.
+    pub targets: Vec<(usize, Changes)>,
+    /// The counts of written, deleted, skipped and collapsed records.
+    pub written: Written,
+}
+
+/// Appends one column to a key, in a form in which two keys are equal exactly when the database considers
+/// them equal.
+pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
+    let start = key.len();
+    key.extend_from_slice(&[0; 4]);
+    table.key_form(column, encoded, key);
+    let length = (key.len() - start - 4) as u32;
+    if let Some(slot) = key.get_mut(start..start + 4) {
+        slot.copy_from_slice(&length.to_be_bytes());
+    }
+}

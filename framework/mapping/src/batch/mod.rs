@@ -1,0 +1,14 @@
+//! Collects the encoded rows of a batch, folds them by key and orders the statements that write them.
+
+pub(crate) mod by_key;
+pub(crate) mod changes;
+pub(crate) mod encode;
+pub(crate) mod equal_keys;
+pub(crate) mod fold;
+pub(crate) mod merge;
+pub(crate) mod rows;
+pub(crate) mod stages;
+#[cfg(test)]
+mod tests;
+pub mod text_version;
+pub(crate) mod usage;

@@ -1,0 +1,202 @@
+//! Parses the option `columns.<column>`. Its value is a field path, a list of field paths, or a table with
+//! `from`, `as`, `constant`, `join`, `add` and `optional`.
+
+use std::fmt;
+
+use serde::Deserialize;
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
+
+use super::field_path::FieldPath;
+use super::table_config::{ColumnConfig, ColumnFrom};
+use crate::convert::options::ValueConversion;
+use crate::value::ValueInterpretation;
+
+/// The options of one column, or of one parameter of a custom statement.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ColumnOptions {
+    /// The field paths to read, of which the first that a record has is used. If the list is empty, the field
+    /// with the column's name is read.
+    pub(crate) from: Vec<FieldPath>,
+    /// The separator with which all of `from` are joined into one text.
+    pub(crate) join: Option<String>,
+    /// The JSON value to write for every record.
+    pub(crate) constant: Option<String>,
+    pub(crate) reading: Option<ValueInterpretation>,
+    pub(crate) conversion: Option<ValueConversion>,
+    /// Whether the value is added to the stored one.
+    pub(crate) add: bool,
+    /// Whether a record that lacks the field gives NULL.
+    pub(crate) optional: bool,
+    /// The SQL expression that computes the column. The other options then describe the parameter that has
+    /// the name of the column.
+    pub(crate) sql: Option<String>,
+    /// For the parameter of an expression, the name by which its field is found.
+    pub(crate) field: Option<String>,
+}
+
+impl ColumnOptions {
+    /// Returns whether the options specify the source of the column's values.
+    pub(crate) fn has_source(&self) -> bool {
+        !self.from.is_empty() || self.constant.is_some()
+    }
+
+    /// Returns whether any option says where the value comes from or how it is read.
+    pub(crate) fn describes_value(&self) -> bool {
+        self.has_source() || self.reading.is_some() || self.conversion.is_some() || self.optional
+    }
+
+    fn read_as(&mut self, name: &str) -> Result<(), String> {
+        self.reading =
+            ValueInterpretation::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
+        self.conversion = match name {
+            "big-endian" => Some(ValueConversion::BigEndian),
+            "number" => Some(ValueConversion::Number),
+            "time" => Some(ValueConversion::Time),
+            "date" => Some(ValueConversion::Date),
+            "unsigned" => Some(ValueConversion::Unsigned),
+            _ => name
+                .strip_prefix("decimal:")
+                .and_then(|scale| scale.parse().ok())
+                .map(ValueConversion::Decimal),
+        };
+        if self.reading.is_some() || self.conversion.is_some() {
+            return Ok(());
+        }
+        let names = ValueInterpretation::ALL.iter().map(|(name, _)| *name).chain([
+            "big-endian",
+            "decimal:<scale>",
+            "number",
+            "time",
+            "date",
+            "unsigned",
+        ]);
+        let names: Vec<String> = names.map(|name| format!("{name:?}")).collect();
+        Err(format!("unknown as = {name:?}; expected one of: {}", names.join(", ")))
+    }
+}
+
+impl From<&ColumnConfig> for ColumnOptions {
+    fn from(config: &ColumnConfig) -> Self {
+        let keys = Self { reading: config.reading, ..Self::default() };
+        match config.from.clone() {
+            Some(ColumnFrom::Path(path)) => Self { from: vec![FieldPath::Record(path)], ..keys },
+            Some(ColumnFrom::Constant(raw)) => Self { constant: Some(raw), ..keys },
+            None => keys,
+        }
+    }
+}
+
+impl TryFrom<ColumnOptions> for ColumnConfig {
+    type Error = &'static str;
+
+    fn try_from(keys: ColumnOptions) -> Result<Self, Self::Error> {
+        const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
+             add, join or optional";
+        let from = match keys.from.as_slice() {
+            _ if keys.sql.is_some() => return Err(crate::expression::UNSUPPORTED),
+            _ if keys.add || keys.optional || keys.join.is_some() || keys.conversion.is_some() => {
+                return Err(MORE);
+            }
+            [] => keys.constant.map(ColumnFrom::Constant),
+            [FieldPath::Record(path)] => Some(ColumnFrom::Path(path.clone())),
+            _ => return Err(MORE),
+        };
+        Ok(Self { from, reading: keys.reading })
+    }
+}
+
+impl<'de> Deserialize<'de> for ColumnOptions {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(ColumnVisitor)
+    }
+}
+
+struct ColumnVisitor;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum ColumnOptionName {
+    From,
+    As,
+    Constant,
+    Join,
+    Add,
+    Optional,
+    Sql,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "expected a path such as \"value.customer.id\", or a list of paths")]
+enum OneOrMorePaths {
+    One(String),
+    Several(Vec<String>),
+}
+
+fn places<E: de::Error>(paths: Vec<String>) -> Result<Vec<FieldPath>, E> {
+    if paths.is_empty() {
+        return Err(E::invalid_length(0, &ColumnVisitor));
+    }
+    paths.into_iter().map(|path| FieldPath::try_from(path).map_err(E::custom)).collect()
+}
+
+impl<'de> Visitor<'de> for ColumnVisitor {
+    type Value = ColumnOptions;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a path such as \"value.customer.id\", or a table with from and as, or with constant")
+    }
+
+    fn visit_str<E: de::Error>(self, path: &str) -> Result<ColumnOptions, E> {
+        Ok(ColumnOptions { from: places(vec![path.to_owned()])?, ..ColumnOptions::default() })
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<ColumnOptions, A::Error> {
+        Ok(ColumnOptions {
+            from: places(Vec::deserialize(SeqAccessDeserializer::new(list))?)?,
+            ..ColumnOptions::default()
+        })
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnOptions, A::Error> {
+        let mut keys: Option<ColumnOptions> = None;
+        while let Some(key) = map.next_key()? {
+            let keys = keys.get_or_insert_default();
+            match key {
+                ColumnOptionName::From => {
+                    keys.from = match map.next_value()? {
+                        OneOrMorePaths::One(path) => places(vec![path])?,
+                        OneOrMorePaths::Several(paths) => places(paths)?,
+                    }
+                }
+                ColumnOptionName::As => {
+                    keys.read_as(&map.next_value::<String>()?).map_err(de::Error::custom)?
+                }
+                ColumnOptionName::Constant => {
+                    keys.constant = Some(map.next_value::<serde_json::Value>()?.to_string())
+                }
+                ColumnOptionName::Join => keys.join = Some(map.next_value()?),
+                ColumnOptionName::Add => keys.add = map.next_value()?,
+                ColumnOptionName::Optional => keys.optional = map.next_value()?,
+                ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
+            }
+        }
+        match keys {
+            Some(keys) if !keys.from.is_empty() && keys.constant.is_some() => {
+                Err(de::Error::custom("from and constant cannot be used together"))
+            }
+            Some(keys) if keys.join.is_some() && keys.from.len() < 2 => {
+                Err(de::Error::custom("join needs a list of at least two field paths in from"))
+            }
+            Some(keys) if keys.join.is_some() && (keys.reading.is_some() || keys.conversion.is_some()) => {
+                Err(de::Error::custom("join and as cannot be used together"))
+            }
+            Some(keys) if keys.sql.is_some() && keys.add => Err(de::Error::custom(
+                "sql and add cannot be used together, because amounts are added up before they reach the \
+                 database; write the whole statement with the option sql of the table mapping",
+            )),
+            Some(keys) => Ok(keys),
+            None => Err(de::Error::invalid_length(0, &self)),
+        }
+    }
+}

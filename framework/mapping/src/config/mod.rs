@@ -1,0 +1,171 @@
+//! Parses the table mappings in the configuration file.
+//!
+//! Invariant: [`Config`] and its types never gain fields or variants, because programs construct and match
+//! them exhaustively. All other options are stored in the types of this module. This module must not use a
+//! database.
+
+mod column;
+mod events;
+mod field_path;
+mod format;
+pub(crate) mod naming;
+pub(crate) mod router;
+mod section;
+pub(crate) mod table_config;
+pub(crate) mod template;
+mod when;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use oncesink_engine::config::ConfigWithTopics;
+use oncesink_engine::{Failure, Topics};
+use serde::Deserialize;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
+
+pub(crate) use column::ColumnOptions;
+pub(crate) use field_path::FieldPath;
+pub use section::TableMappingSection;
+pub(crate) use section::{TruncateAction, WriteMode};
+pub(crate) use when::RecordFilter;
+
+use crate::config::table_config::Config;
+
+/// The reference for the options in `[sinks.<name>.table]`, which is appended to that of the engine.
+pub const REFERENCE: &str = include_str!("../reference.toml");
+
+/// The table mappings with which a table sink is opened: either a [`Config`] that a program built, or the
+/// [`ConfiguredTableMappings`] of a configuration file.
+pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
+    /// Returns the table mappings of a topic in order, each with a unique name for use in messages.
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)>;
+}
+
+impl TableSinkConfig for Config {
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
+        vec![(self.section(topic), self.of(topic).into())]
+    }
+}
+
+/// All table mappings of a sink, as read from the configuration file.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(from = "ConfigWithTopics<RawTableMappings>")]
+pub struct ConfiguredTableMappings {
+    table: SectionList,
+    tables: BTreeMap<String, SectionList>,
+    /// The topics of the sink. Table names can use the capture groups of their patterns.
+    topics: Topics,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename = "Config")]
+struct RawTableMappings {
+    #[serde(default)]
+    table: SectionList,
+    #[serde(default)]
+    tables: BTreeMap<String, SectionList>,
+}
+
+impl From<ConfigWithTopics<RawTableMappings>> for ConfiguredTableMappings {
+    fn from(written: ConfigWithTopics<RawTableMappings>) -> Self {
+        Self { table: written.value.table, tables: written.value.tables, topics: written.topics }
+    }
+}
+
+impl ConfiguredTableMappings {
+    /// Returns whether any table mapping creates its table or adds columns to it.
+    pub fn manage_tables(&self) -> bool {
+        self.tables
+            .values()
+            .chain([&self.table])
+            .flat_map(|sections| &sections.0)
+            .any(TableMappingSection::manages)
+    }
+}
+
+impl TableSinkConfig for ConfiguredTableMappings {
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
+        let (path, SectionList(sections)) = match self.tables.get(topic) {
+            Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
+            None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
+        };
+        let name = |nth: usize| {
+            if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
+        };
+        let pattern = self.topics.pattern_of(topic);
+        let with_pattern = |section: &TableMappingSection| TableMappingSection {
+            pattern: pattern.cloned(),
+            ..section.clone()
+        };
+        (1..).map(name).zip(sections.iter().map(with_pattern)).collect()
+    }
+}
+
+/// The table mappings of a topic, which can be written as a single table or as a list.
+#[derive(Clone, Debug)]
+struct SectionList(Vec<TableMappingSection>);
+
+impl Default for SectionList {
+    fn default() -> Self {
+        Self(vec![TableMappingSection::default()])
+    }
+}
+
+impl<'de> Deserialize<'de> for SectionList {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(SectionListVisitor)
+    }
+}
+
+struct SectionListVisitor;
+
+impl<'de> Visitor<'de> for SectionListVisitor {
+    type Value = SectionList;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a table mapping with options such as table and mode, or a list of table mappings")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<SectionList, A::Error> {
+        Ok(SectionList(vec![TableMappingSection::deserialize(MapAccessDeserializer::new(map))?]))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<SectionList, A::Error> {
+        let sections = Vec::<TableMappingSection>::deserialize(SeqAccessDeserializer::new(list))?;
+        check_compatible(&sections).map_err(de::Error::custom)?;
+        Ok(SectionList(sections))
+    }
+}
+
+/// Checks that the table mappings of one topic do not conflict with each other.
+pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &'static str> {
+    let Some((_, before_last)) = sections.split_last() else {
+        return Err("the list of table mappings is empty; to skip a topic, use mode = \"skip\"");
+    };
+    if before_last.iter().any(|section| section.write_mode == WriteMode::Skip && section.when.is_empty()) {
+        return Err(
+            "mode = \"skip\" without when matches every record, so later table mappings would get none; put \
+             it last",
+        );
+    }
+    let mut texts =
+        sections.iter().filter(|section| section.write_mode != WriteMode::Skip).map(|section| &section.text);
+    if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
+        return Err(
+            "a value is decoded once for all table mappings; with format = \"text\" or \"csv\", every \
+             mapping that writes must have the same format, fields, delimiter, header and null",
+        );
+    }
+    let replaces_beside = |one: &TableMappingSection| {
+        sections.iter().any(|other| other.write_mode == WriteMode::Replace && !other.when.excludes(&one.when))
+    };
+    if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {
+        return Err(
+            "newer cannot be combined with mode = \"replace\": an older record would leave one table \
+             unchanged but replace the rows of the other. Remove newer, or write both tables in a procedure \
+             (sql)",
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,53 @@
+//! Converts the values of a CSV line. They have no types, so the type of the column says what a value is.
+
+use oncesink_engine::Reason;
+
+use super::{ColumnConverter, ConversionContext};
+use crate::decode::arena::RecordArena;
+use crate::decode::json;
+use crate::decode::object::FieldValue;
+use crate::table::capability::Class;
+use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
+
+impl ColumnConverter {
+    /// Converts a CSV value, which is a string or null. Numeric and time columns can read a string as it is.
+    pub(crate) fn convert_csv<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
+        let convert =
+            |value| self.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena));
+        let text = match (value::text(arena.json(value)), self.form.reading) {
+            (Ok(text), None) => text,
+            (Ok(text), Some(ValueInterpretation::Epoch(_))) if text.is_empty() => text,
+            _ => return convert(value),
+        };
+        let as_json = || convert(json::parse_value(arena.keep(text.trim_ascii())));
+        let is = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(&text));
+        let has_no_empty_value = || {
+            self.is_time()
+                || self.is_number()
+                || self.detail.element.is_some()
+                || matches!(
+                    self.class,
+                    Class::Boolean | Class::Uuid | Class::Json | Class::Interval | Class::Year
+                )
+        };
+        match self.class {
+            // Some programs quote every value, and so write NULL as `""`.
+            _ if text.is_empty() && has_no_empty_value() => Value::Null,
+            _ if self.class == Class::Json || self.detail.element.is_some() => match json::is_value(&text) {
+                true => as_json(),
+                false => arena.invalid(ConversionError::new(Reason::WrongType, "text that is not JSON")),
+            },
+            Class::Boolean if is(["true", "t", "1"]) => Value::Bool(true),
+            Class::Boolean if is(["false", "f", "0"]) => Value::Bool(false),
+            // A number in a time column is a count, whose unit the option `times` gives.
+            _ if self.is_time()
+                && !self.is_idle
+                && Decimal::parse(&text).is_some()
+                && json::is_value(&text) =>
+            {
+                as_json()
+            }
+            _ => convert(value),
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! The options of a table mapping that change how a value is converted.
+
+use serde::Deserialize;
+
+/// The values of `as` that the mapping applies itself. The others are a [`ValueInterpretation`], which the
+/// connector applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ValueConversion {
+    /// Reads a key or header of 1, 2, 4 or 8 bytes as an integer.
+    BigEndian,
+    /// Reads a string as the base64 of an unscaled decimal with this scale.
+    Decimal(i32),
+    /// Reads a string as a number.
+    Number,
+    /// Reads a string as a time. This is for statement parameters whose type the database does not report.
+    Time,
+    /// Only the day of a timestamp is kept.
+    Date,
+    /// A negative 64-bit integer is an unsigned one that overflowed.
+    Unsigned,
+}
+
+/// The unit of numbers in time columns, for fields whose schema gives no unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum EpochUnitOption {
+    EpochS,
+    EpochMs,
+    EpochUs,
+    EpochNs,
+    /// The unit depends on the column's fractional digits, by the same rule as in Debezium.
+    Adaptive,
+}

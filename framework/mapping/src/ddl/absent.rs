@@ -1,0 +1,145 @@
+//! Table mappings whose table does not exist yet. Such a mapping selects its records but writes nothing.
+
+use std::sync::Arc;
+
+use oncesink_engine::{Reason, Record, command_hints};
+
+use crate::config::FieldPath;
+use crate::config::TableMappingSection;
+use crate::config::table_config::{TableConfig, UnknownFields};
+use crate::config::template::TableName;
+use crate::convert::options::ValueConversion;
+use crate::declared::{DeclaredTable, TableFactory};
+use crate::decode::arena::RecordArena;
+use crate::map::mapping::Mapping;
+use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+use oncesink_engine::path::Path;
+
+impl<T: Table> TableFactory<T> {
+    /// Compiles a table mapping for an existing table.
+    pub(crate) fn map_table(
+        self,
+        section: TableMappingSection,
+        table: Arc<T>,
+    ) -> Result<TableRoute<T>, String> {
+        let mut mapping = Mapping::of(section, table)?;
+        mapping.table_factory = mapping.section.manages().then_some(self);
+        Ok(TableRoute::Write(Box::new(mapping)))
+    }
+
+    /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
+    /// right name and no columns.
+    pub(crate) fn map_absent_table(
+        self,
+        section: TableMappingSection,
+        name: TableName,
+    ) -> Result<TableRoute<T>, String> {
+        let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
+        let unknown_fields =
+            Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
+        let config = TableConfig { delete, zone, unknown_fields, ..TableConfig::default() };
+        let bare =
+            TableMappingSection { config, rows: section.rows.clone(), ..TableMappingSection::default() };
+        let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
+        (mapping.mode, mapping.section) = (section.config.mode, section.clone());
+        mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
+        // Mark the fields that this mapping will use, so that other mappings do not need columns for them.
+        for keys in section.columns.values().map(|keys| &keys.value) {
+            for place in &keys.from {
+                match place {
+                    FieldPath::Record(Path::Key(_)) => {
+                        mapping.reads_key |= keys.conversion != Some(ValueConversion::BigEndian)
+                    }
+                    FieldPath::Record(Path::Value(path))
+                        if !path.is_empty() && mapping.in_row(place).is_none() =>
+                    {
+                        mapping.outer_projection.add(path)
+                    }
+                    _ => {}
+                }
+            }
+        }
+        (mapping.absent, mapping.table_factory) = (Some(name), Some(self));
+        Ok(TableRoute::Write(Box::new(mapping)))
+    }
+}
+
+impl<T: Table> RowStep<'_, '_, T> {
+    /// Returns whether this step would leave something in an empty table: a row, or the version of a soft
+    /// delete.
+    pub(super) fn needs_table(&self) -> bool {
+        let section = &self.mapping.section;
+        let (RowAction::Delete, Some(_), Some(newer)) = (self.action, &section.soft, &section.newer) else {
+            return self.action == RowAction::Write;
+        };
+        let mut places = section
+            .columns
+            .iter()
+            .flat_map(|(name, keys)| keys.value.from.iter().map(move |place| (name, place)));
+        self.input.value.is_some()
+            || places.any(|(name, place)| {
+                !matches!(place, FieldPath::Row(_) | FieldPath::Record(Path::Value(_)))
+                    && (*name == newer.value || place.to_string() == newer.value)
+            })
+    }
+
+    /// Handles a step whose table does not exist. A delete succeeds, and a write is a bad record. If the row
+    /// has a schema, the sink then creates the table and retries, so only rows without a schema stay bad.
+    #[cold]
+    pub(crate) fn without_table(&self) -> RecordResult {
+        if !self.needs_table() {
+            return Ok(());
+        }
+        let mut message = format!("table {} does not exist yet", self.mapping.table.display());
+        if self.row_schema().is_none() {
+            message += &format!(
+                ", and create = true needs a schema, which this record lacks; {}",
+                manual_ddl_hint()
+            );
+        }
+        Err(Box::new(self.mapping.bad_record(self.input.record, Reason::Rejected, message, None)))
+    }
+}
+
+fn manual_ddl_hint() -> String {
+    format!(
+        "{} prints a CREATE TABLE statement from a sample, for you to review and run",
+        command_hints::command("preview --ddl")
+    )
+}
+
+impl<T: Table> TopicRoutes<T> {
+    /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
+    /// one.
+    pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<String> {
+        let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
+        self.mappings().find(|mapping| needs(mapping))?;
+        let arena = RecordArena::default();
+        let (mut router, mut key, mut has_schema) = (RecordRouter::new(self, &arena), None, false);
+        for record in records {
+            let _ = router.route(record, &mut |step| {
+                if step.location.is_some() && needs(step.mapping) {
+                    has_schema |= step.row_schema().is_some();
+                    key = Some(if step.mapping.absent.is_some() {
+                        "create = true"
+                    } else {
+                        "unknown_fields = \"add\""
+                    });
+                }
+                Ok(())
+            });
+            if has_schema {
+                return None;
+            }
+        }
+        Some(format!(
+            "{} needs a schema, and these records have none, so column types cannot be inferred safely. \
+             Remove this option; {}",
+            key?,
+            manual_ddl_hint()
+        ))
+    }
+}

@@ -1,0 +1,234 @@
+//! Implements `create = true` and `unknown_fields = "add"`, by generating the DDL that records need before
+//! they can be written.
+//!
+//! Invariant: records are examined in order, so batch boundaries do not affect the resulting tables. This
+//! module must not change or drop an existing column, or use a database.
+
+mod absent;
+mod columns;
+pub(crate) mod generated_key;
+pub(crate) mod limits;
+mod sample;
+pub(crate) mod sql;
+pub(crate) mod types;
+mod widen;
+
+use std::sync::Arc;
+
+use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
+use oncesink_engine::{Class, Failure, Record};
+
+use self::columns::ColumnTypeEvidence;
+use self::sql::TableLayout;
+use crate::batch::encode::TopicMappings;
+use crate::config::template::TableName;
+use crate::declared::TableFactory;
+use crate::decode::arena::RecordArena;
+use crate::decode::schema::Schema;
+use crate::map::mapping::Mapping;
+use crate::map::projection::Projection;
+use crate::route::step::RowStep;
+use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
+use crate::table::column::Table;
+
+/// A mapping with the table or the columns that it lacks for a record.
+type RequiredTableLayout<'m, T> = (&'m Mapping<T>, Result<TableLayout, String>);
+
+/// The index of a table mapping, with the schemas of a row and of its record key.
+type SeenSchemas = (usize, [Option<*const Schema>; 2]);
+
+impl<T: Table> TopicMappings<T> {
+    /// Returns the tables of a topic that the sink may create or add columns to.
+    pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
+        let mappings = self.all_of(topic).unwrap_or_default().into_iter();
+        let managed = mappings.filter(|mapping| mapping.section.manages()).map(|mapping| Managed {
+            topic: topic.to_owned(),
+            table: mapping.table.display(),
+            creates: mapping.section.creates,
+            exists: mapping.absent.is_none(),
+        });
+        managed.collect()
+    }
+
+    /// Returns the DDL that these records need, and the mappings that result from it. It fails only if some
+    /// DDL is refused and no other can be run.
+    pub(crate) fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
+        let (mut alterations, mut altered, mut refusal) = (Vec::new(), None::<Self>, None);
+        for mut records in records.chunk_by(|one, other| one.topic() == other.topic()) {
+            while let Some((nth, alteration, next)) =
+                altered.as_ref().unwrap_or(self).next_alteration(records, &mut refusal)
+            {
+                alterations.push(alteration);
+                (altered, records) = (Some(next), &records[nth..]);
+            }
+        }
+        match (altered, refusal) {
+            (None, Some(refusal)) => Err(refusal),
+            (altered, _) => Ok(altered.map(|sink| Foreseen { alterations, sink })),
+        }
+    }
+
+    /// Returns the first DDL statement that the records of one topic need and that is not refused, with the
+    /// index of its record and the resulting mappings.
+    fn next_alteration(
+        &self,
+        records: &[Record<'_>],
+        refusal: &mut Option<Failure>,
+    ) -> Option<(usize, TableAlteration, Self)> {
+        let topic = self.topic(records.first()?.topic()).ok()?;
+        let table_factory = topic.mappings().find_map(|mapping| mapping.table_factory)?;
+        let arena = RecordArena::default();
+        let (mut router, mut seen) = (RecordRouter::new(topic, &arena), Vec::new());
+        for (nth, record) in records.iter().enumerate() {
+            let mut needs = Vec::new();
+            // Errors are ignored here, because a bad record is reported when it is written.
+            let _ = router.route(record, &mut |step| {
+                if step.needs_table() && is_new(step, &mut seen) {
+                    needs.extend(topic.need(step));
+                }
+                Ok(())
+            });
+            // Create tables first, because a new table may take fields for which another table would
+            // otherwise get columns.
+            needs.sort_by_key(|(mapping, _)| mapping.absent.is_none());
+            match needs.into_iter().next().map(|need| self.generate_ddl(need, table_factory, record)) {
+                Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
+                Some(Err(failure)) => _ = refusal.get_or_insert(failure),
+                None => {}
+            }
+        }
+        None
+    }
+
+    /// Generates the DDL for a missing table or columns. It fails unless the configuration is valid for the
+    /// resulting table.
+    fn generate_ddl(
+        &self,
+        (mapping, layout): RequiredTableLayout<'_, T>,
+        table_factory: TableFactory<T>,
+        record: &Record<'_>,
+    ) -> Result<(TableAlteration, Self), Failure> {
+        let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), table_factory.target);
+        let layout = layout.map_err(|why| {
+            let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
+            Failure::new(
+                Class::SickObject,
+                format!("table {table} cannot be created or altered for {at}: {why}"),
+            )
+        })?;
+        let (sql, result) = match &mapping.absent {
+            Some(name) => {
+                let mut sql = layout.create(name, target);
+                if mapping.section.requires_primary_key {
+                    sql = generated_key::with_primary_key(&sql);
+                }
+                (sql, (table_factory.table)(&layout.declared(name, target)))
+            }
+            None => {
+                let more = layout.declared(&TableName { schema: None, table: table.clone() }, target);
+                (
+                    layout.add(&quoted, target),
+                    (table_factory.extended)(&mapping.table, (table_factory.table)(&more)),
+                )
+            }
+        };
+        let alteration = TableAlteration { table, quoted, creates: mapping.absent.is_some(), sql };
+        let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
+        if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, target) {
+            return Err(alteration.refused(why));
+        }
+        let next =
+            self.with_table(&Arc::new(result), table_factory).map_err(|why| alteration.refused(why))?;
+        Ok((alteration, next))
+    }
+
+    /// Returns a copy of the mappings in which `new` replaces the table with the same name.
+    fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, String> {
+        let again = |taker: &TableRoute<T>| match taker {
+            TableRoute::Skip(when) => Ok(TableRoute::Skip(when.clone())),
+            TableRoute::Write(old) => match (old.written_section().clone(), &old.absent) {
+                (section, _) if !old.is_statement() && old.table.display() == new.display() => {
+                    table_factory.recompile(old, section, Arc::clone(new))
+                }
+                (section, Some(name)) => table_factory.map_absent_table(section, name.clone()),
+                (section, None) => table_factory.recompile(old, section, Arc::clone(old.real_table())),
+            },
+        };
+        let mut mappings = Self::default();
+        for (name, topic) in &self.by_topic {
+            mappings.add_sections(name, topic.sections.iter().map(again).collect::<Result<_, _>>()?);
+        }
+        Ok(mappings)
+    }
+}
+
+/// Returns whether a row has a schema that differs from those of the recent rows.
+fn is_new<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> bool {
+    const COMPARED: usize = 64;
+    let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
+    let types = [step.row_schema(), key].map(|schema| schema.map(std::ptr::from_ref));
+    let is_same = |(section, others): &SeenSchemas| *section == step.section && *others == types;
+    // If mappings share a record, it is always examined, because the fields that the others use can vary
+    // between records.
+    let is_new =
+        types[0].is_some() && (step.input.is_shared() || !seen.iter().rev().take(COMPARED).any(is_same));
+    if is_new && !step.input.is_shared() {
+        seen.push((step.section, types));
+    }
+    is_new
+}
+
+impl<T: Table> TopicRoutes<T> {
+    fn need(&self, step: &RowStep<'_, '_, T>) -> Option<RequiredTableLayout<'_, T>> {
+        let mapping = self.sections[step.section].mapping()?;
+        if step.element > Some(0) || (mapping.absent.is_none() && !mapping.section.adds_columns) {
+            return None;
+        }
+        let mut inputs = column_inputs(mapping);
+        self.gather(step, &mut inputs);
+        if mapping.absent.is_some() {
+            return Some((mapping, inputs.table()));
+        }
+        let columns = inputs.added(mapping.table.columns(), &|name| step.is_taken(name));
+        let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
+        Some((mapping, columns.map(|columns| TableLayout { columns, ..TableLayout::default() })))
+    }
+
+    fn gather<'s, 'b: 's>(&self, step: &RowStep<'_, 'b, T>, inputs: &mut ColumnTypeEvidence<'s>) {
+        inputs.rows.extend(step.row());
+        inputs.values.extend(step.input.value.map(|value| value.node()));
+        inputs.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
+        if !step.is_at_top() {
+            return;
+        }
+        let takers = self.mappings().filter(|other| step.input.is_taken_by(other));
+        for rows in takers.filter_map(|other| other.section.rows.as_ref()).filter(|rows| !rows.is_empty()) {
+            inputs.elsewhere.add(rows);
+        }
+        // The metadata fields that a source adds to a flattened event are not columns of its table.
+        let section = inputs.section;
+        let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
+        for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
+            inputs.elsewhere.add(&[name.to_string()]);
+        }
+    }
+}
+
+/// Returns an empty sample for a mapping, in which only the configured field paths are marked as used.
+fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnTypeEvidence<'_> {
+    let (section, mut elsewhere) = (&mapping.section, Projection::default());
+    for (name, keys) in &section.columns {
+        let paths = keys.value.from.iter().filter_map(|place| mapping.in_row(place));
+        paths
+            .filter(|path| !path.is_empty() && *path != std::slice::from_ref(name))
+            .for_each(|path| elsewhere.add(path));
+    }
+    ColumnTypeEvidence {
+        section,
+        rows: Vec::new(),
+        values: Vec::new(),
+        keys: Vec::new(),
+        elsewhere,
+        by_value: None,
+    }
+}

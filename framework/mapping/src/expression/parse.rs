@@ -1,0 +1,162 @@
+//! Parses the expressions of a table mapping, and builds the statements by which the database checks them.
+
+use oncesink_engine::config::Located;
+
+use crate::config::{ColumnOptions, TableMappingSection};
+use crate::map::mapping::column_of;
+use crate::statement::{SqlTokenKind, Statement, token};
+use crate::table::capability::Target;
+use crate::table::column::{AcceptedValueKind, Table};
+
+/// The error for a connector that cannot place expressions in its statements.
+pub(crate) const UNSUPPORTED: &str = "this connector does not support a SQL expression for a column";
+
+/// The expression of one column, before the types of its parameters are known.
+#[derive(Clone, Debug)]
+pub(crate) struct ParsedExpression {
+    /// The name of the column as the configuration spells it, and its place there.
+    pub(crate) option: Located<String>,
+    pub(super) column: usize,
+    /// The pieces of SQL text, each with the index of the parameter that follows it.
+    pub(super) pieces: Vec<(String, Option<usize>)>,
+    /// A statement around the expression. It is prepared to find mistakes and parameter types, and never run.
+    pub(crate) probe: Statement,
+    /// The table mapping of the probe. It has an entry in `columns` for each parameter.
+    pub(crate) probe_section: TableMappingSection,
+}
+
+impl ParsedExpression {
+    /// Parses all expressions of a table mapping. The error is a message for the user.
+    pub(crate) fn all<T: Table>(
+        section: &TableMappingSection,
+        table: &T,
+        target: Target,
+    ) -> Result<Vec<Self>, String> {
+        let mut all: Vec<Self> = Vec::new();
+        for (name, keys) in &section.columns {
+            let Some(sql) = &keys.value.sql else { continue };
+            let option = Located { value: name.clone(), at: keys.at.clone() };
+            let parsed = Self::parse(option, sql, section, table, target).and_then(|parsed| {
+                match all.iter().any(|other| other.column == parsed.column) {
+                    true => Err("this column already has an expression; remove one".to_owned()),
+                    false => Ok(parsed),
+                }
+            });
+            all.push(parsed.map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?);
+        }
+        Ok(all)
+    }
+
+    fn parse<T: Table>(
+        option: Located<String>,
+        sql: &str,
+        section: &TableMappingSection,
+        table: &T,
+        target: Target,
+    ) -> Result<Self, String> {
+        let resolve = |name: &str| {
+            let names = table.columns().iter().map(|column| column.name.as_str());
+            section.naming.resolve(name, names).to_owned()
+        };
+        let name = resolve(&option.value);
+        let column = column_of(table, "sql", &name)?;
+        if table.columns()[column].takes == AcceptedValueKind::Generated {
+            return Err("the column is computed by the database; remove this option".to_owned());
+        }
+        let sql = single_expression(sql, target)?;
+        let Statement { mut pieces, parameters, .. } = Statement::parse(&format!("SELECT {sql}"), target)?;
+        pieces[0].0.drain(.."SELECT ".len());
+
+        let own = section.columns.get(&option.value).map(|keys| &keys.value);
+        if own.is_some_and(ColumnOptions::describes_value)
+            && !parameters.iter().any(|parameter| parameter.name == option.value)
+        {
+            return Err(format!(
+                "the options beside sql describe the parameter :{}, which the expression does not have. To \
+                 map another parameter, set columns.<parameter>",
+                option.value
+            ));
+        }
+        let mut probe_section =
+            TableMappingSection { is_debezium: section.is_debezium, ..TableMappingSection::default() };
+        for parameter in parameters {
+            let written = section.columns.get(&parameter.name);
+            let keys = written.map(|keys| keys.value.clone()).unwrap_or_default();
+            // A parameter and a column that match the same field must spell it alike, or it is ambiguous.
+            let field = Some(resolve(&parameter.name));
+            let value = ColumnOptions { sql: None, add: false, field, ..keys };
+            let at = written.map_or(&option.at, |keys| &keys.at).clone();
+            probe_section.columns.insert(parameter.name, Located { value, at });
+        }
+        // In these positions the databases reject column names, aggregates and functions that return sets.
+        // Postgres also checks that the result can be assigned to the column.
+        let probe = match target {
+            Target::Postgres => format!(
+                "INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE VALUES (({sql})), (DEFAULT)",
+                table.sql(),
+                table.quoted(&name)
+            ),
+            Target::Mysql => format!("SELECT 1 FROM DUAL WHERE ({sql}) IS NULL"),
+            Target::Sqlite => format!("SELECT 1 WHERE ({sql}) IS NULL"),
+        };
+        let probe = Statement::of(&probe, &probe_section, target)?;
+        Ok(Self { option, column, pieces, probe, probe_section })
+    }
+
+    /// Returns a message about this expression, with its place in the configuration.
+    pub(crate) fn mistake(&self, message: &str) -> String {
+        self.option.mistake(&format!("columns.{}: {message}", self.option.value))
+    }
+}
+
+/// Returns the text without comments, if it stays a single value when it is put in parentheses.
+fn single_expression(text: &str, target: Target) -> Result<String, String> {
+    const UNBALANCED: &str = "the parentheses in sql are not balanced";
+    let (mut rest, mut expression, mut depth) = (text, String::new(), 0_usize);
+    while !rest.is_empty() {
+        let (kind, length) = token(rest, target).ok_or("a quote or a comment in sql is not closed")?;
+        let (word, after) = rest.split_at(length);
+        rest = after;
+        match word {
+            "(" | "[" => depth += 1,
+            ")" | "]" => depth = depth.checked_sub(1).ok_or(UNBALANCED)?,
+            "," if depth > 0 => {}
+            "," | ";" => return Err(format!("sql must be a single expression; remove the {word:?}")),
+            _ => {}
+        }
+        let is_comment = matches!(kind, SqlTokenKind::Blank) && !word.trim().is_empty();
+        match word.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
+            // SQLite takes an unknown name in double quotes as a string, but rejects one in backticks.
+            Some(name) if target == Target::Sqlite => {
+                expression += &format!("`{}`", name.replace("\"\"", "\"").replace('`', "``"));
+            }
+            _ => expression.push_str(if is_comment { " " } else { word }),
+        }
+    }
+    match expression.trim() {
+        "" => Err("sql is empty; write for instance sql = \"lower(:email)\"".to_owned()),
+        _ if depth > 0 => Err(UNBALANCED.to_owned()),
+        expression => Ok(expression.to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_single_expression_is_accepted() {
+        let single = |text| single_expression(text, Target::Postgres);
+        assert_eq!(single("f(:a, ARRAY[1, 2], ');') -- why").as_deref(), Ok("f(:a, ARRAY[1, 2], ');')"));
+        for (text, expected) in [
+            (":a), (:b", "not balanced"),
+            ("f(:a", "not balanced"),
+            (":a, :b", "single expression"),
+            (":a; COMMIT", "single expression"),
+            ("/* */", "is empty"),
+            ("'a", "not closed"),
+        ] {
+            assert!(single(text).is_err_and(|error| error.contains(expected)), "{text}");
+        }
+    }
+}

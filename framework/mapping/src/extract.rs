@@ -1,0 +1,307 @@
+//! Reads values from records for a target that has no tables and stores bytes, such as Redis.
+//!
+//! Each set of values poses as a table, so that formats, `when`, field paths and conversions follow the same
+//! rules as in the SQL connectors.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use oncesink_engine::{Account, BadRecord, Failure, Reason, Record, names};
+
+use crate::batch::encode::TopicMappings;
+use crate::config::{TableMappingSection, WriteMode, check_compatible};
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, no_non_finite};
+use crate::decode::arena::RecordArena;
+use crate::decode::json;
+use crate::decode::object::FieldValue;
+use crate::map::mapping::Mapping;
+use crate::map::row::RowBuilder;
+use crate::map::source::ColumnSource;
+use crate::route::records::RecordReader;
+use crate::route::step::{RowAction, RowStep};
+use crate::route::topic::TableRoute;
+use crate::table::capability::Class;
+use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
+use crate::value::{self, Fault, Form, Reading, Value};
+
+/// What a value is used as. This decides how an ambiguous value is converted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ValueKind {
+    /// Text, JSON or binary data, whichever the record has.
+    Any,
+    /// Binary data. A record key, value or header is taken as it is, unless `as` names an encoding.
+    Bytes,
+    /// A number.
+    Number,
+}
+
+/// The values that one section of the configuration reads from a record.
+#[derive(Clone, Debug)]
+pub struct Selection {
+    /// The name of the section in messages.
+    pub name: String,
+    /// The options, in which `columns` has an entry for each of `values`.
+    pub section: TableMappingSection,
+    /// The name and the kind of each value.
+    pub values: Vec<(String, ValueKind)>,
+    /// Whether a tombstone is a bad record, whatever `delete` says.
+    pub rejects_tombstones: bool,
+}
+
+impl Selection {
+    fn compile(&self) -> Result<TableRoute<ValueTable>, String> {
+        let mut section = self.section.clone();
+        if section.write_mode == WriteMode::Skip {
+            return Ok(TableRoute::Skip(section.when));
+        }
+        section.config.delete.take_if(|_| self.rejects_tombstones);
+        // The extra column has no source. Its converter serves the fields that are not listed.
+        let values = self.values.iter().cloned().chain([(String::new(), ValueKind::Any)]);
+        let columns = values.clone().map(|(name, kind)| Column {
+            name,
+            type_name: "value".to_owned(),
+            takes: if kind == ValueKind::Bytes { AcceptedValueKind::Bytes } else { AcceptedValueKind::Text },
+            not_null: false,
+            required: false,
+            insert_only: false,
+            insertable: true,
+            updatable: true,
+        });
+        let table = ValueTable { name: self.name.clone(), columns: columns.collect() };
+        let mut mapping = Mapping::of(section, Arc::new(table))?;
+        for (converter, (_, kind)) in mapping.converters.iter_mut().zip(values) {
+            (converter.class, converter.takes_any) = match kind {
+                ValueKind::Any => (Class::Text, true),
+                ValueKind::Bytes => (Class::Bytes, true),
+                ValueKind::Number => (Class::Decimal, false),
+            };
+        }
+        Ok(TableRoute::Write(Box::new(mapping)))
+    }
+
+    /// Checks that the options fit the values.
+    pub fn check(&self) -> Result<(), String> {
+        self.compile().map(drop)
+    }
+
+    /// Checks that the sections of one sink do not conflict with each other.
+    pub fn check_all<'s>(all: impl Iterator<Item = &'s Self>) -> Result<(), &'static str> {
+        check_compatible(&Vec::from_iter(all.map(|selection| selection.section.clone())))
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether the mapping was compiled from a [`Selection`], and not for a real table.
+    pub(crate) fn is_selection(&self) -> bool {
+        self.converters.last().is_some_and(|converter| converter.takes_any)
+    }
+
+    /// Returns whether the whole value is stored under a key that does not depend on it. If an array were
+    /// split, its elements would overwrite each other.
+    pub(crate) fn stores_arrays_whole(&self) -> bool {
+        self.is_selection()
+            && self.mode.folds()
+            && self.has(&ColumnSource::Value(Vec::new()))
+            && self.key.iter().flat_map(|column| &self.sources[*column]).all(ColumnSource::is_outside_value)
+    }
+}
+
+/// The table that a [`Selection`] poses as.
+#[derive(Debug)]
+struct ValueTable {
+    name: String,
+    columns: Vec<Column>,
+}
+
+impl Table for ValueTable {
+    fn display(&self) -> String {
+        self.name.clone()
+    }
+
+    fn columns(&self) -> &[Column] {
+        &self.columns
+    }
+
+    /// Accepts everything. Values are taken from the row's cells, and are never encoded.
+    fn encode(&self, _: usize, _: Cell<'_>, _: &Form, _: &mut Vec<u8>) -> Result<(), Fault> {
+        Ok(())
+    }
+
+    fn check_key(&self, _: &[usize]) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn json_types(&self) -> &'static str {
+        "any value"
+    }
+}
+
+/// Receives the rows that an [`Extractor`] finds.
+pub trait RowConsumer {
+    /// Takes one row of the current record. An error makes the record bad.
+    fn row(&mut self, row: &ExtractedRow<'_, '_>) -> Result<(), Box<BadRecord>>;
+
+    /// Ends the current record. If it is bad, its rows must be discarded.
+    fn end(&mut self, record: &Record<'_>, outcome: Result<(), Box<BadRecord>>);
+}
+
+/// Reads the configured values from the records of some topics.
+#[derive(Debug, Default)]
+pub struct Extractor(TopicMappings<ValueTable>);
+
+impl Extractor {
+    /// Adds a topic with its sections.
+    pub fn add<'s>(&mut self, topic: &str, all: impl Iterator<Item = &'s Selection>) -> Result<(), String> {
+        self.0.add_sections(topic, all.map(Selection::compile).collect::<Result<_, _>>()?);
+        Ok(())
+    }
+
+    /// Passes the rows of a topic's records to `consumer`. Fails if the topic has not been added.
+    pub fn read<'r>(
+        &self,
+        topic: &str,
+        mut records: impl Iterator<Item = Record<'r>>,
+        consumer: &mut impl RowConsumer,
+    ) -> Result<(), Failure> {
+        let topic = self.0.topic(topic)?;
+        loop {
+            let arena = RecordArena::keeping_nanoseconds();
+            let mut reader = RecordReader::new(topic, &arena);
+            while !arena.is_full() {
+                let Some(record) = records.next() else { return Ok(()) };
+                // The reader would reword the consumer's error in terms of columns.
+                let mut rejected = None;
+                let outcome = reader.read(&record, |step, row| {
+                    consumer.row(&ExtractedRow { step, row }).inspect_err(|bad| rejected = Some(bad.clone()))
+                });
+                consumer.end(&record, rejected.map_or(outcome, Err));
+            }
+        }
+    }
+
+    /// Reports which of the configured field paths these records have.
+    pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
+        self.0.account(topic, records)
+    }
+}
+
+/// What a record asks of a section.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// The values are written.
+    Write,
+    /// The entity is deleted. Only the values that the section lists in `key` are present.
+    Delete,
+    /// The source table was truncated. No value is present.
+    Truncate,
+}
+
+/// One value of a row.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Extracted<'b> {
+    /// The record does not have the value.
+    Missing,
+    /// The value is null.
+    Null,
+    /// The text of a string, the bytes of binary data, or the JSON of anything else.
+    Bytes(Cow<'b, [u8]>),
+}
+
+/// The values that one section has found in a record, or in one element of its `rows`.
+pub struct ExtractedRow<'s, 'b> {
+    step: &'s RowStep<'s, 'b, ValueTable>,
+    row: &'s RowBuilder<'b>,
+}
+
+impl<'b> ExtractedRow<'_, 'b> {
+    /// Returns the record.
+    pub fn record(&self) -> &Record<'b> {
+        self.step.input.record
+    }
+
+    /// Returns the index of the section.
+    pub fn section(&self) -> usize {
+        self.step.section
+    }
+
+    /// Returns what the record asks for.
+    pub fn action(&self) -> Action {
+        match self.step.action {
+            RowAction::Delete | RowAction::Clear => Action::Delete,
+            RowAction::Truncate => Action::Truncate,
+            RowAction::Write | RowAction::Nothing => Action::Write,
+        }
+    }
+
+    /// Returns whether a listed value is missing because Debezium has replaced it with its placeholder.
+    pub fn is_partial(&self) -> bool {
+        self.row.is_partial
+    }
+
+    /// Returns the value with this index in [`Selection::values`].
+    pub fn value(&self, index: usize) -> Result<Extracted<'b>, Fault> {
+        match self.row.cells[index] {
+            Some(cell) => self.bytes_of(cell, &self.step.mapping.converters[index]),
+            None => Ok(Extracted::Missing),
+        }
+    }
+
+    /// Returns the top-level fields of the row whose names `wanted` accepts. A field that Debezium has
+    /// replaced with its placeholder is [`Extracted::Missing`].
+    pub fn fields(&self, wanted: impl Fn(&str) -> bool) -> Result<Vec<(Cow<'b, str>, Extracted<'b>)>, Fault> {
+        let (mapping, arena, schema) = (self.step.mapping, self.row.arena, self.step.row_schema());
+        let Some(members) = self.step.row().and_then(|row| json::members(row.raw).ok()) else {
+            return Err(Fault::new(Reason::WrongType, "the value is not an object with unique field names"));
+        };
+        let converter = &mapping.converters[mapping.converters.len() - 1];
+        let source = match mapping.section.is_debezium {
+            true => ValueProducerKind::Debezium(self.step.input.value),
+            false => ValueProducerKind::Generic,
+        };
+        let describes_event = |name: &str| self.step.is_at_top() && mapping.section.is_event_field(name);
+        let members = members.into_iter().filter(|(name, _)| wanted(name) && !describes_event(name));
+        let extract = |(name, raw): (Cow<'b, str>, &'b str)| {
+            let schema = schema.and_then(|schema| schema.field(&name));
+            let field = FieldValue { value: json::parse_value(raw), schema };
+            if mapping.is_left_out(&field.value, arena) {
+                return Ok((name, Extracted::Missing));
+            }
+            match self.bytes_of(converter.convert(&field, ConversionContext { source, arena }), converter) {
+                Ok(value) => Ok((name, value)),
+                Err(Fault { reason, what }) => {
+                    Err(Fault::new(reason, format!("field {} is {what}", names::field(&name))))
+                }
+            }
+        };
+        members.map(extract).collect()
+    }
+
+    fn bytes_of(&self, cell: Value<'b>, converter: &ColumnConverter) -> Result<Extracted<'b>, Fault> {
+        if let (Some(text), None) = (cell.as_text(), converter.form.reading) {
+            return Ok(Extracted::Bytes(text.as_bytes().into()));
+        }
+        let (raw, reading) = match converter.untyped(cell, self.row.arena) {
+            Value::Json(raw) => (raw, converter.form.reading),
+            Value::Formatted { json, reading, .. } => (json, reading),
+            Value::RawBytes(bytes) => match converter.form.reading {
+                reading @ Some(Reading::Base64 | Reading::Hex) => {
+                    (self.row.arena.print(&Value::Text(&String::from_utf8_lossy(bytes))), reading)
+                }
+                _ => return Ok(Extracted::Bytes(bytes.into())),
+            },
+            Value::Invalid(fault) => return Err(fault.clone()),
+            Value::NonFinite(_) => return Err(no_non_finite()),
+            _ => return Ok(Extracted::Null),
+        };
+        Ok(Extracted::Bytes(match reading {
+            Some(Reading::Base64 | Reading::Hex | Reading::Utf8) => {
+                value::bytes(raw, &Form { reading, zone: None })?.into()
+            }
+            None if raw.starts_with('"') => match value::unescape(raw)? {
+                Cow::Borrowed(text) => text.as_bytes().into(),
+                Cow::Owned(text) => text.into_bytes().into(),
+            },
+            _ => raw.as_bytes().into(),
+        }))
+    }
+}

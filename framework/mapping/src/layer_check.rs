@@ -1,0 +1,15 @@
+//! Checks the layers that ARCHITECTURE.md describes.
+
+#[test]
+fn imports_point_only_downwards() {
+    oncesink_test_support::layers::assert_imports_point_downwards(
+        env!("CARGO_MANIFEST_DIR"),
+        &[
+            &["table", "value"],
+            &["convert", "decode"],
+            &["batch", "config", "declared", "expression", "map", "route", "statement"],
+            &["ddl", "extract", "offline", "origin", "preview", "read_tables", "scratch", "sink"],
+            &["internal", "plan", "layer_check"],
+        ],
+    );
+}

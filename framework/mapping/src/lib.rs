@@ -1,0 +1,44 @@
+//! Turns Kafka records into rows. [`plan`] maps records to columns, [`value`] converts JSON values to column
+//! types, and [`Decode`] reads records into your own types.
+//!
+//! This crate does not depend on a database driver. Each connector builds its own statements.
+
+// The modules form layers, from the lowest to the highest. A module imports only from its own layer and from
+// lower ones, which `layer_check` checks.
+
+mod table;
+pub mod value;
+
+mod convert;
+mod decode;
+
+mod batch;
+mod config;
+mod declared;
+mod expression;
+mod map;
+mod route;
+pub mod statement;
+
+mod ddl;
+#[doc(hidden)]
+pub mod extract;
+#[doc(hidden)]
+pub mod offline;
+mod origin;
+mod preview;
+mod read_tables;
+mod scratch;
+#[doc(hidden)]
+pub mod sink;
+
+#[doc(hidden)]
+pub mod internal;
+#[cfg(test)]
+mod layer_check;
+pub mod plan;
+
+#[doc(hidden)]
+pub use config::REFERENCE;
+pub use decode::typed::{Change, Decode, MaybeUnchanged, Operation};
+pub use sink::{Database, TableSink};

@@ -1,0 +1,451 @@
+//! [`Mapping`], one table mapping of the configuration that has been compiled against its table.
+//!
+//! Invariant: each column has one source. The column for unknown fields does not take the field of its own
+//! name. Such a field is unknown like any other, so nothing is written twice.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use oncesink_engine::{BadRecord, Reason, Record, names};
+
+use super::flatten::RowFlattener;
+use super::matcher::NameMatcher;
+use super::projection::{Projection, UnmappedFields, paths};
+use super::source::ColumnSource;
+use crate::batch::merge::MergeRules;
+use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
+use crate::config::{FieldPath, TableMappingSection, WriteMode};
+use crate::convert::ColumnConverter;
+use crate::decode::error::RecordError;
+use crate::table::capability::{self, OptionalFeature, Target};
+use crate::table::column::{AcceptedValueKind, Column, Table};
+use crate::table::mode::Mode;
+use crate::value::{ColumnReadOptions, ConversionError, Zone};
+
+/// Says how the records of one table mapping become rows of its table.
+#[derive(Debug)]
+pub struct Mapping<T> {
+    /// The target table.
+    pub table: Arc<T>,
+    /// How rows are written.
+    pub mode: Mode,
+    /// The indices of the key columns, in the order of the configuration.
+    pub key: Vec<usize>,
+    pub(crate) section: TableMappingSection,
+    pub(crate) merge: MergeRules,
+    pub(crate) unknown: UnknownFieldPolicy,
+    pub(crate) tombstones: TombstonePolicy,
+    /// The names of the top-level fields that the mapping reads. The index of a name is its slot. Fields that
+    /// are matched by name are in the order of their columns.
+    pub(crate) slots: Vec<String>,
+    by_field: HashMap<String, usize>,
+    pub(crate) matcher: NameMatcher,
+    /// The slot of the field `__deleted`, if that field marks deleted rows.
+    pub(crate) deleted_field: Option<usize>,
+    /// Change events delete the row whose key columns are in their field `before`.
+    pub(crate) deletes_by_before: bool,
+    pub(crate) flatten: Option<RowFlattener>,
+    /// The source of each column's values, or `None` if nothing fills the column.
+    pub(crate) sources: Vec<Option<ColumnSource>>,
+    /// The converter for each column.
+    pub(crate) converters: Vec<ColumnConverter>,
+    /// The columns that become null if a record has no value for them.
+    pub(crate) optional: Vec<usize>,
+    /// The parts that the mapping reads of the value that surrounds its rows.
+    pub(crate) outer_projection: Projection,
+    /// Whether any column reads the record's key.
+    pub(crate) reads_key: bool,
+    /// The parts that the mapping reads of the record's key.
+    pub(crate) key_projection: Projection,
+    /// The parts of the record key that fill key columns, if that key identifies the row.
+    pub(crate) identity: Option<Projection>,
+    /// Key columns that are filled by name from the value that surrounds the rows.
+    pub(crate) outer_keys: Vec<usize>,
+    /// The slots of which only nested fields are read, each with these fields.
+    pub(crate) projections: Vec<(usize, Projection)>,
+    /// The columns whose configured field paths a record may lack, each with these paths.
+    pub(crate) places: Vec<(usize, Vec<FieldPath>)>,
+    /// Whether `unknown_fields` also applies to nested fields.
+    pub(crate) checks_nested_fields: bool,
+    /// The key columns that come from outside the row but have a field of their name in it, each with the
+    /// slot of that field. The two values must agree.
+    pub(crate) key_fields_in_value: Vec<(usize, usize)>,
+    /// The columns that are required or NOT NULL.
+    pub(crate) constrained: Vec<usize>,
+    /// The name of the table, if that has not been created yet.
+    pub(crate) absent: Option<crate::config::template::TableName>,
+    /// This is present if the mapping may create or extend its table.
+    pub(crate) table_factory: Option<crate::declared::TableFactory<T>>,
+    /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
+    pub(crate) binding: Option<crate::expression::ExpressionBinding<T>>,
+}
+
+/// What happens to a field that has no column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UnknownFieldPolicy {
+    Error,
+    Ignore,
+    /// The field is stored in the JSON column with this index.
+    Column(usize),
+}
+
+/// What happens to a record that has no value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TombstonePolicy {
+    Bad,
+    Skip,
+    Delete,
+}
+
+impl<T: Table> Mapping<T> {
+    /// Compiles the options of a table mapping against a table.
+    ///
+    /// # Errors
+    /// Returns a message that says which option does not fit the table, and how to fix it.
+    pub fn compile(config: &TableConfig, table: Arc<T>) -> Result<Self, String> {
+        Self::of(config.into(), table)
+    }
+
+    /// Like [`Mapping::compile`], but with all options that a configuration file can have.
+    ///
+    /// # Errors
+    /// Fails like [`Mapping::compile`].
+    pub fn of(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
+        if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
+            return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
+        }
+        let naming = section.naming;
+        section.rename_columns(|name| {
+            naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
+        })?;
+        if section.config.key.is_empty() && section.config.mode.folds() {
+            section.config.key = primary_key(&*table, &section)?;
+        }
+        let config = &section.config;
+        let key =
+            config.key.iter().map(|name| column_of(&*table, "key", name)).collect::<Result<Vec<_>, _>>()?;
+        if let Some(double) = config
+            .key
+            .iter()
+            .enumerate()
+            .find(|(nth, name)| config.key.iter().take(*nth).any(|before| before == *name))
+        {
+            return Err(format!("key lists column {:?} twice", double.1));
+        }
+        if let Some(target) = table.target() {
+            capability::check(target, config.mode, &required_capabilities(config))?;
+            key.iter().try_for_each(|index| check_key_column(&*table, target, *index))?;
+        }
+        if !key.is_empty() && section.write_mode != WriteMode::Replace {
+            table.check_key(&key)?;
+        }
+        table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
+        let unknown = match &config.unknown_fields {
+            UnknownFields::Error => UnknownFieldPolicy::Error,
+            UnknownFields::Ignore => UnknownFieldPolicy::Ignore,
+            UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name)?),
+        };
+        let zone = config.zone.as_deref().map(Zone::find).transpose()?;
+        let columns = table.columns().len();
+        let converter = |column| {
+            let form = ColumnReadOptions { reading: None, zone: zone.clone() };
+            let mut converter = ColumnConverter::new(&*table, column, form, section.times);
+            converter.nulls_non_finite = section.nulls_non_finite;
+            converter
+        };
+        let mut mapping = Self {
+            mode: config.mode,
+            key,
+            unknown,
+            tombstones: match config.delete {
+                None => TombstonePolicy::Bad,
+                Some(TombstoneAction::None) => TombstonePolicy::Skip,
+                Some(TombstoneAction::Tombstone) => TombstonePolicy::Delete,
+            },
+            slots: Vec::new(),
+            by_field: HashMap::new(),
+            matcher: NameMatcher::default(),
+            deleted_field: None,
+            deletes_by_before: false,
+            flatten: None,
+            sources: vec![None; columns],
+            converters: (0..columns).map(converter).collect(),
+            optional: Vec::new(),
+            outer_projection: Projection::default(),
+            section: section.clone(),
+            merge: MergeRules::default(),
+            reads_key: false,
+            key_projection: Projection::default(),
+            identity: None,
+            outer_keys: Vec::new(),
+            projections: Vec::new(),
+            places: Vec::new(),
+            checks_nested_fields: section.unknown_fields_is_set
+                || config.unknown_fields != UnknownFields::Error,
+            key_fields_in_value: Vec::new(),
+            absent: None,
+            table_factory: None,
+            constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),
+            binding: None,
+            table,
+        };
+        mapping.find_sources(&section)?;
+        mapping.check_sources()?;
+        mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
+            && mapping
+                .key
+                .iter()
+                .flat_map(|key| &mapping.sources[*key])
+                .any(|source| mapping.is_in_before(source));
+        mapping.flatten = RowFlattener::new(&mapping);
+        mapping.merge = MergeRules::from_mapping(&mapping)?;
+        mapping.identity = mapping.find_identity();
+        Ok(mapping)
+    }
+
+    /// Returns a mapping that never calls [`Table::encode_typed`]. Tests use it to check that a connector
+    /// encodes a typed value in the same way as its JSON.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_typed_values(mut self) -> Self {
+        self.converters.iter_mut().for_each(|converter| converter.takes_typed = false);
+        self
+    }
+
+    pub(crate) fn slot_of(&mut self, field: &str) -> usize {
+        if let Some(slot) = self.by_field.get(field) {
+            return *slot;
+        }
+        self.slots.push(field.to_owned());
+        self.by_field.insert(field.to_owned(), self.slots.len() - 1);
+        self.slots.len() - 1
+    }
+
+    /// Returns whether a record replaces all rows of its key.
+    pub(crate) fn replaces(&self) -> bool {
+        self.section.write_mode == WriteMode::Replace
+    }
+
+    /// Returns whether the mapping runs the statement of the option `sql`. Its table then stands for the
+    /// parameters.
+    pub(crate) fn is_statement(&self) -> bool {
+        self.section.sql.is_some()
+    }
+
+    /// Returns whether writing a record a second time duplicates its effect.
+    pub(crate) fn doubles(&self) -> bool {
+        (self.mode == Mode::Insert && !self.replaces()) || !self.merge.sums.is_empty()
+    }
+
+    /// Returns whether the mapping relies on unique indexes to recognize a repeated record, although none of
+    /// them is certain to. A column that the database fills, or that may be null, does not identify a
+    /// duplicate.
+    pub(crate) fn may_double(&self) -> bool {
+        let columns = self.table.columns();
+        let is_carried = |name: &String| columns.iter().any(|column| column.name == *name && column.required);
+        let is_sure = || {
+            let primary = self.table.primary_key();
+            (!primary.is_empty() && primary.iter().all(is_carried))
+                || (0..columns.len()).any(|nth| columns[nth].required && self.table.check_key(&[nth]).is_ok())
+        };
+        self.mode == Mode::InsertIgnore && self.key.is_empty() && !is_sure()
+    }
+
+    /// Returns whether the mapping deletes on a delete event and skips the tombstone after it. That is
+    /// necessary if the table, the key or the version comes from the value.
+    pub(crate) fn ignores_tombstones(&self) -> bool {
+        let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
+        self.section.is_debezium
+            && (self.section.when.reads_value()
+                || self.deletes_by_before
+                || version.is_some_and(|source| !source.is_outside_value()))
+    }
+
+    /// Returns whether the fields of an object with this name have their own columns.
+    pub(crate) fn flattens(&self, field: &str) -> bool {
+        self.flatten.as_ref().is_some_and(|flatten| flatten.opens(field))
+    }
+
+    /// Returns the slot of the field with exactly this name.
+    pub(crate) fn slot(&self, field: &str) -> Option<usize> {
+        self.by_field.get(field).copied()
+    }
+
+    /// Returns the slots whose unread nested fields count as unknown fields, each with the parts that are
+    /// read.
+    pub(crate) fn checked_projections(&self) -> &[(usize, Projection)] {
+        if (self.checks_nested_fields || self.section.adds_columns)
+            && self.unknown != UnknownFieldPolicy::Ignore
+        {
+            &self.projections
+        } else {
+            &[]
+        }
+    }
+
+    /// Returns the bad record for a value that does not fit its column.
+    #[cold]
+    pub(crate) fn value_error(
+        &self,
+        record: &Record<'_>,
+        index: usize,
+        fault: &ConversionError,
+    ) -> Box<BadRecord> {
+        let Column { name, type_name, .. } = &self.table.columns()[index];
+        let (field, table) = (names::field(name), self.table.display());
+        let message = format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
+        Box::new(self.bad_record(record, fault.reason, message, Some(index)))
+    }
+
+    /// Returns the bad record for a rule of a column. `why` completes a sentence whose subject is the column.
+    #[cold]
+    pub(crate) fn column_error(
+        &self,
+        record: &Record<'_>,
+        index: usize,
+        reason: Reason,
+        why: &str,
+    ) -> BadRecord {
+        let Column { name, type_name, .. } = &self.table.columns()[index];
+        let (field, table) = (names::field(name), self.table.display());
+        self.bad_record(
+            record,
+            reason,
+            format!("field {field}: column {table}.{name} {type_name} {why}"),
+            Some(index),
+        )
+    }
+
+    /// Returns the bad record for a required column or parameter that has no value.
+    #[cold]
+    pub(crate) fn missing_field_error(&self, record: &Record<'_>, index: usize) -> BadRecord {
+        let name = &self.table.columns()[index].name;
+        let message = if self.is_statement() {
+            format!(
+                "parameter :{name}: the record has no value for it (set optional = true in columns.{name} to \
+                 allow NULL)"
+            )
+        } else {
+            let (field, table) = (names::field(name), self.table.display());
+            format!("field {field} is missing, and column {table}.{name} is NOT NULL without a default")
+        };
+        self.bad_record(record, Reason::MissingField, message, Some(index))
+    }
+
+    /// Returns the bad record for fields without a column. The first of them is reported as its column, so
+    /// that dead letters can be counted by it.
+    #[cold]
+    pub(crate) fn unknown_field_error(
+        &self,
+        record: &Record<'_>,
+        unmapped: &UnmappedFields<'_>,
+        message: String,
+    ) -> BadRecord {
+        let mut bad = self.bad_record(record, Reason::UnknownField, message, None);
+        bad.column = paths(unmapped).first().map(|path| names::kept(path));
+        bad
+    }
+
+    /// Returns a bad record that names this mapping's table, and the column with this index if there is one.
+    #[cold]
+    pub(crate) fn bad_record(
+        &self,
+        record: &Record<'_>,
+        reason: Reason,
+        message: String,
+        column: Option<usize>,
+    ) -> BadRecord {
+        self.reject(record, RecordError::new(reason, message), column)
+    }
+
+    /// Like [`Mapping::bad_record`], but for a [`RecordError`].
+    #[cold]
+    pub(crate) fn reject(&self, record: &Record<'_>, error: RecordError, column: Option<usize>) -> BadRecord {
+        let mut bad = error.into_bad_record(record);
+        bad.table = Some(self.table.display());
+        bad.column =
+            column.and_then(|index| self.table.columns().get(index)).map(|column| column.name.clone());
+        bad.sql_state = self.table.sql_state(bad.reason).map(ToOwned::to_owned);
+        bad
+    }
+}
+
+/// Returns the capabilities that the options require of the database.
+fn required_capabilities(config: &TableConfig) -> Vec<OptionalFeature> {
+    [
+        (config.delete == Some(TombstoneAction::Tombstone), OptionalFeature::Tombstone),
+        (!config.accept_unique_indexes.is_empty(), OptionalFeature::AcceptUniqueIndexes),
+        (matches!(config.unknown_fields, UnknownFields::Column(_)), OptionalFeature::ExtraColumn),
+        (config.zone.is_some(), OptionalFeature::Zone),
+    ]
+    .into_iter()
+    .filter_map(|(asked, choice)| asked.then_some(choice))
+    .collect()
+}
+
+/// Fails unless it can be decided for any two values of a key column whether they are the same key.
+fn check_key_column<T: Table>(table: &T, target: Target, index: usize) -> Result<(), String> {
+    let Some(column) = table.columns().get(index) else { return Ok(()) };
+    let why = match table.class(index) {
+        Some(class) => capability::as_key(class).on(target).refusal().map(ToOwned::to_owned),
+        None if table.detail(index).is_parsed => {
+            (!table.knows_equal_keys(index)).then(|| capability::UNKNOWN_EQUALITY.to_owned())
+        }
+        None => Some(capability::unwritten(Some(target), &column.type_name)),
+    };
+    match why {
+        None => Ok(()),
+        Some(why) => {
+            Err(format!("key column {}.{} is {}: {why}", table.display(), column.name, column.type_name))
+        }
+    }
+}
+
+fn is_constrained<T: Table>(table: &T, index: usize) -> bool {
+    table.columns().get(index).is_some_and(|column| column.not_null || column.required)
+}
+
+fn primary_key<T: Table>(table: &T, section: &TableMappingSection) -> Result<Vec<String>, String> {
+    let key = table.primary_key();
+    if !key.is_empty() {
+        return Ok(key);
+    }
+    let history = if section.is_debezium { "; mode = \"insert\" keeps every change as a row" } else { "" };
+    Err(format!(
+        "mode = {:?} needs the key columns, and table {} has no primary key; give it one, or write for instance key = [\"id\"]{history}",
+        section.config.mode.name(),
+        table.display()
+    ))
+}
+
+pub(crate) fn column_of<T: Table>(table: &T, what: &str, name: &str) -> Result<usize, String> {
+    table.columns().iter().position(|column| column.name == name).ok_or_else(|| {
+        format!("{what}: table {} has no column {name:?} (it has {})", table.display(), column_names(table))
+    })
+}
+
+fn extra_column<T: Table>(target: &T, name: &str) -> Result<usize, String> {
+    let found = target.columns().iter().enumerate().find(|(_, column)| column.name == name);
+    let Some((index, column)) = found else {
+        let (table, names) = (target.display(), column_names(target));
+        return Err(format!(
+            "unknown_fields = \"column:{name}\": table {table} has no such column (it has {names})"
+        ));
+    };
+    if column.takes != AcceptedValueKind::Json {
+        let (table, type_name) = (target.display(), &column.type_name);
+        return Err(format!(
+            "unknown_fields = \"column:{name}\": column {table}.{name} is {type_name}; it must be {}",
+            target.json_types()
+        ));
+    }
+    if !column.insertable {
+        let grant = target.grant(name).unwrap_or_default();
+        return Err(format!("unknown_fields = \"column:{name}\": the role may not write it. {grant}"));
+    }
+    Ok(index)
+}
+
+fn column_names<T: Table>(table: &T) -> String {
+    names::list(table.columns().iter().map(|column| column.name.as_str()))
+}

@@ -1,0 +1,102 @@
+//! Builds the messages about fields that have no column.
+//!
+//! A message names fields, but never quotes a value.
+
+use oncesink_engine::names;
+
+use super::mapping::Mapping;
+use super::projection::{UnmappedFields, paths};
+use crate::config::naming::FieldNaming;
+use crate::config::table_config::UnknownFields;
+use crate::table::column::Table;
+
+/// Describes fields that have no column, and suggests a fix if the cause can be recognized.
+pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapping<T>) -> String {
+    let places = paths(left);
+    let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
+    if mapping.is_statement() && !is_change_event(left) {
+        return format!("{what} {has} no parameter in sql (unknown_fields = \"ignore\" drops such fields)");
+    }
+    let message = format!("{what} {has} no column in {}", mapping.table.display());
+    if is_change_event(left) {
+        return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
+    }
+    message + &alike(&places, mapping)
+}
+
+/// Describes a field that is not ignored because it differs from an unfilled column only by case.
+pub(crate) fn near_miss<T: Table>(place: &str, column: &str, mapping: &Mapping<T>) -> String {
+    format!(
+        "field {} differs only by case from column {}.{column}, which the record does not fill, so it is not \
+         ignored; set names = \"ignore-case\", or set columns.{column} to the field path to use",
+        names::field(place),
+        mapping.table.display()
+    )
+}
+
+/// Returns the value of `names` with which a field would match a column that it does not match exactly.
+pub(crate) fn naming_option(field: &str, column: &str) -> Option<&'static str> {
+    let options = [(FieldNaming::IgnoreCase, "ignore-case"), (FieldNaming::SnakeCase, "snake-case")];
+    options
+        .into_iter()
+        .find(|(naming, _)| field != column && naming.matches(field, column))
+        .map(|(_, word)| word)
+}
+
+/// Returns `field "a"` or `fields "a", "b"`, and the form of the verb that agrees with it.
+fn listed<'w>(places: &[String], noun: (&str, &str), verb: (&'w str, &'w str)) -> (String, &'w str) {
+    let shown: Vec<String> = places.iter().map(|place| names::field(place)).collect();
+    let (noun, verb) = if shown.len() == 1 { (noun.0, verb.0) } else { (noun.1, verb.1) };
+    (format!("{noun} {}", names::list(shown.iter().map(String::as_str))), verb)
+}
+
+/// Explains why fields do not go to columns that have the same name, or another spelling of it.
+fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
+    let section = &mapping.section;
+    let found: Vec<(&String, &str)> = places
+        .iter()
+        .filter_map(|place| {
+            let columns = || mapping.table.columns().iter().map(|column| column.name.as_str());
+            let same = columns().find(|column| column == place);
+            Some((place, same.or_else(|| columns().find(|column| folded(column) == folded(place)))?))
+        })
+        .collect();
+    let Some(&(place, column)) = found.first() else { return String::new() };
+    let columns = names::list(found.iter().map(|(_, column)| *column));
+    let root = if section.rows.is_some() || section.is_debezium { "row" } else { "value" };
+    let filled_by = if section.columns.get(column).is_some_and(|keys| keys.value.has_source()) {
+        Some(format!("columns.{column}"))
+    } else if section.soft.as_ref().is_some_and(|soft| soft.value == column) {
+        Some("the option delete".to_owned())
+    } else {
+        matches!(&section.config.unknown_fields, UnknownFields::Column(rest) if rest == column)
+            .then(|| "the option unknown_fields".to_owned())
+    };
+    let other_use = "map the field to another column, or set unknown_fields = \"ignore\"";
+    let entry = format!("columns.{column} = \"{root}.{place}\"");
+    match filled_by {
+        Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),
+        // No field path can be suggested, because a dot may be part of a name or separate two names.
+        None if place.contains(['.', '"']) => format!(" (it has {columns})"),
+        None if section.config.by_name == Some(false) => {
+            format!(" (it has {columns}, but by_name is false: write {entry})")
+        }
+        None if section.naming.matches(place, column) => {
+            format!(" (column {column} is filled by another field; {other_use})")
+        }
+        None => {
+            let or_option = naming_option(place, column).map(|option| format!(", or set names = {option:?}"));
+            let why = if mapping.matcher.is_exact() { "names are compared exactly: " } else { "" };
+            format!(" (it has {columns}; {why}write {entry}{})", or_option.unwrap_or_default())
+        }
+    }
+}
+
+fn folded(name: &str) -> String {
+    name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Returns whether these are the fields of a Debezium change event.
+pub(crate) fn is_change_event(left: &UnmappedFields<'_>) -> bool {
+    ["before", "after", "op"].iter().all(|wanted| left.iter().any(|(name, _)| name == wanted))
+}

@@ -1,0 +1,19 @@
+//! Maps the fields of a record to the columns of one table, and converts their values.
+//!
+//! A [`mapping::Mapping`] is compiled once from the configuration and the table. For each record,
+//! [`row::RowBuilder`] follows it, and [`crate::convert::ColumnConverter`] converts each value.
+
+mod flatten;
+mod flattened;
+mod key_fields;
+pub(crate) mod mapping;
+pub(crate) mod matcher;
+mod messages;
+pub(crate) mod projection;
+pub(crate) mod row;
+mod row_fields;
+mod snapshot;
+pub(crate) mod source;
+#[cfg(test)]
+mod tests;
+mod unkeyed;

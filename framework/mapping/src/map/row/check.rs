@@ -1,0 +1,221 @@
+//! Checks a row before it is encoded. This is the only place with the rules for unknown fields, keys, nulls
+//! and required columns.
+
+use std::borrow::Cow;
+
+use oncesink_engine::{BadRecord, Reason, Record};
+
+use super::RowBuilder;
+use crate::batch::encode::append_key;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::messages;
+use crate::map::projection::UnmappedFieldPart;
+use crate::map::source::ColumnSource;
+use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+use crate::value::Value;
+
+impl<'b> RowBuilder<'b> {
+    #[inline]
+    pub(super) fn check<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+        let (mapping, record, writes) = (step.mapping, step.input.record, step.action == RowAction::Write);
+        if writes && !self.fields.unmapped.is_empty() {
+            self.check_unmapped(step)?;
+        }
+        for column in &mapping.key {
+            if let cell @ (None | Some(Value::Null)) = &self.cells[*column] {
+                return Err(Box::new(missing_key_error(mapping, record, *column, cell.is_some())));
+            }
+        }
+        if !writes {
+            return Ok(());
+        }
+        for (column, slot) in &mapping.key_fields_in_value {
+            self.check_key_field_in_value(step, *column, *slot)?;
+        }
+        mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
+        for column in &mapping.constrained {
+            if matches!(self.cells[*column], None | Some(Value::Null))
+                && let Some(bad) = self.null_or_missing_error(mapping, record, *column)
+            {
+                return Err(Box::new(bad));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_unmapped<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+        match self.unknown_fields_error(step.mapping, step.input.record) {
+            Some(bad) => Err(Box::new(bad)),
+            None if step.mapping.unknown == UnknownFieldPolicy::Ignore => self.check_ignored(step),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the error for fields without a column, unless the configuration allows them.
+    fn unknown_fields_error<T: Table>(&self, mapping: &Mapping<T>, record: &Record<'_>) -> Option<BadRecord> {
+        let unmapped = &self.fields.unmapped;
+        let is_error = match mapping.unknown {
+            UnknownFieldPolicy::Error => !unmapped.is_empty(),
+            // Ignoring all fields of a change event would turn it into an empty row.
+            UnknownFieldPolicy::Ignore => {
+                messages::is_change_event(unmapped)
+                    && self.fields.values.iter().all(Option::is_none)
+                    && !mapping.has(&ColumnSource::Value(Vec::new()))
+                    && !mapping.has(&ColumnSource::Row)
+            }
+            UnknownFieldPolicy::Column(_) => false,
+        };
+        is_error.then(|| {
+            mapping.unknown_field_error(record, unmapped, messages::without_column(unmapped, mapping))
+        })
+    }
+
+    /// Rejects a field that would be ignored although it differs from an unfilled column only by case.
+    fn check_ignored<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+        let (mapping, values) = (step.mapping, &self.fields.values);
+        if !mapping.matcher.is_exact() || values.iter().all(Option::is_some) {
+            return Ok(());
+        }
+        let (separator, is_filled) =
+            (mapping.section.flatten.as_deref(), |slot: usize| values[slot].is_some());
+        for (name, rest) in &self.fields.unmapped {
+            if let Some((mut path, column)) =
+                mapping.matcher.near_miss_within(name, rest, separator, &is_filled)
+                && !step.is_taken(name)
+            {
+                path.insert(0, name.to_string());
+                let field = vec![(Cow::Owned(path.join(".")), UnmappedFieldPart::Whole(""))];
+                let message = messages::near_miss(&field[0].0, column, mapping);
+                return Err(Box::new(mapping.unknown_field_error(step.input.record, &field, message)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the error if the row leaves out a required column, or sets a NOT NULL column to null.
+    fn null_or_missing_error<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        record: &Record<'_>,
+        index: usize,
+    ) -> Option<BadRecord> {
+        let column = &mapping.table.columns()[index];
+        match self.cells[index] {
+            Some(Value::Null) if column.not_null && mapping.is_statement() => {
+                Some(mapping.missing_field_error(record, index))
+            }
+            Some(Value::Null) if column.not_null => Some(mapping.column_error(
+                record,
+                index,
+                Reason::NullInNotNull,
+                "is NOT NULL, but the field is null",
+            )),
+            None if column.required
+                && mapping.mode != Mode::Update
+                && !(self.is_partial && mapping.mode.folds()) =>
+            {
+                Some(mapping.missing_field_error(record, index))
+            }
+            _ => None,
+        }
+    }
+
+    /// Rejects a row in which a field has the name of a key column, but another value than the record's key.
+    #[inline]
+    fn check_key_field_in_value<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        slot: usize,
+    ) -> RecordResult {
+        let mapping = step.mapping;
+        let (in_value, in_key) =
+            (self.field_cell(mapping, column, slot, self.context(step)), self.cells[column]);
+        let Some((in_value, in_key)) = in_value.zip(in_key).filter(|(one, other)| !one.is_same_as(other))
+        else {
+            return Ok(());
+        };
+        let as_key = |value| {
+            let mut key = Vec::new();
+            append_key(&*mapping.table, column, &self.encode_alone(step, column, value)?, &mut key);
+            Ok::<_, Box<BadRecord>>(key)
+        };
+        if as_key(&in_key)? != as_key(&in_value)? || in_value.is_null() {
+            let why = "comes from the record's key, but the field of the same name in the value differs; set \
+                 columns.<column> to the one to use";
+            return Err(Box::new(mapping.column_error(step.input.record, column, Reason::Rejected, why)));
+        }
+        Ok(())
+    }
+
+    /// Adds the errors in all other fields of the current row to one that was found, so that the user can fix
+    /// them together.
+    #[cold]
+    pub(crate) fn with_other_errors<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        mut found: Box<BadRecord>,
+    ) -> Box<BadRecord> {
+        const MESSAGES_MAX: usize = 10;
+        let (mapping, record) = (step.mapping, step.input.record);
+        if !concerns_one_field(found.reason) {
+            return found;
+        }
+        let missing = mapping
+            .constrained
+            .iter()
+            .filter_map(|column| self.null_or_missing_error(mapping, record, *column));
+        let invalid =
+            (0..self.cells.len()).filter_map(|column| self.encoded(step, column).err().map(|bad| *bad));
+        let mut messages = vec![std::mem::take(&mut found.message)];
+        for other in self.unknown_fields_error(mapping, record).into_iter().chain(missing).chain(invalid) {
+            if messages.len() == MESSAGES_MAX {
+                messages.push("and more".to_owned());
+                break;
+            }
+            if !messages.contains(&other.message) {
+                messages.push(other.message);
+            }
+        }
+        found.message = messages.join("; ");
+        found
+    }
+}
+
+#[cold]
+fn missing_key_error<T: Table>(
+    mapping: &Mapping<T>,
+    record: &Record<'_>,
+    column: usize,
+    is_null: bool,
+) -> BadRecord {
+    let (reason, why) = if is_null {
+        (Reason::NullInKey, "a key cannot be null")
+    } else if record.key().is_none() && mapping.reads_key {
+        (Reason::NoKey, "the record has no key (key_from = \"value\" takes it from the value)")
+    } else {
+        (Reason::NoKey, "the record has no value for it")
+    };
+    let message =
+        format!("key column {}.{}: {why}", mapping.table.display(), mapping.table.columns()[column].name);
+    mapping.bad_record(record, reason, message, Some(column))
+}
+
+/// Returns whether an error with this reason leaves the other fields of the row readable.
+fn concerns_one_field(reason: Reason) -> bool {
+    matches!(
+        reason,
+        Reason::UnknownField
+            | Reason::WrongType
+            | Reason::NotANumber
+            | Reason::NotATime
+            | Reason::OutOfRange
+            | Reason::Inexact
+            | Reason::TooLong
+            | Reason::NullCharacter
+            | Reason::NullInNotNull
+            | Reason::MissingField
+    )
+}

@@ -1,0 +1,283 @@
+//! Finds the value of one column in its source, and converts it.
+
+use oncesink_engine::{Reason, Record};
+
+use super::RowBuilder;
+use crate::convert::ConversionContext;
+use crate::convert::options::ValueConversion;
+use crate::decode::debezium::invalid_delete_mark;
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::key::RecordKey;
+use crate::decode::object::FieldValue;
+use crate::map::mapping::Mapping;
+use crate::map::source::ColumnSource;
+use crate::route::step::{RowAction, RowStep};
+use crate::table::capability::Class;
+use crate::table::column::{AcceptedValueKind, Table};
+use crate::value::{self, Decimal, EpochUnit, Value, ValueInterpretation, unscaled};
+
+/// A converted value, or `None` if the record does not have it.
+type FoundValue<'b> = Result<Option<Value<'b>>, RecordError>;
+
+impl<'b> RowBuilder<'b> {
+    /// Returns the cell for a column that takes a top-level field of the row.
+    #[inline(always)]
+    pub(super) fn field_cell<T: Table>(
+        &mut self,
+        mapping: &Mapping<T>,
+        column: usize,
+        slot: usize,
+        context: ConversionContext<'_, 'b>,
+    ) -> Option<Value<'b>> {
+        let (field, converter) = (self.fields.values[slot].as_ref()?, &mapping.converters[column]);
+        if mapping.section.text.is_some() && self.schema.is_none() {
+            return Some(converter.convert_csv(field.value, self.arena));
+        }
+        // Debezium sends the field `__deleted` as a string.
+        if mapping.deleted_field == Some(slot) && converter.class == Class::Boolean {
+            return Some(Value::json_or_null(self.arena.json(field.value).trim_matches('"')));
+        }
+        if mapping.is_left_out(&field.value, self.arena) {
+            self.is_partial = true;
+            return None;
+        }
+        Some(converter.convert(field, context))
+    }
+
+    pub(super) fn find<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        source: &ColumnSource,
+    ) -> FoundValue<'b> {
+        let (mapping, record, value, arena) = (step.mapping, step.input.record, step.input.value, self.arena);
+        let (takes, converter) = (mapping.table.columns()[column].takes, &mapping.converters[column]);
+        let (key, context) = (step.input.key.as_ref().unwrap_or(&RecordKey::None), self.context(step));
+        let convert = |field: FieldValue<'b>| converter.convert(&field, context);
+        // The rules for Debezium apply only to the columns of its source table, and not to any metadata.
+        let convert_metadata =
+            |field: FieldValue<'b>| converter.convert(&field, ConversionContext::generic(arena));
+        Ok(match source {
+            ColumnSource::Field(slot) => self.field_cell(mapping, column, *slot, context),
+            ColumnSource::Below(slot, path) => self
+                .available(self.fields.values[*slot], mapping)
+                .and_then(|field| field.below(path))
+                .map(convert),
+            ColumnSource::Row => step.row().map(|row| convert(row.into())),
+            ColumnSource::Index => Some(Value::Uint(step.element.or(step.input.nth).unwrap_or(0) as u64)),
+            ColumnSource::Value(path) => match (value, path.first().map(String::as_str)) {
+                (None, _) => None,
+                (Some(value), None) if takes == AcceptedValueKind::Bytes => {
+                    let whole = record.value().filter(|_| step.input.nth.is_none());
+                    Some(Value::RawBytes(whole.unwrap_or_else(|| value.node().raw.as_bytes())))
+                }
+                (Some(value), _) if mapping.outer_keys.contains(&column) => {
+                    let object = value.object()?;
+                    mapping
+                        .member_for_key(column, object.names())?
+                        .and_then(|name| object.get(name))
+                        .map(convert_metadata)
+                }
+                (Some(value), Some(name))
+                    if matches!(name, "before" | "after")
+                        || (step.is_at_top() && !name.starts_with("__")) =>
+                {
+                    self.available(value.value_at(path)?, mapping).map(convert)
+                }
+                (Some(value), _) => value.value_at(path)?.map(convert_metadata),
+            },
+            ColumnSource::SchemaName => {
+                value.and_then(|value| value.schema?.name.as_deref()).map(Value::Text)
+            }
+            ColumnSource::KeyColumn { alone } => match key {
+                RecordKey::Scalar(_) | RecordKey::Text(_) if !alone => {
+                    let message = "the key is not a JSON object, but there are several key columns";
+                    return Err(RecordError::new(Reason::NoKey, message));
+                }
+                RecordKey::Scalar(node) => Some(convert((*node).into())),
+                RecordKey::Text(text) => {
+                    Some(convert_metadata(FieldValue::without_schema(Value::Text(text))))
+                }
+                RecordKey::Object(key) => {
+                    let object = key.object()?;
+                    mapping
+                        .member_for_key(column, object.names())?
+                        .and_then(|name| object.get(name))
+                        .map(convert)
+                }
+                RecordKey::None => None,
+            },
+            ColumnSource::Key(path) => match key.at(path) {
+                found if !path.is_empty() => found.map(|node| convert(node.into())),
+                Some(node)
+                    if takes == AcceptedValueKind::Json
+                        || (node.schema.is_some() && takes != AcceptedValueKind::Bytes) =>
+                {
+                    Some(convert(node.into()))
+                }
+                _ => record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?,
+            },
+            ColumnSource::KeyBytes => {
+                record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?
+            }
+            ColumnSource::Header(name) => match record.headers().find(name) {
+                Some(Some(bytes)) => Some(self.convert_bytes(mapping, column, bytes)?),
+                Some(None) => Some(Value::Null),
+                None => None,
+            },
+            ColumnSource::Topic => Some(Value::Text(record.topic())),
+            ColumnSource::Partition => Some(Value::Int(record.partition().into())),
+            ColumnSource::Offset => Some(Value::Int(record.offset())),
+            ColumnSource::Timestamp => self
+                .timestamp(mapping, column, record)
+                .map(|time| converter.day_only(time, arena).unwrap_or_else(|fault| arena.invalid(fault))),
+            ColumnSource::Constant(raw) => {
+                Some(convert_metadata(FieldValue::without_schema(json::parse_value(arena.keep(raw)))))
+            }
+            ColumnSource::DeleteMark => Some(match (takes, self.is_deleted(step)?) {
+                (AcceptedValueKind::Time, true) => {
+                    self.timestamp(mapping, column, record).ok_or_else(|| {
+                        RecordError::new(
+                            Reason::Rejected,
+                            "the record has no timestamp for the soft delete column",
+                        )
+                    })?
+                }
+                (AcceptedValueKind::Time, false) => Value::Null,
+                (AcceptedValueKind::Text, is_deleted) => {
+                    Value::Quoted(if is_deleted { "\"true\"" } else { "\"false\"" })
+                }
+                (_, is_deleted) => Value::Bool(is_deleted),
+            }),
+            ColumnSource::First(sources) => self.first(step, column, sources)?,
+            ColumnSource::Joined(parts, separator) => self.joined(step, column, parts, separator)?,
+        })
+    }
+
+    /// Converts a key or a header, which has no type. A binary column takes the bytes, and any other column
+    /// takes them as a string. If the option `times` is set, a time column takes digits as a count.
+    fn convert_bytes<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        column: usize,
+        bytes: &'b [u8],
+    ) -> Result<Value<'b>, RecordError> {
+        let (converter, arena) = (&mapping.converters[column], self.arena);
+        let value = match mapping.table.columns()[column].takes {
+            _ if converter.conversion == Some(ValueConversion::BigEndian) => {
+                match unscaled::big_endian(bytes) {
+                    Ok(digits) => json::parse_value(arena.keep(&digits)),
+                    Err(fault) => return Ok(arena.invalid(fault)),
+                }
+            }
+            AcceptedValueKind::Bytes => return Ok(Value::RawBytes(bytes)),
+            AcceptedValueKind::Time
+                if !converter.is_idle() && Decimal::parse(json::utf8(bytes)?).is_some() =>
+            {
+                json::parse_value(json::utf8(bytes)?)
+            }
+            _ => Value::Text(json::utf8(bytes)?),
+        };
+        Ok(converter.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena)))
+    }
+
+    /// Returns the record's timestamp, which Kafka always counts in milliseconds.
+    fn timestamp<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        column: usize,
+        record: &Record<'_>,
+    ) -> Option<Value<'b>> {
+        let is_time = mapping.table.columns()[column].takes == AcceptedValueKind::Time;
+        let reading = mapping.converters[column]
+            .form
+            .reading
+            .or(is_time.then_some(ValueInterpretation::Epoch(EpochUnit::Milliseconds)));
+        Some(Value::Formatted {
+            json: self.arena.json(Value::Int(record.timestamp()?)),
+            reading,
+            uses_zone: true,
+        })
+    }
+
+    /// Joins several values into one text. The result is null if a part is null or empty, and missing if a
+    /// part is missing.
+    fn joined<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        parts: &[ColumnSource],
+        separator: &str,
+    ) -> FoundValue<'b> {
+        let (mut texts, converter) = (Vec::with_capacity(parts.len()), &step.mapping.converters[column]);
+        for part in parts {
+            let cell = self.find(step, column, part)?;
+            let Some((raw, _)) = cell.and_then(|cell| converter.json_and_form(cell, self.arena)) else {
+                return Ok(cell);
+            };
+            texts.push(match raw.as_bytes() {
+                b"\"\"" => return Ok(Some(Value::Null)),
+                [b'"' | b'{' | b'[', ..] => match value::text(raw) {
+                    Ok(text) => text,
+                    Err(fault) => return Ok(Some(self.arena.invalid(fault))),
+                },
+                _ => raw.into(),
+            });
+        }
+        Ok(Some(Value::Text(self.arena.keep(&texts.join(separator)))))
+    }
+
+    /// Returns whether a soft delete marks the row of this step.
+    fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
+        let events = step.mapping.section.events;
+        let mark = step.mapping.deleted_field.and_then(|slot| self.fields.values[slot]);
+        match mark.map(|field| self.arena.json(field.value)) {
+            _ if step.action == RowAction::Delete => Ok(true),
+            _ if step.input.value.is_some_and(|value| events.writes_deleted_row(value)) => Ok(true),
+            Some("true" | "\"true\"") => Ok(true),
+            None | Some("null" | "false" | "\"false\"") => Ok(false),
+            Some(_) => Err(invalid_delete_mark()),
+        }
+    }
+
+    /// Returns the value of the first source that the record has.
+    fn first<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        sources: &[ColumnSource],
+    ) -> FoundValue<'b> {
+        let was_partial = std::mem::take(&mut self.is_partial);
+        let mut found = None;
+        for (nth, source) in sources.iter().enumerate() {
+            found = match self.shared.iter().find(|(place, _)| *place == (column, nth)) {
+                Some((_, found)) => *found,
+                None => {
+                    let found = self.find(step, column, source)?;
+                    if step.element.is_some() && !source.is_in_row() {
+                        self.shared.push(((column, nth), found));
+                    }
+                    found
+                }
+            };
+            // A value that the source has left out still exists, so no later source may replace it.
+            if found.is_some() || self.is_partial {
+                break;
+            }
+        }
+        self.is_partial |= was_partial;
+        Ok(found)
+    }
+
+    /// Returns a field unless it is the placeholder for a value that the source has left out.
+    fn available<T: Table>(
+        &mut self,
+        field: Option<FieldValue<'b>>,
+        mapping: &Mapping<T>,
+    ) -> Option<FieldValue<'b>> {
+        let is_left_out = mapping.is_left_out(&field?.value, self.arena);
+        self.is_partial |= is_left_out;
+        field.filter(|_| !is_left_out)
+    }
+}

@@ -1,0 +1,144 @@
+//! [`RowFields`], which sorts the fields of one row into the slots that its mapping reads.
+//!
+//! A slot stands for the name of a top-level field. Names are matched to slots once for each list of field
+//! names, and not for each record.
+
+use std::borrow::Cow;
+use std::rc::Rc;
+
+use super::mapping::{Mapping, UnknownFieldPolicy};
+use super::projection::{UnmappedFieldPart, UnmappedFields};
+use crate::decode::arena::RecordArena;
+use crate::decode::error::RecordError;
+use crate::decode::object::{FieldList, FieldValue, Object};
+use crate::table::column::Table;
+use crate::value::Value;
+
+/// The number of field lists for which the assignment to slots is remembered.
+const ASSIGNMENTS_MAX: usize = 64;
+
+/// The fields of the current row. The buffers are used again for the next one.
+pub(crate) struct RowFields<'b> {
+    /// The field in each slot, or `None` if the row does not have it.
+    pub(crate) values: Vec<Option<FieldValue<'b>>>,
+    /// The fields without a slot, in the order of the record. After them comes what field paths leave of the
+    /// objects that they lead into.
+    pub(crate) unmapped: UnmappedFields<'b>,
+    /// The most recently used assignment comes first.
+    assignments: Vec<FieldSlotAssignment<'b>>,
+}
+
+/// Says which field goes into which slot, for all rows that have the same list of fields.
+struct FieldSlotAssignment<'b> {
+    list: Rc<FieldList<'b>>,
+    /// The index of the field for each slot.
+    fields: Vec<Option<usize>>,
+    /// The indices of the fields that have no slot, and that cannot simply be dropped.
+    unmapped: Vec<usize>,
+    /// The error for all such rows, if `names` lets a field match two columns or two fields match one.
+    ambiguity: Option<RecordError>,
+}
+
+impl<'b> FieldSlotAssignment<'b> {
+    fn new<T: Table>(list: &Rc<FieldList<'b>>, mapping: &Mapping<T>) -> Self {
+        let (mut fields, mut unmapped, mut next_slot) = (vec![None; mapping.slots.len()], Vec::new(), 0);
+        for (nth, name) in list.names.iter().enumerate() {
+            // Fields mostly come in the order of the columns, which saves hashing their names.
+            let mut nearby = (next_slot..mapping.slots.len()).take(4);
+            match nearby.find(|slot| mapping.slots[*slot] == *name).or_else(|| mapping.slot(name)) {
+                Some(slot) => (fields[slot], next_slot) = (Some(nth), slot + 1),
+                None => unmapped.push(nth),
+            }
+        }
+        let mut assignment = Self { list: Rc::clone(list), fields, unmapped, ambiguity: None };
+        if !mapping.matcher.is_exact() {
+            assignment.ambiguity = assignment.match_similar_names(mapping).err();
+        }
+        assignment.drop_ignored(mapping);
+        assignment
+    }
+
+    /// Assigns the fields that match a column according to the option `names`.
+    fn match_similar_names<T: Table>(&mut self, mapping: &Mapping<T>) -> Result<(), RecordError> {
+        let shared = mapping.matcher.shared.iter().filter_map(|slot| self.fields[*slot]);
+        let candidates = self.unmapped.iter().copied().chain(shared).map(|nth| (&*self.list.names[nth], nth));
+        for (slot, _, nth) in mapping.matcher.assign(candidates, |slot| self.fields[slot].is_some())? {
+            self.fields[slot] = Some(nth);
+            self.unmapped.retain(|other| *other != nth);
+        }
+        Ok(())
+    }
+
+    /// Forgets the fields that `unknown_fields = "ignore"` drops, unless a later step has to look at them.
+    fn drop_ignored<T: Table>(&mut self, mapping: &Mapping<T>) {
+        if mapping.unknown == UnknownFieldPolicy::Ignore
+            && mapping.flatten.is_none()
+            // The value of a change event may be the row, which is then checked for placeholders.
+            && !mapping.stores_whole_row(mapping.section.is_debezium)
+            && self.fields.iter().any(Option::is_some)
+        {
+            let is_filled = |slot: usize| self.fields[slot].is_some();
+            self.unmapped
+                .retain(|nth| mapping.matcher.near_miss(&self.list.names[*nth], &is_filled).is_some());
+        }
+    }
+}
+
+impl<'b> RowFields<'b> {
+    pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Self {
+        Self { values: vec![None; mapping.slots.len()], unmapped: Vec::new(), assignments: Vec::new() }
+    }
+
+    /// Makes the current row one without fields.
+    pub(crate) fn clear(&mut self) {
+        self.values.fill(None);
+        self.unmapped.clear();
+    }
+
+    /// Makes an object the current row.
+    #[inline]
+    pub(crate) fn fill<T: Table>(
+        &mut self,
+        row: &Object<'b>,
+        mapping: &Mapping<T>,
+        arena: &'b RecordArena,
+    ) -> Result<(), RecordError> {
+        if !self.assignments.first().is_some_and(|first| Rc::ptr_eq(&first.list, &row.list)) {
+            self.select_assignment(&row.list, mapping);
+        }
+        let assignment = &self.assignments[0];
+        for (slot, field) in self.values.iter_mut().zip(&assignment.fields) {
+            match *field {
+                Some(nth) => {
+                    *slot = Some(FieldValue { value: row.values[nth], schema: row.list.schemas[nth] })
+                }
+                None => *slot = None,
+            }
+        }
+        self.unmapped.clear();
+        for nth in &assignment.unmapped {
+            self.unmapped
+                .push((row.list.names[*nth].clone(), UnmappedFieldPart::Whole(arena.json(row.values[*nth]))));
+        }
+        for (slot, projection) in mapping.checked_projections() {
+            if let Some(field) = self.values[*slot].filter(|field| field.value != Value::Null)
+                && let Some(rest) = projection.unmapped(arena.json(field.value))?
+            {
+                self.unmapped.push((Cow::Owned(mapping.slots[*slot].clone()), rest));
+            }
+        }
+        assignment.ambiguity.clone().map_or(Ok(()), Err)
+    }
+
+    /// Moves the assignment for a list of fields to the front, and makes it if necessary.
+    #[inline(never)]
+    fn select_assignment<T: Table>(&mut self, list: &Rc<FieldList<'b>>, mapping: &Mapping<T>) {
+        match self.assignments.iter().position(|known| Rc::ptr_eq(&known.list, list)) {
+            Some(nth) => self.assignments[..=nth].rotate_right(1),
+            None => {
+                self.assignments.truncate(ASSIGNMENTS_MAX - 1);
+                self.assignments.insert(0, FieldSlotAssignment::new(list, mapping));
+            }
+        }
+    }
+}

@@ -1,0 +1,421 @@
+//! Determines the source of each column, from the options of a table mapping and the names of the columns.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy, column_of};
+use super::matcher::NameMatcher;
+use super::projection::Projection;
+use crate::config::naming::FieldNaming;
+use crate::config::table_config::KeyFrom;
+use crate::config::{ColumnOptions, FieldPath, TableMappingSection};
+use crate::convert::options::ValueConversion;
+use crate::decode::debezium::DELETED;
+use crate::table::capability::Class;
+use crate::table::column::{AcceptedValueKind, Column, Table};
+use crate::table::mode::Mode;
+use crate::value::{EpochUnit, ValueInterpretation};
+use oncesink_engine::path::Path;
+
+/// Where in a record the value of a column comes from.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum ColumnSource {
+    /// The top-level field of the row in this slot.
+    Field(usize),
+    /// A path below the top-level field in this slot.
+    Below(usize, Vec<String>),
+    /// The whole row.
+    Row,
+    /// The position of the row in its record.
+    Index,
+    /// A path in the value that surrounds the row. An empty path is the whole value.
+    Value(Vec<String>),
+    SchemaName,
+    /// The key's field with the name of the column. If `alone` is true, no other column has this source, so
+    /// it can also take a scalar key.
+    KeyColumn {
+        alone: bool,
+    },
+    /// A path in the key. An empty path is the whole key.
+    Key(Vec<String>),
+    /// The bytes of the key, which are not decoded.
+    KeyBytes,
+    Header(String),
+    Topic,
+    Partition,
+    Offset,
+    Timestamp,
+    Constant(String),
+    /// Whether or when the row was deleted, for a soft delete.
+    DeleteMark,
+    /// The first of these sources that the record has.
+    First(Vec<ColumnSource>),
+    /// All of these sources joined into one text, with this separator.
+    Joined(Vec<ColumnSource>, String),
+}
+
+impl ColumnSource {
+    /// Returns the sources that this one combines, or else this one alone.
+    pub(crate) fn each(&self) -> &[Self] {
+        match self {
+            Self::First(sources) | Self::Joined(sources, _) => sources,
+            one => std::slice::from_ref(one),
+        }
+    }
+
+    /// Returns whether the value is in the row, and so can differ between the rows of one record.
+    pub(crate) fn is_in_row(&self) -> bool {
+        self.each()
+            .iter()
+            .any(|source| matches!(source, Self::Field(_) | Self::Below(..) | Self::Row | Self::Index))
+    }
+
+    /// Returns whether a tombstone can have this value.
+    pub(crate) fn is_outside_value(&self) -> bool {
+        let is_beside =
+            |source: &Self| !source.is_in_row() && !matches!(source, Self::Value(_) | Self::SchemaName);
+        match self {
+            Self::Joined(parts, _) => parts.iter().all(is_beside),
+            _ => self.each().iter().any(is_beside),
+        }
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    pub(crate) fn find_sources(&mut self, section: &TableMappingSection) -> Result<(), String> {
+        let table = Arc::clone(&self.table);
+        let mut written: BTreeMap<usize, &ColumnOptions> = BTreeMap::new();
+        for (name, keys) in &section.columns {
+            let index = column_of(&*table, "columns", name).map_err(|error| keys.mistake(&error))?;
+            self.read_as(index, &keys.value)
+                .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?;
+            written.insert(index, &keys.value);
+        }
+        let gone = section
+            .soft
+            .as_ref()
+            .map(|name| self.soft_column(&name.value).map_err(|error| name.mistake(&error)))
+            .transpose()?;
+        let from_key = section.config.key_from.unwrap_or(KeyFrom::Key) == KeyFrom::Key;
+        let by_name = section.config.by_name != Some(false);
+        let alone =
+            self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_source())).count()
+                == 1;
+        let mut used: BTreeMap<usize, Projection> = BTreeMap::new();
+        let mut named_slots = Vec::new();
+        let is_excluded =
+            |column: &str| section.excluded.iter().any(|field| section.naming.matches(field, column));
+        for (index, column) in table.columns().iter().enumerate() {
+            let (named, is_key) = (written.get(&index), self.key.contains(&index));
+            let source = match named {
+                Some(ColumnOptions { constant: Some(raw), .. }) => ColumnSource::Constant(raw.clone()),
+                Some(keys) if keys.has_source() => self.named(index, keys),
+                _ if gone == Some(index) => ColumnSource::DeleteMark,
+                _ if self.unknown == UnknownFieldPolicy::Column(index) => continue,
+                _ if is_key && from_key => {
+                    if by_name {
+                        let slot = self.slot_of(&column.name);
+                        self.key_fields_in_value.push((index, slot));
+                    }
+                    ColumnSource::KeyColumn { alone }
+                }
+                // The key that the rows share comes from outside them, because a record may have no rows.
+                _ if is_key && self.replaces() => {
+                    let slot = self.slot_of(&column.name);
+                    self.key_fields_in_value.push((index, slot));
+                    self.outer_keys.push(index);
+                    ColumnSource::Value(vec![column.name.clone()])
+                }
+                None if !is_key && is_excluded(&column.name) => continue,
+                // A field with the name of a column is never unknown, even if it is not written. `key_from`
+                // applies to the key columns even with `by_name = false`.
+                _ if by_name || named.is_some() || is_key => {
+                    // A parameter of an expression can read the same field as a column.
+                    let parameter = named.and_then(|keys| keys.field.as_ref());
+                    let slot = self.slot_of(parameter.unwrap_or(&column.name));
+                    // A misspelled parameter must be reported like a misspelled field path. This is only
+                    // possible if the field has exactly the parameter's name.
+                    if let Some(field) = parameter
+                        && named.is_some_and(|keys| !keys.optional)
+                        && section.naming == FieldNaming::Exact
+                        && section.flatten.is_none()
+                    {
+                        self.places.push((index, vec![FieldPath::Row(vec![field.clone()])]));
+                    }
+                    if (section.naming != FieldNaming::Exact || column.takes != AcceptedValueKind::Generated)
+                        && !named_slots.contains(&slot)
+                    {
+                        named_slots.push(slot);
+                    }
+                    ColumnSource::Field(slot)
+                }
+                _ => continue,
+            };
+            for source in source.each() {
+                match source {
+                    ColumnSource::Field(slot) => used.entry(*slot).or_default().add(&[]),
+                    ColumnSource::Below(slot, path) => used.entry(*slot).or_default().add(path),
+                    ColumnSource::Value(path) if !path.is_empty() => self.outer_projection.add(path),
+                    ColumnSource::Key(path) => self.key_projection.add(path),
+                    ColumnSource::KeyColumn { .. } => {
+                        self.key_projection.add(std::slice::from_ref(&column.name))
+                    }
+                    _ => {}
+                }
+            }
+            self.sources[index] = (column.takes != AcceptedValueKind::Generated).then_some(source);
+        }
+        // An excluded field gets a slot, so that it does not count as unknown.
+        for field in &section.excluded {
+            used.entry(self.slot_of(field)).or_default().add(&[]);
+        }
+        // With exact names, the matcher only looks for columns that are left unfilled by mistake. A key
+        // column is filled from elsewhere, and a generated column by the database.
+        if section.naming != FieldNaming::Exact {
+            named_slots.retain(|named| self.key_fields_in_value.iter().all(|(_, slot)| slot != named));
+            named_slots.extend(self.key_fields_in_value.iter().map(|(_, slot)| *slot));
+        }
+        let is_marked_by_field =
+            |column: usize| section.naming.matches(DELETED, &table.columns()[column].name);
+        if !section.is_debezium && gone.is_some_and(is_marked_by_field) {
+            self.deleted_field = Some(self.slot_of(DELETED));
+        }
+        self.matcher = NameMatcher::new(section.naming, &self.slots, &named_slots);
+        if section.is_debezium {
+            self.deleted_field = self.slot_for(DELETED);
+        }
+        for slot in self.key_fields_in_value.iter().map(|(_, slot)| slot).chain(&self.matcher.shared) {
+            used.entry(*slot).or_default().add(&[]);
+        }
+        self.projections = used.into_iter().filter(|(_, used)| *used != Projection::All).collect();
+        self.reads_key = self.key_projection != Projection::default();
+        section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer_projection.add(path));
+        for place in section.when.places() {
+            match place {
+                FieldPath::Record(Path::Key(path)) if !path.is_empty() => self.key_projection.add(path),
+                _ => {}
+            }
+        }
+        if self.has(&ColumnSource::KeyBytes) {
+            self.key_projection.add(&[]);
+        }
+        section.ignored_key_fields.iter().for_each(|path| self.key_projection.add(path));
+        Ok(())
+    }
+
+    fn read_as(&mut self, index: usize, keys: &ColumnOptions) -> Result<(), String> {
+        let (column, converter) = (&self.table.columns()[index], &mut self.converters[index]);
+        let unsuited = |word: &str| {
+            Err(format!(
+                "as = {word:?} cannot be used for column {}.{} {}",
+                self.table.display(),
+                column.name,
+                column.type_name
+            ))
+        };
+        let takes_numbers = converter.is_number()
+            || converter.class == Class::Money
+            || matches!(column.takes, AcceptedValueKind::Text | AcceptedValueKind::Json);
+        let has_hours = matches!(converter.class, Class::Instant | Class::WallTime | Class::TimeOfDay);
+        let is_bytes = |place: &FieldPath| {
+            matches!(place, FieldPath::Record(Path::Header(_)))
+                || *place == FieldPath::Record(Path::Key(Vec::new()))
+        };
+        match (keys.reading, keys.conversion) {
+            _ if keys.has_source() && column.takes == AcceptedValueKind::Generated => {
+                return Err("the column is computed by the database".to_owned());
+            }
+            (Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8), _)
+                if converter.detail.is_parsed => {}
+            _ if keys.join.is_some()
+                && (column.takes != AcceptedValueKind::Text || self.key.contains(&index)) =>
+            {
+                return Err("join needs a text column that is not a key column".to_owned());
+            }
+            (Some(reading), _) if !column.takes.allows(reading) => return unsuited(reading.name()),
+            (Some(reading @ ValueInterpretation::Epoch(EpochUnit::Days)), _) if has_hours => {
+                return unsuited(reading.name());
+            }
+            (_, Some(ValueConversion::Time)) if column.takes != AcceptedValueKind::Time => {
+                return unsuited("time");
+            }
+            (_, Some(ValueConversion::Date)) if converter.class != Class::Date => return unsuited("date"),
+            (_, Some(ValueConversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
+            (_, Some(ValueConversion::Number)) if !takes_numbers => return unsuited("number"),
+            (_, Some(ValueConversion::Decimal(scale))) if !takes_numbers => {
+                return unsuited(&format!("decimal:{scale}"));
+            }
+            (_, Some(ValueConversion::BigEndian))
+                if keys.from.is_empty() || !keys.from.iter().all(is_bytes) =>
+            {
+                return Err(
+                    "as = \"big-endian\" reads the bytes of a key or a header; set from = \"key\" or \
+                     \"header.<name>\""
+                        .to_owned(),
+                );
+            }
+            _ => {}
+        }
+        converter.read_as(keys.reading, keys.conversion);
+        self.optional.extend(keys.optional.then_some(index));
+        Ok(())
+    }
+
+    fn soft_column(&self, name: &str) -> Result<usize, String> {
+        let index = column_of(&*self.table, "delete", name)?;
+        let (column, converter) = (&self.table.columns()[index], &self.converters[index]);
+        let is_time = matches!(converter.class, Class::Instant | Class::WallTime) && !column.not_null;
+        let is_free = !self.key.contains(&index)
+            && !self.section.columns.contains_key(name)
+            && column.takes != AcceptedValueKind::Generated;
+        let is_flag = matches!(converter.class, Class::Boolean | Class::Text | Class::FoldedText);
+        if is_free && converter.detail.element.is_none() && (is_time || is_flag) {
+            return Ok(index);
+        }
+        Err(format!(
+            "delete = \"soft:{name}\": column {}.{name} is {}; use a boolean, text or nullable timestamp \
+             column that no field is mapped to",
+            self.table.display(),
+            column.type_name
+        ))
+    }
+
+    /// Returns the source of a column that has configured field paths.
+    fn named(&mut self, index: usize, keys: &ColumnOptions) -> ColumnSource {
+        let may_lack = |place: &FieldPath| match place {
+            FieldPath::Record(Path::Value(names) | Path::Key(names)) | FieldPath::Row(names) => {
+                !names.is_empty()
+            }
+            place => matches!(place, FieldPath::Record(Path::Header(_))),
+        };
+        if keys.from.iter().all(may_lack) && !keys.optional {
+            self.places.push((index, keys.from.clone()));
+        }
+        let takes_bytes = self.table.columns()[index].takes == AcceptedValueKind::Bytes;
+        let mut source = |place: &FieldPath| match self.source(place) {
+            ColumnSource::Key(path) if path.is_empty() && takes_bytes => ColumnSource::KeyBytes,
+            ColumnSource::Key(_) if keys.conversion == Some(ValueConversion::BigEndian) => {
+                ColumnSource::KeyBytes
+            }
+            source => source,
+        };
+        match (keys.from.as_slice(), &keys.join) {
+            ([place], _) => source(place),
+            (places, Some(separator)) => {
+                ColumnSource::Joined(places.iter().map(source).collect(), separator.clone())
+            }
+            (places, None) => ColumnSource::First(places.iter().map(source).collect()),
+        }
+    }
+
+    /// Returns a field path relative to the row, if it leads into the row. Without `rows` and `format`, the
+    /// row is the whole value.
+    pub(crate) fn in_row<'p>(&self, place: &'p FieldPath) -> Option<&'p [String]> {
+        match place {
+            FieldPath::Row(names) => Some(names),
+            FieldPath::Record(Path::Value(names)) if self.section.is_debezium => match names.as_slice() {
+                // In insert mode, the row of a delete event is `before` and not `after`.
+                [after, names @ ..] if after == "after" && self.mode.folds() => Some(names),
+                _ => None,
+            },
+            FieldPath::Record(Path::Value(names)) => names
+                .strip_prefix(self.section.rows.as_deref().unwrap_or_default())
+                .filter(|names| !names.is_empty()),
+            _ => None,
+        }
+    }
+
+    fn source(&mut self, place: &FieldPath) -> ColumnSource {
+        match (self.in_row(place), place) {
+            (Some([field]), _) => ColumnSource::Field(self.slot_of(field)),
+            (Some([field, rest @ ..]), _) => ColumnSource::Below(self.slot_of(field), rest.to_vec()),
+            (Some([]), _) | (_, FieldPath::Row(_)) => ColumnSource::Row,
+            (_, FieldPath::Index) => ColumnSource::Index,
+            (_, FieldPath::Schema) => ColumnSource::SchemaName,
+            (_, FieldPath::Record(Path::Value(names))) => ColumnSource::Value(names.clone()),
+            (_, FieldPath::Record(Path::Key(names))) => ColumnSource::Key(names.clone()),
+            (_, FieldPath::Record(Path::Header(name))) => ColumnSource::Header(name.clone()),
+            (_, FieldPath::Record(Path::Topic)) => ColumnSource::Topic,
+            (_, FieldPath::Record(Path::Partition)) => ColumnSource::Partition,
+            (_, FieldPath::Record(Path::Offset)) => ColumnSource::Offset,
+            (_, FieldPath::Record(Path::Timestamp)) => ColumnSource::Timestamp,
+        }
+    }
+
+    /// Returns whether any column has this source.
+    pub(crate) fn has(&self, wanted: &ColumnSource) -> bool {
+        self.sources.iter().flatten().any(|source| source.each().contains(wanted))
+    }
+
+    /// Returns whether a column stores the whole row as a document. A column for the whole record value does
+    /// so if the value is the row, as in a flattened change event.
+    pub(crate) fn stores_whole_row(&self, value_is_row: bool) -> bool {
+        self.has(&ColumnSource::Row) || (value_is_row && self.has(&ColumnSource::Value(Vec::new())))
+    }
+
+    /// Returns whether the record value is only stored as bytes, so that it does not have to be parsed.
+    pub(crate) fn stores_value_raw(&self) -> bool {
+        let (section, whole) = (&self.section, ColumnSource::Value(Vec::new()));
+        let needs_no_parsing = |(sources, column): (&Option<ColumnSource>, &Column)| {
+            let is_raw = |source: &ColumnSource| *source == whole && column.takes == AcceptedValueKind::Bytes;
+            sources
+                .iter()
+                .flat_map(ColumnSource::each)
+                .all(|source| source.is_outside_value() || is_raw(source))
+        };
+        self.has(&whole)
+            && self.sources.iter().zip(self.table.columns()).all(needs_no_parsing)
+            && !(section.is_debezium || section.manages() || section.when.reads_value())
+            && section.rows.is_none()
+            && section.text.is_none()
+            && self.deleted_field.is_none()
+            && !matches!(self.unknown, UnknownFieldPolicy::Column(_))
+    }
+
+    /// Returns whether the record key is only stored whole, in text columns. It can then be any text.
+    pub(crate) fn stores_key_as_text(&self) -> bool {
+        self.sources.iter().zip(self.table.columns()).all(|(sources, column)| {
+            sources.iter().flat_map(ColumnSource::each).all(|source| match source {
+                ColumnSource::Key(path) => path.is_empty() && column.takes == AcceptedValueKind::Text,
+                source => !matches!(source, ColumnSource::KeyColumn { .. }),
+            })
+        })
+    }
+
+    pub(crate) fn check_sources(&self) -> Result<(), String> {
+        for index in &self.key {
+            let name = &self.table.columns()[*index].name;
+            let Some(source) = &self.sources[*index] else {
+                return Err(format!("key column {name}: nothing is mapped to it"));
+            };
+            if self.tombstones == TombstonePolicy::Delete
+                && !source.is_outside_value()
+                && !self.is_in_before(source)
+            {
+                let at_source = if self.section.is_debezium {
+                    ". To add columns to the record key, set message.key.columns in the source connector. To \
+                     tell shards apart, map the column to \"topic\""
+                } else {
+                    ", or delete = \"none\" if the records have no key"
+                };
+                return Err(format!(
+                    "delete = \"tombstone\": key column {name} comes from the value, which a tombstone does \
+                     not have; set key_from = \"key\", or columns.{name} = \"key...\"{at_source}"
+                ));
+            }
+            if self.replaces() && source.is_in_row() {
+                return Err(format!(
+                    "mode = \"replace\": key column {name} comes from a row; key may list only columns that \
+                     all rows of a record share, such as the order id for order lines"
+                ));
+            }
+        }
+        if self.mode == Mode::Insert
+            && self.section.config.by_name == Some(false)
+            && self.section.columns.is_empty()
+        {
+            return Err("by_name = false and no columns: nothing would be written".to_owned());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,84 @@
+//! Change events whose key columns come from the row, as for a source table without a primary key.
+//!
+//! The field `before` identifies the row to delete. An update that changes a key column also deletes that
+//! row.
+
+use super::mapping::Mapping;
+use super::source::ColumnSource;
+use crate::decode::document::{Document, JsonNode};
+use crate::decode::json;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+
+/// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
+const FILLERS: [&str; 8] = [
+    "0",
+    "0.0",
+    "false",
+    "\"\"",
+    "\"0\"",
+    "\"AA==\"",
+    "\"1970-01-01T00:00:00.000000Z\"",
+    "\"00000000-0000-0000-0000-000000000000\"",
+];
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether a delete event has the value for this source in its field `before`.
+    pub(crate) fn is_in_before(&self, source: &ColumnSource) -> bool {
+        self.section.is_debezium && matches!(source, ColumnSource::Field(_) | ColumnSource::Below(..))
+    }
+
+    /// Returns the name of the field and the value, for each key column that comes from the row.
+    fn key_values<'r>(&self, row: &'r str) -> Vec<(String, Option<&'r str>)> {
+        let fields = json::fields(row).unwrap_or_default();
+        let value = |column: &usize| {
+            let (slot, path) = match self.sources[*column].as_ref()? {
+                ColumnSource::Field(slot) => (*slot, &[][..]),
+                ColumnSource::Below(slot, path) => (*slot, &path[..]),
+                _ => return None,
+            };
+            let exact = fields.iter().find(|(name, _)| *name == self.slots[slot]);
+            let field =
+                exact.or_else(|| fields.iter().find(|(name, _)| self.matcher.matches(name) == [slot]));
+            Some(
+                field.map_or((String::new(), None), |(name, raw)| (name.to_string(), json::below(raw, path))),
+            )
+        };
+        self.key.iter().filter_map(value).collect()
+    }
+
+    /// Returns the field `before` of an update that changes a key column.
+    pub(crate) fn row_with_old_key<'b>(
+        &self,
+        event: &Document<'b>,
+        after: JsonNode<'b>,
+    ) -> Option<JsonNode<'b>> {
+        if !self.deletes_by_before {
+            return None;
+        }
+        let before = event.field("before").ok()??;
+        let (old, new) = (self.key_values(before.raw), self.key_values(after.raw));
+        let is_known = old.iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"));
+        (is_known && old != new).then_some(before)
+    }
+}
+
+impl<T: Table> RowStep<'_, '_, T> {
+    /// Returns whether a key column in `before` may hold a filler instead of the old value.
+    ///
+    /// The log of a table without a primary key has whole rows, and its records have no key. For any other
+    /// table, only the fields of the record key are certain to be real.
+    pub(crate) fn may_delete_by_filler(&self) -> bool {
+        let key = self
+            .input
+            .key
+            .as_ref()
+            .ok()
+            .filter(|key| self.mapping.deletes_by_before && key.as_object().is_some());
+        let Some((row, key)) = key.and_then(|key| Some((self.row()?, key))) else { return false };
+        let is_doubtful = |(name, raw): &(String, Option<&str>)| {
+            raw.is_some_and(|raw| FILLERS.contains(&raw)) && !key.has_field(name)
+        };
+        self.mapping.key_values(row.raw).iter().any(is_doubtful)
+    }
+}

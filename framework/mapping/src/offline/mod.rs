@@ -1,0 +1,212 @@
+//! Runs table mappings without a database. It reads tables from SQL, shows what records would do to them, and
+//! proposes a table for a sample of records.
+//!
+//! Invariant: values are checked by the connector's own encoder, so the result agrees with that of a real
+//! run.
+
+mod decoded;
+mod effects;
+mod propose;
+
+use std::sync::Arc;
+
+use oncesink_engine::{Account, Batch, Record, SinkError, names};
+
+pub use self::decoded::DecodedRecord;
+pub use self::effects::RowEffect;
+pub use self::propose::{ProposalRequest, TableProposal, toml_string};
+use crate::batch::encode::{EncodedBatch, TopicMappings};
+use crate::config::template::TableName;
+use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
+#[doc(hidden)]
+pub use crate::ddl::generated_key::{generated_key, with_primary_key};
+pub use crate::ddl::limits::FEWER_COLUMNS;
+pub use crate::declared::parse::tables;
+pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
+use crate::expression::ParsedExpression;
+use crate::route::topic::TableRoute;
+use crate::statement::Statement;
+use crate::table::capability::Target;
+use crate::table::column::Table;
+
+/// The operations of a connector that need no database. The errors are messages for the user.
+pub trait OfflineConnector {
+    /// Returns the database that the connector writes to.
+    fn target(&self) -> Target;
+
+    /// Returns what the records of one topic would do to these tables.
+    fn trial(
+        &self,
+        keys: &ConfiguredTableMappings,
+        tables: &[DeclaredTable],
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<DryRun, String>;
+
+    /// Encodes a batch of one topic for these tables, exactly as a sink would before its transaction.
+    fn encode(
+        &self,
+        _keys: &ConfiguredTableMappings,
+        _tables: &[DeclaredTable],
+        _topic: &str,
+        _batch: &Batch,
+    ) -> Result<Result<EncodedBatch, SinkError>, String> {
+        Err("this connector cannot encode records without a database".to_owned())
+    }
+
+    /// Proposes a table and a table mapping for the records of one topic.
+    fn propose(&self, request: &ProposalRequest<'_>, records: &[Record<'_>])
+    -> Result<TableProposal, String>;
+
+    /// Returns the name and the `CREATE TABLE` statement of each table for which these records have rows. The
+    /// column types come from the records' schema, as with `create = true`, or otherwise from their values.
+    fn ddl(
+        &self,
+        keys: &ConfiguredTableMappings,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Vec<(String, String)>, String>;
+}
+
+/// The result of running a sample of records through their table mappings without a database.
+#[derive(Debug)]
+pub struct DryRun {
+    /// For each record, the changes that it makes or the reason why it is bad.
+    pub effects: Vec<Result<Vec<RowEffect>, SinkError>>,
+    /// The report on which of the configured field paths the records have.
+    pub account: Account,
+    /// The aspects of the mappings that cannot be checked without the database.
+    pub unknown: Vec<String>,
+}
+
+impl<T: Table> OfflineConnector for TableFactory<T> {
+    fn target(&self) -> Target {
+        self.target
+    }
+
+    fn trial(
+        &self,
+        keys: &ConfiguredTableMappings,
+        tables: &[DeclaredTable],
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<DryRun, String> {
+        let mut mappings = self.compile(keys, tables, topic)?;
+        let unknown = mappings.all_of(topic).into_iter().flatten().flat_map(effects::unknown).collect();
+        if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
+            mappings = foreseen.sink;
+        }
+        Ok(DryRun {
+            effects: records.iter().map(|record| mappings.effects(record)).collect(),
+            account: mappings.account(topic, records).unwrap_or_default(),
+            unknown,
+        })
+    }
+
+    fn encode(
+        &self,
+        keys: &ConfiguredTableMappings,
+        tables: &[DeclaredTable],
+        topic: &str,
+        batch: &Batch,
+    ) -> Result<Result<EncodedBatch, SinkError>, String> {
+        let mappings = self.compile(keys, tables, topic)?;
+        let records: Vec<Record<'_>> = batch.records().collect();
+        let foreseen = mappings.foresee(&records).map_err(|failure| failure.message)?;
+        Ok(foreseen.map_or(mappings, |foreseen| foreseen.sink).encode(batch))
+    }
+
+    fn propose(
+        &self,
+        request: &ProposalRequest<'_>,
+        records: &[Record<'_>],
+    ) -> Result<TableProposal, String> {
+        propose::propose(self, request, records)
+    }
+
+    fn ddl(
+        &self,
+        keys: &ConfiguredTableMappings,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<Vec<(String, String)>, String> {
+        self.sampled(keys, topic, records)
+    }
+}
+
+impl<T: Table> TableFactory<T> {
+    /// Builds a table with one column of the given type, to test which values the type accepts.
+    pub(crate) fn table_with_column(&self, of: &str) -> T {
+        (self.table)(&DeclaredTable {
+            columns: vec![DeclaredColumn::new("", of, self.target)],
+            ..DeclaredTable::default()
+        })
+    }
+
+    /// Compiles the table mappings of a topic against declared tables.
+    fn compile(
+        &self,
+        keys: &ConfiguredTableMappings,
+        tables: &[DeclaredTable],
+        topic: &str,
+    ) -> Result<TopicMappings<T>, String> {
+        let mut takers = Vec::new();
+        for (name, section) in keys.sections(topic) {
+            takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
+        }
+        let mut mappings = TopicMappings::default();
+        mappings.add_sections(topic, takers);
+        Ok(mappings)
+    }
+
+    fn taker(
+        &self,
+        section: TableMappingSection,
+        tables: &[DeclaredTable],
+        topic: &str,
+    ) -> Result<TableRoute<T>, String> {
+        if section.write_mode == WriteMode::Skip {
+            return Ok(TableRoute::Skip(section.when));
+        }
+        let declared = match &section.sql {
+            Some(sql) => {
+                let statement = Statement::of(&sql.value, &section, self.target)
+                    .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
+                &DeclaredTable::from_statement(&statement, &section, self.target)
+            }
+            None => match section.table(topic)? {
+                name if section.creates && !tables.iter().any(|table| table.is(&name)) => {
+                    return self.map_absent_table(section, name);
+                }
+                name => table_of(&name, tables)?,
+            },
+        };
+        let table = Arc::new((self.table)(declared));
+        let with_parameters = |expression: ParsedExpression| {
+            let declared =
+                DeclaredTable::from_statement(&expression.probe, &expression.probe_section, self.target);
+            (expression, (self.table)(&declared))
+        };
+        let expressions = ParsedExpression::all(&section, &*table, self.target)?;
+        self.with_expressions(section, table, expressions.into_iter().map(with_parameters).collect())
+    }
+}
+
+fn table_of<'t>(name: &TableName, tables: &'t [DeclaredTable]) -> Result<&'t DeclaredTable, String> {
+    match tables.iter().filter(|table| table.is(name)).collect::<Vec<_>>()[..] {
+        [table] => table.unread.clone().map_or(Ok(table), Err),
+        [] => Err(format!(
+            "no CREATE TABLE declares {:?} (declared: {})",
+            name.display(),
+            if tables.is_empty() {
+                "none".to_owned()
+            } else {
+                names::list(tables.iter().map(|table| table.name.as_str()))
+            }
+        )),
+        _ => Err(format!(
+            "{:?} is declared more than once; qualify it with its schema, or keep one declaration",
+            name.display()
+        )),
+    }
+}

@@ -1,0 +1,431 @@
+//! Proposes a table and a table mapping for a sample of records.
+//!
+//! Invariant: every sampled field is stored somewhere, and a note mentions each other part of a record that
+//! is not written. The proposal must never quote a value from a record.
+
+mod hints;
+mod names;
+mod sample;
+mod types;
+
+use oncesink_engine::Record;
+
+use self::names::NameAllocator;
+pub use self::names::toml_string;
+use self::sample::{RecordSample, SampledField, fields};
+use self::types::ProposedType;
+use crate::config::naming::snake_case;
+use crate::config::template::TableName;
+use crate::convert::ValueProducerKind;
+use crate::ddl::sql::{NewColumn, TableLayout};
+use crate::ddl::types::ColumnType;
+use crate::declared::TableFactory;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::DocumentDecoder;
+use crate::decode::key::RecordKey;
+use crate::decode::schema::Encoding;
+use crate::table::column::Table;
+
+/// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
+/// its field names are probably data.
+const FIELDS_MAX: usize = 20;
+const DEPTH_MAX: usize = 3;
+/// The number of text columns that fit into a row on every database.
+const COLUMNS_MAX: usize = 180;
+
+/// The options for a proposed table.
+#[derive(Debug)]
+pub struct ProposalRequest<'w> {
+    /// The topic, from which the table's name is derived.
+    pub topic: &'w str,
+    /// The names of other tables, which the new table must not use.
+    pub taken: &'w [String],
+    /// The name of a column for the record's key. If it is set, the table gets no primary key.
+    pub ledger: Option<&'w str>,
+    /// Whether the columns are named in snake case.
+    pub snake_case: bool,
+    /// Whether to add columns for the partition and the offset of each record.
+    pub offsets: bool,
+}
+
+/// A proposed table with its table mapping.
+#[derive(Debug)]
+pub struct TableProposal {
+    /// The table's name.
+    pub table: String,
+    /// The `CREATE TABLE` statement, including its semicolon.
+    pub sql: String,
+    /// The options of the table mapping in TOML, without the section heading.
+    pub keys: String,
+    /// A short description of the records' format.
+    pub format: &'static str,
+    /// Things that the user has to decide or should know, one line each.
+    pub notes: Vec<String>,
+    /// The first column whose name is in camel case.
+    pub camel_case: Option<String>,
+    /// Whether each record adds rows, instead of changing the row of its key.
+    pub appends: bool,
+}
+
+struct ProposedColumn {
+    name: String,
+    of: ColumnType,
+    is_array: bool,
+    remark: Option<String>,
+    /// The field path, if the column is not filled from the field with the same name.
+    from: Option<String>,
+    optional: bool,
+}
+
+/// A proposal that is being built.
+struct ProposalBuilder<'d, 'b, T> {
+    table_factory: &'d TableFactory<T>,
+    sample: &'d RecordSample<'b>,
+    names: NameAllocator,
+    is_snake_case: bool,
+    columns: Vec<ProposedColumn>,
+    primary: Vec<String>,
+    /// The JSON column for the fields that have no column of their own.
+    rest: Option<String>,
+    keys: Vec<String>,
+    notes: Vec<String>,
+}
+
+pub(super) fn propose<T: Table>(
+    table_factory: &TableFactory<T>,
+    request: &ProposalRequest<'_>,
+    records: &[Record<'_>],
+) -> Result<TableProposal, String> {
+    let arena = RecordArena::default();
+    let sample = RecordSample::read(records, &arena)?;
+    let mut draft = ProposalBuilder::new(table_factory, &sample, request.snake_case);
+    if let Some(name) = request.ledger {
+        draft.add_extra_column(name, ColumnType::Text, Some("key"), false);
+    }
+    let format = match (sample.is_debezium, request.ledger) {
+        (false, _) => draft.plain(),
+        (true, Some(_)) => draft.history(),
+        (true, None) => draft.replica().unwrap_or_else(|why| {
+            draft = ProposalBuilder::new(table_factory, &sample, request.snake_case);
+            draft.notes.push(format!("each change event becomes a row of its own, since {why}"));
+            draft.history()
+        }),
+    };
+    if request.ledger.is_none() {
+        draft.add_key_and_header_notes(records);
+    }
+    if request.offsets {
+        draft.add_extra_column("kafka_partition", ColumnType::Int32, Some("partition"), false);
+        draft.add_extra_column("kafka_offset", ColumnType::Integer, Some("offset"), false);
+    }
+    let stem = request.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(request.topic);
+    let table = names::table(stem, request.taken);
+    let mut names = draft.columns.iter().map(|column| &column.name);
+    Ok(TableProposal {
+        camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
+        appends: draft.primary.is_empty(),
+        sql: draft.sql(&table),
+        keys: draft.section(&table),
+        table,
+        format,
+        notes: draft.notes,
+    })
+}
+
+impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
+    fn new(table_factory: &'d TableFactory<T>, sample: &'d RecordSample<'b>, is_snake_case: bool) -> Self {
+        let names = NameAllocator::for_columns(table_factory.target);
+        Self {
+            table_factory,
+            sample,
+            names,
+            is_snake_case,
+            columns: Vec::new(),
+            primary: Vec::new(),
+            rest: None,
+            keys: Vec::new(),
+            notes: Vec::new(),
+        }
+    }
+
+    fn plain(&mut self) -> &'static str {
+        let top = fields(&self.sample.rows);
+        let flat: Vec<SampledField<'b>> = top.iter().cloned().flat_map(flattened).collect();
+        self.add_option("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
+        if self.sample.has_tombstones {
+            self.add_option("delete = \"none\"", "records without a value are skipped");
+            self.notes.push(
+                "some records are tombstones (they have no value), and are skipped. To make them delete \
+                 rows, give the table a primary key, and set mode = \"upsert\" and delete = \"tombstone\""
+                    .to_owned(),
+            );
+        }
+        self.add_field_columns(if flat.len() > COLUMNS_MAX { top } else { flat });
+        if self.sample.is_registered {
+            "of a schema registry"
+        } else if self.sample.has_envelopes {
+            "JSON in Connect's envelope"
+        } else {
+            "JSON"
+        }
+    }
+
+    /// Proposes a replica of the source table of change events. Objects are not flattened, because an update
+    /// must replace a whole object.
+    fn replica(&mut self) -> Result<&'static str, &'static str> {
+        let (key, mut fields) = (self.sample.key()?, fields(&self.sample.rows));
+        let is_whole = self.sample.is_whole();
+        fields.retain(|field| is_whole || !matches!(field.path[0].as_str(), "__deleted" | "__op"));
+        for part in key {
+            let field = fields
+                .iter_mut()
+                .find(|field| field.path == part.path)
+                .ok_or("their key has a field that their rows do not")?;
+            // A key without a schema must not widen a plain type that the schema of the row declares.
+            let declared = field.values.first().and_then(|node| node.schema).filter(|of| of.name.is_none());
+            field.values.extend(part.values.into_iter().map(|mut node| {
+                node.schema = node.schema.or(declared);
+                node
+            }));
+            self.primary.push(self.column_name_for(&part.path[0]));
+        }
+        self.add_option("format = \"debezium\"", "upserts and deletes, by the table's primary key");
+        self.add_field_columns(fields);
+        let can_be_key = |name: &String| {
+            self.columns
+                .iter()
+                .any(|column| column.name == *name && column.from.is_none() && column.can_be_key())
+        };
+        if self.primary.iter().all(can_be_key) {
+            Ok("change events")
+        } else {
+            Err("their key cannot be used as a primary key")
+        }
+    }
+
+    fn history(&mut self) -> &'static str {
+        self.add_option("format = \"debezium\"", "reads the row from each change event");
+        self.add_option("mode = \"insert\"", "a history of the changes");
+        self.add_field_columns(fields(&[&self.sample.rows[..], &self.sample.deleted_rows].concat()));
+        if self.sample.is_whole() {
+            self.add_extra_column("op", ColumnType::Text, Some("value.op"), false);
+            self.add_extra_column("source", ColumnType::JsonText, Some("value.source"), true);
+        } else if self.sample.has_tombstones {
+            self.notes.push("records without a value are skipped".to_owned());
+        }
+        "change events, as a history"
+    }
+
+    /// Adds a column for each field. Fields that can keep their names are handled first, so that no generated
+    /// name takes one of them.
+    fn add_field_columns(&mut self, mut fields: Vec<SampledField<'b>>) {
+        let RecordSample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
+        let writer = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
+        let root = if is_debezium { "row" } else { "value" };
+        let is_flattened = is_debezium && !self.sample.is_whole();
+        let mut left = fields.len();
+        fields.truncate(COLUMNS_MAX);
+        if self.is_snake_case {
+            self.add_option("names = \"snake-case\"", "the field orderId goes to the column order_id");
+        }
+        let wanted: Vec<String> =
+            fields.iter().map(|field| self.column_name_for(&field.path.join("_"))).collect();
+        // Fields with the same name in snake case would go to one column, so each is mapped explicitly.
+        let is_shared = |name: &String| {
+            let same =
+                fields.iter().zip(&wanted).filter(|(field, other)| field.path.len() == 1 && *other == name);
+            same.count() > 1
+        };
+        let kept: Vec<bool> = fields
+            .iter()
+            .zip(&wanted)
+            .map(|(field, name)| field.path.len() == 1 && !is_shared(name) && self.names.reserve(name))
+            .collect();
+        for ((field, wanted), is_kept) in fields.iter().zip(wanted).zip(kept) {
+            let (name, from) = match names::place(root, &field.path) {
+                // `create` leaves out the metadata of a flattened event unless it is mapped.
+                from if is_kept && is_flattened && wanted.starts_with("__") => (wanted, from),
+                _ if is_kept => (wanted, None),
+                None => continue,
+                from => (self.names.reserve_similar(&wanted), from),
+            };
+            let ProposedType { of, is_array, remark } = types::choose(self.table_factory, field, writer);
+            let is_bare_number = of == ColumnType::Integer && remark.is_none() && !is_debezium;
+            if let Some(unit) = hints::epoch_unit(field).filter(|_| is_bare_number) {
+                self.notes.push(format!(
+                    "column {} stores numbers that look like times. To store them as times, change its type \
+                     to {} and set as = \"{unit}\" for it in columns",
+                    names::toml_key(&name),
+                    ColumnType::Instant.name(self.table_factory.target)
+                ));
+            }
+            // Without `optional`, `check` would mistake a rare field for a misspelled one.
+            let optional = from.is_some() && field.present().count() < rows.len();
+            self.columns.push(ProposedColumn { name, of, is_array, remark, from, optional });
+            left -= 1;
+        }
+        if is_debezium && rows.iter().any(|row| row.schema.is_none()) {
+            self.notes.push(
+                "the events have no schema, so decimals may arrive as base64 and times as numbers, and are \
+                 stored that way. To decode them, use the source's column types with as = \
+                 \"decimal:<scale>\" and times = \"adaptive\""
+                    .to_owned(),
+            );
+        }
+        if left == 0 {
+            return self.add_option(
+                "unknown_fields = \"error\"",
+                "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
+            );
+        }
+        let rest = self.add_extra_column("other_fields", ColumnType::Json, None, false);
+        self.add_option(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
+        self.notes.push(format!(
+            "fields that exceed the column limit, or that no field path can address, are stored in the JSON \
+             column {rest}: {left} so far"
+        ));
+        self.rest = Some(rest);
+        if has_envelopes && !is_debezium {
+            self.add_option("rows = \"value\"", "unwraps the envelope");
+        }
+    }
+
+    /// Returns the name that the column for a field would ideally have.
+    fn column_name_for(&self, field: &str) -> String {
+        if self.is_snake_case { snake_case(field) } else { field.to_owned() }
+    }
+
+    fn add_key_and_header_notes(&mut self, records: &[Record<'_>]) {
+        let keys: Vec<&Record<'_>> = records.iter().filter(|record| record.key().is_some()).collect();
+        if self.primary.is_empty() && !keys.is_empty() {
+            let arena = RecordArena::default();
+            let mut envelopes = DocumentDecoder::new(true, &arena);
+            let read: Option<Vec<RecordKey<'_>>> = keys
+                .iter()
+                .map(|record| RecordKey::decode(record, &mut envelopes).ok())
+                .map(|key| key.filter(|key| !matches!(key, RecordKey::Text(text) if text.contains('\0'))))
+                .collect();
+            let is_struct = |key: &RecordKey<'_>| {
+                key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
+            };
+            let type_of = |keys: Vec<RecordKey<'_>>| {
+                let values: Vec<_> = keys.iter().filter_map(|key| key.at(&[])).collect();
+                if keys.iter().any(is_struct) {
+                    ColumnType::JsonText
+                } else if values.iter().all(|node| node.schema.is_none()) {
+                    ColumnType::Text
+                } else {
+                    match types::choose(
+                        self.table_factory,
+                        &SampledField { path: Vec::new(), values },
+                        ValueProducerKind::Generic,
+                    ) {
+                        ProposedType { of, is_array: false, .. } => of,
+                        _ => ColumnType::JsonText,
+                    }
+                }
+            };
+            match read.map(type_of) {
+                Some(of) => drop(self.add_extra_column("kafka_key", of, Some("key"), false)),
+                None => self.notes.push(
+                    "the record keys are not text, and are not written; columns.<column> = { from = \
+                     \"key\", as = \"big-endian\" } reads a number written by Java's LongSerializer or \
+                     IntegerSerializer"
+                        .to_owned(),
+                ),
+            }
+        }
+        if records.iter().any(|record| record.headers().iter().next().is_some()) {
+            self.notes
+                .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());
+        }
+    }
+
+    /// Adds a column that does not correspond to a field of the row, and returns its name.
+    fn add_extra_column(&mut self, name: &str, of: ColumnType, from: Option<&str>, optional: bool) -> String {
+        let name = self.names.reserve_similar(name);
+        self.columns.push(ProposedColumn {
+            name: name.clone(),
+            of,
+            is_array: false,
+            remark: None,
+            from: from.map(ToOwned::to_owned),
+            optional,
+        });
+        name
+    }
+
+    fn add_option(&mut self, line: &str, comment: &str) {
+        self.keys.push(format!("{line:<27} # {comment}\n"));
+    }
+
+    fn section(&self, table: &str) -> String {
+        let columns: String = self.columns.iter().filter_map(ProposedColumn::line).collect();
+        format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
+    }
+
+    /// Returns the statement that `create` and `preview --ddl` produce for this mapping, with comments.
+    fn sql(&self, table: &str) -> String {
+        let mut columns: Vec<&ProposedColumn> = self.columns.iter().collect();
+        columns.sort_by_key(|column| {
+            let in_key = self.primary.iter().position(|name| *name == column.name).unwrap_or(usize::MAX);
+            (
+                in_key,
+                self.rest.as_ref() == Some(&column.name),
+                column.from.as_ref().map(|_| column.name.clone()),
+            )
+        });
+        let new = |column: &&ProposedColumn| NewColumn {
+            name: column.name.clone(),
+            of: column.of,
+            is_array: column.is_array,
+        };
+        let layout = TableLayout {
+            columns: columns.iter().map(new).collect(),
+            key: self.primary.len(),
+            is_shared: false,
+        };
+        let comments: Vec<_> = columns.iter().map(|column| column.remark.as_deref()).collect();
+        let name = TableName { schema: None, table: table.to_owned() };
+        layout.create_with_comments(&name, self.table_factory.target, &comments)
+    }
+}
+
+impl ProposedColumn {
+    fn can_be_key(&self) -> bool {
+        !self.is_array && !matches!(self.of, ColumnType::Json | ColumnType::JsonText)
+    }
+
+    /// Returns the column's line in the table mapping, or `None` if it needs no options.
+    fn line(&self) -> Option<String> {
+        let more =
+            [(self.of == ColumnType::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
+        let more =
+            more.iter().filter(|(holds, _)| *holds).map(|(_, key)| *key).collect::<Vec<_>>().join(", ");
+        let value = match self.from.as_deref().map(toml_string) {
+            from if more.is_empty() => from?,
+            Some(from) => format!("{{ from = {from}, {more} }}"),
+            None => format!("{{ {more} }}"),
+        };
+        Some(format!("columns.{} = {value}\n", names::toml_key(&self.name)))
+    }
+}
+
+/// Returns the nested fields of a field that is always a small object. Otherwise returns the field itself.
+fn flattened(field: SampledField<'_>) -> Vec<SampledField<'_>> {
+    let is_struct = field.present().all(|node| {
+        node.raw.starts_with('{')
+            && node.schema.is_none_or(|schema| matches!(schema.encoding, Encoding::Struct(_)))
+    });
+    if !is_struct || field.path.len() == DEPTH_MAX {
+        return vec![field];
+    }
+    let mut inner = fields(&field.values);
+    inner.iter_mut().for_each(|inner| inner.path = [&field.path[..], &inner.path].concat());
+    if !(1..=FIELDS_MAX).contains(&inner.len())
+        || inner.iter().any(|inner| names::place("value", &inner.path).is_none())
+    {
+        return vec![field];
+    }
+    inner.into_iter().flat_map(flattened).collect()
+}

@@ -1,0 +1,230 @@
+//! Chooses the type of a column from a sample, for both `init` and `preview --ddl`.
+//!
+//! Invariant: a field gets the type that `create` gives it, unless its schemas disagree or a sampled value
+//! does not fit. Otherwise the type holds each value whole. A number becomes a float only if a schema says
+//! so, and a string never becomes a number.
+
+use super::sample::SampledField;
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
+use crate::ddl::types::ColumnType;
+use crate::declared::TableFactory;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
+use crate::decode::schema::Encoding;
+use crate::table::capability::Target;
+use crate::table::column::Table;
+use crate::value::{self, ColumnReadOptions, EpochUnit};
+
+/// The type that is proposed for a column.
+pub(super) struct ProposedType {
+    pub(super) of: ColumnType,
+    pub(super) is_array: bool,
+    /// A comment for the reader of the statement.
+    pub(super) remark: Option<String>,
+}
+
+impl<T: Table> TableFactory<T> {
+    /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
+    /// mapping lacks.
+    pub(crate) fn type_of(&self, values: &[JsonNode<'_>], is_debezium: bool) -> (ColumnType, bool) {
+        let writer = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
+        let field = SampledField { path: Vec::new(), values: values.to_vec() };
+        match choose(self, &field, writer) {
+            ProposedType { of: ColumnType::JsonText, .. } => {
+                declared(&field, writer).unwrap_or((ColumnType::Json, false))
+            }
+            ProposedType { of, is_array, .. } => (of, is_array),
+        }
+    }
+}
+
+impl ColumnType {
+    /// Returns the types to try, in order, for values that suggest this type.
+    fn wider(self, target: Target) -> &'static [Self] {
+        match self {
+            Self::Integer => &[Self::Integer, Self::Decimal, Self::WideDecimal, Self::Text],
+            Self::Decimal => &[Self::Decimal, Self::WideDecimal, Self::Text],
+            Self::WideDecimal => &[Self::WideDecimal, Self::Text],
+            // MySQL's json may change the last digit of a number.
+            Self::Json | Self::JsonText if target == Target::Mysql => &[],
+            Self::Json | Self::JsonText => &[Self::Json],
+            Self::Double => &[Self::Double, Self::Text],
+            Self::Boolean => &[Self::Boolean],
+            Self::Date => &[Self::Date, Self::Text, Self::Integer],
+            Self::Time => &[Self::Time, Self::Integer],
+            Self::LocalTimestamp => &[Self::LocalTimestamp, Self::Text, Self::Integer],
+            Self::Instant => &[Self::Instant, Self::Text, Self::Integer],
+            Self::Bytes => &[Self::Bytes],
+            _ => &[Self::Text],
+        }
+    }
+}
+
+/// Returns the type that `create` chooses for the field, if every value has a schema and they all agree.
+fn declared(field: &SampledField<'_>, writer: ValueProducerKind<'_, '_>) -> Option<(ColumnType, bool)> {
+    let schemas = field.values.iter().filter_map(|node| node.schema);
+    let mut types =
+        schemas.map(|schema| ColumnType::for_column(schema, !matches!(writer, ValueProducerKind::Generic)));
+    let first = types.next()?;
+    (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
+}
+
+pub(super) fn choose<T: Table>(
+    table_factory: &TableFactory<T>,
+    field: &SampledField<'_>,
+    writer: ValueProducerKind<'_, '_>,
+) -> ProposedType {
+    let target = table_factory.target;
+    let Some((of, is_array)) = declared(field, writer) else {
+        let (of, remark) = widen(table_factory, field, writer);
+        return ProposedType { of, is_array: false, remark };
+    };
+    let name = of.column_name(is_array, target);
+    if !takes_all(table_factory, &name, field, writer) {
+        let remark = Some(format!("{name} cannot hold every sampled value"));
+        return ProposedType { of: widen(table_factory, field, writer).0, is_array: false, remark };
+    }
+    let remark = if field.values.iter().any(counts_nanoseconds) {
+        Some("nanoseconds are truncated to microseconds".to_owned())
+    } else {
+        (of == ColumnType::Instant && target == Target::Mysql).then(|| "UTC".to_owned())
+    };
+    ProposedType { of, is_array, remark }
+}
+
+fn counts_nanoseconds(node: &JsonNode<'_>) -> bool {
+    use EpochUnit::Nanoseconds;
+    node.schema.is_some_and(|schema| {
+        matches!(
+            schema.encoding,
+            Encoding::TimeOfDay(Nanoseconds)
+                | Encoding::LocalTimestamp(Nanoseconds)
+                | Encoding::Instant(Nanoseconds)
+        )
+    })
+}
+
+/// Returns a type with room to spare that holds every sampled value, and a comment on it.
+fn widen<T: Table>(
+    table_factory: &TableFactory<T>,
+    field: &SampledField<'_>,
+    writer: ValueProducerKind<'_, '_>,
+) -> (ColumnType, Option<String>) {
+    let target = table_factory.target;
+    let told = field.values.iter().filter_map(|node| by_schema(node, writer));
+    let seen =
+        field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
+    let Some(wanted) = told.chain(seen).reduce(common_type) else {
+        return (ColumnType::Text, Some("null in every record that was read".to_owned()));
+    };
+    let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(target), field, writer);
+    let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);
+    let remark = match chosen {
+        ColumnType::JsonText => Some("JSON, stored unchanged".to_owned()),
+        _ if chosen != wanted => Some(format!("{} cannot hold every sampled value", wanted.name(target))),
+        ColumnType::Instant if target == Target::Mysql => Some("UTC".to_owned()),
+        _ => None,
+    };
+    (chosen, remark)
+}
+
+/// Returns a type that holds the values of both types. It is JSON for unrelated types, because text would not
+/// distinguish 1 from "1".
+fn common_type(one: ColumnType, other: ColumnType) -> ColumnType {
+    use ColumnType::{Date, Decimal, Double, Instant, Integer, Json, LocalTimestamp, Text, Time};
+    match (one.min(other), one.max(other)) {
+        _ if one == other => one,
+        (Integer, Decimal) => Decimal,
+        (_, ColumnType::WideDecimal | Double) => ColumnType::WideDecimal,
+        (Date | Time | LocalTimestamp | Instant, Time | LocalTimestamp | Instant | Text) => Text,
+        _ => Json,
+    }
+}
+
+/// Returns the type that `create` would choose for the value's schema, but wider. Returns `None` for times in
+/// strings, because only the values show their precision.
+fn by_schema(node: &JsonNode<'_>, writer: ValueProducerKind<'_, '_>) -> Option<ColumnType> {
+    let schema = node.schema?;
+    Some(
+        match (
+            ColumnType::from_schema(schema, !matches!(writer, ValueProducerKind::Generic)),
+            &schema.encoding,
+        ) {
+            // Time columns store at most microseconds, so the number itself is kept.
+            (
+                _,
+                Encoding::TimeOfDay(EpochUnit::Nanoseconds)
+                | Encoding::LocalTimestamp(EpochUnit::Nanoseconds)
+                | Encoding::Instant(EpochUnit::Nanoseconds)
+                | Encoding::Bits(_),
+            ) => ColumnType::Integer,
+            (
+                ColumnType::Int16
+                | ColumnType::Int32
+                | ColumnType::Integer
+                | ColumnType::Uint32
+                | ColumnType::Year
+                | ColumnType::CountedSpan,
+                _,
+            ) => ColumnType::Integer,
+            (ColumnType::Float | ColumnType::Double, _) => ColumnType::Double,
+            (ColumnType::Uint64 | ColumnType::Seconds | ColumnType::Scaled(_, ..=9), _) => {
+                ColumnType::Decimal
+            }
+            (ColumnType::Scaled(..) | ColumnType::AnyDecimal, _) => ColumnType::WideDecimal,
+            (ColumnType::Boolean, _) => ColumnType::Boolean,
+            (ColumnType::Text, _) => ColumnType::Text,
+            (_, Encoding::Plain) => return None,
+            (of, kind) if of > ColumnType::JsonText || matches!(kind, Encoding::Unzoned) => ColumnType::Text,
+            (of, _) => of,
+        },
+    )
+}
+
+fn by_value(raw: &str) -> ColumnType {
+    match raw.as_bytes().first() {
+        Some(b'{' | b'[') => ColumnType::Json,
+        Some(b't' | b'f') => ColumnType::Boolean,
+        Some(b'"') => time(raw).unwrap_or(ColumnType::Text),
+        _ if raw.contains(['.', 'e', 'E']) => ColumnType::Decimal,
+        _ => ColumnType::Integer,
+    }
+}
+
+/// Returns the time type of a string, if a column of that type would keep all its digits.
+fn time(raw: &str) -> Option<ColumnType> {
+    let form = ColumnReadOptions::default();
+    let digits = raw
+        .split_once(['.', ','])
+        .map_or(0, |(_, fraction)| fraction.bytes().take_while(u8::is_ascii_digit).count());
+    if digits > 6 {
+        None
+    } else if raw.len() == "\"2026-11-30\"".len() {
+        value::date(raw, &form).ok().map(|_| ColumnType::Date)
+    } else if value::instant(raw, 6, &form).is_ok() {
+        Some(ColumnType::Instant)
+    } else {
+        value::wall(raw, 6, &form).ok().map(|_| ColumnType::LocalTimestamp)
+    }
+}
+
+fn takes_all<T: Table>(
+    table_factory: &TableFactory<T>,
+    type_name: &str,
+    field: &SampledField<'_>,
+    writer: ValueProducerKind<'_, '_>,
+) -> bool {
+    let table = table_factory.table_with_column(type_name);
+    let converter = ColumnConverter::new(&table, 0, ColumnReadOptions::default(), None);
+    let arena = RecordArena::default();
+    let context = match writer {
+        ValueProducerKind::Generic => ConversionContext::generic(&arena),
+        ValueProducerKind::Debezium(_) => {
+            ConversionContext { source: ValueProducerKind::Debezium(None), arena: &arena }
+        }
+    };
+    field.present().all(|node| {
+        let value = converter.convert(&(*node).into(), context);
+        !value.is_null() && converter.encode(&table, 0, &value, &arena, &mut Vec::new()).is_ok()
+    })
+}

@@ -1,0 +1,136 @@
+//! Finds the rows of a range of records, by the columns that store their partition and offset.
+
+use oncesink_engine::{Failure, Origin, Record};
+
+use crate::batch::encode::TopicMappings;
+use crate::batch::rows::RowGroups;
+use crate::decode::arena::RecordArena;
+use crate::map::mapping::Mapping;
+use crate::map::source::ColumnSource;
+use crate::route::records::RecordReader;
+use crate::route::step::RowAction;
+use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::mode::Mode;
+
+/// A table whose rows store the partition and offset of the record that they came from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TableWithSourceOffsets {
+    /// The name that messages and stored offsets use.
+    pub name: String,
+    /// The table and its columns, quoted for SQL.
+    pub origin: Origin,
+}
+
+/// The number of rows that a record produces in each table, or the reason code if it is a bad record.
+pub type ProducedRows = Result<Vec<u64>, &'static str>;
+
+/// A sink that can find the rows of a range of records.
+pub trait FindRowsByOffset: Sync {
+    /// Returns all tables of a topic, in the order in which they are written.
+    ///
+    /// # Errors
+    /// Returns the reason if deleting rows would not undo what the topic's records did.
+    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String>;
+
+    /// Returns what each record would write to the [traced tables](Self::traced_tables) of its topic.
+    ///
+    /// # Errors
+    /// Fails if the sink was not opened for the topic.
+    fn produced_rows(
+        &self,
+        topic: &str,
+        tables: &[TableWithSourceOffsets],
+        records: &[Record<'_>],
+    ) -> Result<Vec<ProducedRows>, Failure>;
+}
+
+impl<T: Table> TopicMappings<T> {
+    /// Returns the columns that name the record of each row. Returns `None` unless both the partition and the
+    /// offset are stored as numbers.
+    pub fn origin(&self, topic: &str) -> Option<Origin> {
+        self.of(topic)?.origin()
+    }
+
+    /// See [`FindRowsByOffset::traced_tables`].
+    pub(crate) fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
+        let mut tables = Vec::new();
+        for mapping in self.all_of(topic).unwrap_or_default() {
+            let name = mapping.table.display();
+            if mapping.is_statement() {
+                return Err("it is written with the option sql, whose effects are unknown".to_owned());
+            }
+            if mapping.absent.is_some() {
+                return Err(format!("{name} does not exist yet"));
+            }
+            if mapping.mode != Mode::Insert || mapping.replaces() {
+                return Err(format!(
+                    "{name} is not written in insert mode, so a row can be the result of several records"
+                ));
+            }
+            let origin = mapping.origin().ok_or_else(|| {
+                format!(
+                    "{name} does not store the partition and the offset of each record. To store them from \
+                     now on, add two integer columns and map them, as in columns.kafka_partition = \
+                     \"partition\" and columns.kafka_offset = \"offset\""
+                )
+            })?;
+            let table = TableWithSourceOffsets { name, origin };
+            if !tables.contains(&table) {
+                tables.push(table);
+            }
+        }
+        Ok(tables)
+    }
+
+    /// See [`FindRowsByOffset::produced_rows`].
+    pub(crate) fn produced_rows(
+        &self,
+        topic: &str,
+        tables: &[TableWithSourceOffsets],
+        records: &[Record<'_>],
+    ) -> Result<Vec<ProducedRows>, Failure> {
+        let routes = self.topic(topic)?;
+        let table_of_section = Vec::from_iter(routes.sections.iter().map(|section| {
+            let origin = section.mapping()?.origin()?;
+            tables.iter().position(|table| table.origin == origin)
+        }));
+        let (mut produced, mut records) = (Vec::new(), records.iter().peekable());
+        while records.peek().is_some() {
+            let arena = RecordArena::default();
+            let mut reader = RecordReader::new(routes, &arena);
+            let mut encoded = Vec::from_iter(routes.sections.iter().map(|_| RowGroups::with_capacity(0)));
+            while let Some(record) = records.next_if(|_| !arena.is_full()) {
+                let mut counts = vec![0; tables.len()];
+                let outcome = reader.read(record, |step, row| {
+                    if let (RowAction::Write, Some(table)) = (step.action, table_of_section[step.section]) {
+                        // Only encoding shows whether the values fit their columns.
+                        row.encode(step, &mut encoded[step.section])?;
+                        counts[table] += 1;
+                    }
+                    Ok(())
+                });
+                produced.push(outcome.map(|()| counts).map_err(|bad| bad.code()));
+            }
+        }
+        Ok(produced)
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    fn origin(&self) -> Option<Origin> {
+        let column = |wanted: ColumnSource, number: bool| {
+            let sources = self.sources.iter().zip(self.real_table().columns());
+            let found =
+                sources.filter(|(source, _)| source.as_ref() == Some(&wanted)).map(|(_, column)| column);
+            let mut found = found.filter(|column| !number || column.takes == AcceptedValueKind::Plain);
+            found.next().map(|column| self.table.quoted(&column.name))
+        };
+        Some(Origin {
+            table: self.table.sql(),
+            topic: column(ColumnSource::Topic, false),
+            partition: column(ColumnSource::Partition, true)?,
+            offset: column(ColumnSource::Offset, true)?,
+        })
+    }
+}

@@ -1,0 +1,51 @@
+//! Turns records into the rows of tables. Every sink that writes tables uses this, whatever its database.
+//!
+//! The options of the configuration file ([`Config`]) and the columns that a connector has read from its
+//! catalog ([`Table`]) are compiled into one [`Mapping`] for each table mapping. [`TopicMappings::encode`]
+//! turns a batch into encoded rows and deletes ([`EncodedBatch`]), which are folded by key if the write mode
+//! needs that. The connector writes them with its own statements. No value is altered on the way: a value
+//! that its column cannot hold exactly makes the record bad.
+
+pub use oncesink_engine::path::Path;
+pub use oncesink_engine::{Account, FieldPathMatch, MappingSummary, Origin, Preview};
+#[doc(hidden)]
+pub use oncesink_engine::{Met, Outlook};
+
+pub use crate::batch::changes::{Changes, RecordPosition, SelectedRows};
+pub use crate::batch::encode::{EncodedBatch, TopicMappings, WriteTarget, missing_rows, none_unmatched};
+pub use crate::batch::equal_keys::EqualKeys;
+pub use crate::batch::merge::MergeRules;
+pub use crate::batch::rows::{EncodedCellIter, RowGroup, RowGroups, RowPosition};
+#[doc(hidden)]
+pub use crate::batch::text_version;
+#[doc(hidden)]
+pub use crate::config::naming::snake_case;
+#[doc(hidden)]
+pub use crate::config::router::{RegexRouter, ReplacementPart};
+pub use crate::config::table_config::{
+    ColumnConfig, ColumnFrom, Config, KeyFrom, TableConfig, TombstoneAction, UnknownFields,
+};
+pub use crate::config::template::{TableName, expand};
+pub use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
+pub use crate::decode::schema_file::check_schema_files;
+#[doc(hidden)]
+pub use crate::expression::ColumnExpression;
+pub use crate::map::mapping::Mapping;
+#[doc(hidden)]
+pub use crate::offline as dry;
+pub use crate::table::column::{AcceptedValueKind, Cell, Column, ColumnTypeDetail, NonFinite, Table};
+#[doc(hidden)]
+pub use crate::table::index_advice::Partitioning;
+pub use crate::table::mode::Mode;
+pub use crate::table::typed::TypedValue;
+pub use crate::table::{capability, quote};
+
+// These names were released, and must keep working.
+#[doc(hidden)]
+pub use self::{
+    AcceptedValueKind as Takes, ColumnTypeDetail as Detail, ConfiguredTableMappings as Keys,
+    EncodedBatch as Planned, EncodedCellIter as Cells, EqualKeys as Same, MergeRules as Merge,
+    RecordPosition as RecordAt, RowGroup as Group, RowGroups as Groups, RowPosition as RowAt,
+    SelectedRows as Chosen, TableMappingSection as Section, TableSinkConfig as TableKeys,
+    TombstoneAction as Delete, TopicMappings as Mappings, TypedValue as Typed, WriteTarget as Target,
+};

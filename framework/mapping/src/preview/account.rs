@@ -1,0 +1,274 @@
+//! Reports which of the configured field paths a sample of records has, and which fields are not written.
+//! This finds data that would be missing although no record is bad.
+//!
+//! The report contains field names, but never values.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use oncesink_engine::config::nearest;
+use oncesink_engine::{Account, FieldPathMatch, Reason, Record, names};
+
+use super::ambiguous::{self, MisreadDetector};
+use crate::batch::encode::TopicMappings;
+use crate::config::FieldPath;
+use crate::decode::arena::RecordArena;
+use crate::decode::json::{below, fields};
+use crate::decode::key::RecordKey;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::projection::paths;
+use crate::map::source::ColumnSource;
+use crate::route::step::{RowAction, RowStep};
+use crate::route::topic::RecordRouter;
+use crate::table::column::Table;
+use crate::value;
+use oncesink_engine::path::Path;
+
+/// The maximum number of rows that are examined in one record.
+const ROWS_MAX: usize = 10;
+/// The maximum number of records that are examined if only their fields have to be counted. It is small
+/// because a running sink asks repeatedly, with many records.
+const RECORDS_FOR_FIELDS: usize = 20;
+
+/// The sampled data that one table mapping received, grouped by the root of a field path.
+#[derive(Default)]
+struct SamplesByPathRoot<'r> {
+    values: Vec<PathRoot<'r>>,
+    rows: Vec<PathRoot<'r>>,
+    keys: Vec<PathRoot<'r>>,
+    headers: Vec<PathRoot<'r>>,
+    readings: MisreadDetector,
+    hides_snapshots: bool,
+}
+
+impl<T: Table> TopicMappings<T> {
+    /// Reports which of the configured field paths these records of a topic have. Returns `None` if the topic
+    /// has no mapping.
+    pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
+        let topic = self.topic(topic).ok()?;
+        let arena = RecordArena::default();
+        let mut seen: Vec<SamplesByPathRoot<'_>> =
+            topic.sections.iter().map(|_| SamplesByPathRoot::default()).collect();
+        let (mut left, mut known, mut router) =
+            (Vec::new(), BTreeMap::new(), RecordRouter::new(topic, &arena));
+        let names_places =
+            topic.mappings().any(|mapping| !mapping.places.is_empty() || !mapping.section.is_plain());
+        for record in records.iter().take(if names_places { usize::MAX } else { RECORDS_FOR_FIELDS }) {
+            // Errors are ignored here, because a bad record is reported when it is written.
+            let _ = router.route(record, &mut |step| {
+                if step.element.max(step.input.nth) >= Some(ROWS_MAX) {
+                    return Ok(());
+                }
+                let members = step
+                    .row()
+                    .filter(|row| {
+                        let may_be_whole = step.mapping.section.text.is_some()
+                            || step.mapping.has(&ColumnSource::Value(Vec::new()));
+                        (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
+                    })
+                    .map(|row| fields(row.raw))
+                    .transpose();
+                for (name, _) in
+                    members.map_err(|_| record.bad_record(Reason::InvalidJson, ""))?.unwrap_or_default()
+                {
+                    let mapping = step.mapping;
+                    let is_known = matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
+                        || mapping.slot_for(&name).is_some()
+                        || mapping.flattens(&name)
+                        || step.is_taken(&name);
+                    *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
+                }
+                seen[step.section].add(step);
+                collect_dropped_fields(step, &mut left);
+                Ok(())
+            });
+        }
+        let (mut places, mut misread) = (Vec::new(), Vec::new());
+        for (mapping, seen) in
+            topic.sections.iter().zip(&seen).filter_map(|(section, seen)| Some((section.mapping()?, seen)))
+        {
+            misread.extend(seen.readings.warnings(mapping));
+            misread.extend(seen.hides_snapshots.then(|| mapping.hidden_snapshot_warning()));
+            let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
+            places.extend(
+                rows.map(|path| {
+                    seen.best_match(mapping, "", &[FieldPath::Record(Path::Value(path.clone()))])
+                }),
+            );
+            places.extend(mapping.places.iter().map(|(column, places)| {
+                seen.best_match(mapping, &mapping.table.columns()[*column].name, places)
+            }));
+        }
+        // If the last mapping skips all other records, a mistake in a `when` drops records without any error.
+        let unmet = (1..)
+            .zip(topic.sections.iter().zip(&seen))
+            .filter(|(_, (_, seen))| !records.is_empty() && seen.headers.is_empty());
+        let unmet = unmet.filter_map(|(nth, (section, _))| {
+            let mapping = section.mapping().filter(|mapping| !mapping.section.when.is_empty())?;
+            Some(format!("section {nth} ({})", mapping.table.display()))
+        });
+        let mut account = Account::new(places, left);
+        account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
+        account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
+        account.has_ambiguous_columns =
+            topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
+        account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
+        account.misread = misread;
+        account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
+        account.unmet = unmet.collect();
+        account.without_schema = topic.without_schema(records);
+        Some(account)
+    }
+}
+
+impl<'r> SamplesByPathRoot<'r> {
+    fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
+        let input = step.input;
+        self.readings.note(step);
+        self.hides_snapshots |= step.hides_snapshots();
+        self.rows.extend(
+            step.row().filter(|_| step.action == RowAction::Write).map(|row| PathRoot::Json(row.raw)),
+        );
+        if step.element > Some(0) || matches!(step.action, RowAction::Clear | RowAction::Truncate) {
+            return;
+        }
+        self.values.extend(input.value.map(|value| PathRoot::Json(value.node().raw)));
+        self.keys.extend(match input.key {
+            Ok(RecordKey::Text(_)) => Some(PathRoot::Json("\"\"")),
+            key => key.as_ref().ok().and_then(|key| key.at(&[])).map(|key| PathRoot::Json(key.raw)),
+        });
+        self.headers.push(PathRoot::Headers(
+            input.record.headers().iter().map(|(name, _)| name.into_owned()).collect(),
+        ));
+    }
+
+    /// Counts the records that have each of these field paths, and returns the result for the most frequent
+    /// path.
+    fn best_match<T: Table>(
+        &self,
+        mapping: &Mapping<T>,
+        column: &str,
+        places: &[FieldPath],
+    ) -> FieldPathMatch {
+        let one = |place: &FieldPath| {
+            let (roots, names) = match (mapping.in_row(place), place) {
+                (Some(names), _) => (&self.rows, names),
+                (_, FieldPath::Record(Path::Key(names))) => (&self.keys, &names[..]),
+                (_, FieldPath::Record(Path::Header(name))) => (&self.headers, std::slice::from_ref(name)),
+                (_, FieldPath::Record(Path::Value(names))) => (&self.values, &names[..]),
+                _ => (&self.values, &[][..]),
+            };
+            let found = roots.iter().filter(|root| root.at(names).is_some()).count();
+            let instead = if found == 0 { describe_alternatives(place, names, roots) } else { String::new() };
+            FieldPathMatch::new(column.to_owned(), place.to_string(), found, roots.len(), instead)
+        };
+        places[1..]
+            .iter()
+            .map(one)
+            .fold(one(&places[0]), |best, met| if met.found > best.found { met } else { best })
+    }
+}
+
+/// The part of a record at which a field path begins.
+enum PathRoot<'r> {
+    Json(&'r str),
+    Headers(Vec<String>),
+}
+
+impl PathRoot<'_> {
+    fn at(&self, names: &[String]) -> Option<&str> {
+        match self {
+            Self::Json(raw) => below(raw, names),
+            Self::Headers(there) => {
+                names.first().and_then(|name| there.iter().find(|one| *one == name)).map(String::as_str)
+            }
+        }
+    }
+}
+
+/// Describes what the records have at the first step of the path that they lack.
+fn describe_alternatives(path: &FieldPath, names: &[String], roots: &[PathRoot<'_>]) -> String {
+    let root = match path {
+        FieldPath::Record(Path::Header(_)) => {
+            let mut there = Vec::new();
+            for root in roots {
+                if let PathRoot::Headers(headers) = root {
+                    headers.iter().for_each(|name| add(&mut there, name));
+                }
+            }
+            return describe_fields("a record", &there, names.last());
+        }
+        FieldPath::Record(Path::Key(_)) => "the key",
+        FieldPath::Row(_) => "the row",
+        _ => "the value",
+    };
+    for depth in (0..names.len()).rev() {
+        let above = names.get(..depth).unwrap_or_default();
+        let place = above.last().map_or(root, String::as_str);
+        let mut there: Vec<String> = Vec::new();
+        let mut shape = None;
+        for raw in roots.iter().filter_map(|root| root.at(above)) {
+            match fields(raw) {
+                Ok(fields) => fields.iter().for_each(|(name, _)| add(&mut there, name)),
+                Err(_) if value::is_null(raw) => {}
+                Err(_) => shape = Some(value::shape(raw)),
+            }
+        }
+        match shape {
+            _ if !there.is_empty() => return describe_fields(place, &there, names.get(depth)),
+            Some(shape) => return format!("{} is {shape}", names::kept(place)),
+            None => {}
+        }
+    }
+    String::new()
+}
+
+fn add(there: &mut Vec<String>, name: &str) {
+    if there.len() <= names::SHOWN && !there.iter().any(|one| one == name) {
+        there.push(names::kept(name));
+    }
+}
+
+/// Returns a hint such as `customer has id, name, address; did you mean name?`.
+fn describe_fields(place: &str, there: &[String], wanted: Option<&String>) -> String {
+    if there.is_empty() {
+        return format!("{} has no fields", names::kept(place));
+    }
+    let near = wanted.and_then(|wanted| nearest(wanted, there.iter().map(String::as_str)));
+    let near = near.map(|near| format!("; did you mean {near}?")).unwrap_or_default();
+    format!("{} has {}{near}", names::kept(place), names::list(there.iter().map(String::as_str)))
+}
+
+/// Collects the nested fields that are silently dropped: those next to a mapped field path, if the
+/// configuration does not say what to do with them.
+fn collect_dropped_fields<T: Table>(step: &RowStep<'_, '_, T>, out: &mut Vec<String>) {
+    let mapping = step.mapping;
+    if mapping.checks_nested_fields
+        || mapping.absent.is_some()
+        || mapping.unknown == UnknownFieldPolicy::Ignore
+    {
+        return;
+    }
+    for (slot, used) in &mapping.projections {
+        let name = &mapping.slots[*slot];
+        let raw = step
+            .row()
+            .filter(|_| !step.is_taken(name) && !mapping.flattens(name))
+            .and_then(|row| below(row.raw, std::slice::from_ref(name)));
+        if let Some(Ok(Some(left))) = raw.map(|raw| used.unmapped(raw)) {
+            paths(&[(Cow::Borrowed(name.as_str()), left)]).iter().for_each(|place| add(out, place));
+        }
+    }
+    if let (Some(used), Some(Ok(members))) =
+        (step.input.outer_projection(), step.input.value.map(|value| value.members()))
+    {
+        paths(&used.unmapped_of(members).unwrap_or_default())
+            .iter()
+            .for_each(|place| add(out, &format!("value.{place}")));
+    }
+    if let Some(fields) = step.input.key.as_ref().ok().and_then(RecordKey::members) {
+        let mut left = mapping.key_projection.unmapped_of(fields).unwrap_or_default();
+        left.retain(|(name, _)| mapping.key_projection.reads(name));
+        paths(&left).iter().for_each(|place| add(out, &format!("key.{place}")));
+    }
+}

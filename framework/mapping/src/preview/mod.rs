@@ -1,0 +1,6 @@
+//! Shows what table mappings would do with records, for `preview` and `check`.
+
+pub(crate) mod account;
+pub(crate) mod ambiguous;
+pub(crate) mod rows;
+pub(crate) mod summary;

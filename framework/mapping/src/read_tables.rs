@@ -1,0 +1,60 @@
+//! Caches the table definitions that a sink has read from the catalog, so that opening it for more topics
+//! reads only the tables of the new ones.
+//!
+//! Invariant: a topic's table is read when its first records arrive. It is then also read again for every
+//! other section that writes to it, because reading a table is what validates a section. A definition must
+//! not be reused on another session.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use oncesink_engine::SinkError;
+
+use crate::config::TableMappingSection;
+use crate::config::template::TableName;
+use crate::sink::Database;
+
+/// Table definitions, keyed by the name of a section and the table name that the section gives.
+#[derive(Debug)]
+pub(crate) struct TableCache<D: Database> {
+    by_names: HashMap<(String, TableName), Arc<D::Table>>,
+    /// The distinct tables that were read from the catalog this time, and not reused from the previous cache.
+    fresh: Vec<Arc<D::Table>>,
+}
+
+impl<D: Database> TableCache<D> {
+    pub(crate) fn new() -> Self {
+        Self { by_names: HashMap::new(), fresh: Vec::new() }
+    }
+
+    /// Returns the table of a section. It reuses the definition in `before`, unless the same table has just
+    /// been read again for another topic.
+    pub(crate) async fn get(
+        &mut self,
+        tx: &mut D::Tx,
+        names: (String, TableName),
+        section: &TableMappingSection,
+        before: Option<&Self>,
+    ) -> Result<Arc<D::Table>, SinkError> {
+        if let Some(table) = self.by_names.get(&names) {
+            return Ok(Arc::clone(table));
+        }
+        let table = match before.and_then(|before| before.by_names.get(&names)) {
+            Some(kept) if self.same(kept).is_none() => Arc::clone(kept),
+            _ => {
+                let read = D::read(tx, &names.1, &names.0, section).await?;
+                self.same(&read).unwrap_or_else(|| {
+                    let read = Arc::new(read);
+                    self.fresh.push(Arc::clone(&read));
+                    read
+                })
+            }
+        };
+        self.by_names.insert(names, Arc::clone(&table));
+        Ok(table)
+    }
+
+    fn same(&self, table: &D::Table) -> Option<Arc<D::Table>> {
+        self.fresh.iter().find(|fresh| D::is_same(fresh, table)).cloned()
+    }
+}

@@ -1,0 +1,98 @@
+//! [`RecordReader`], which turns records into steps with their rows. Encoding, previews and replays all use
+//! it.
+
+use oncesink_engine::{BadRecord, Reason, Record};
+
+use super::step::{RecordResult, RowAction, RowStep};
+use super::topic::{RecordRouter, TopicRoutes};
+use crate::decode::arena::RecordArena;
+use crate::map::row::RowBuilder;
+use crate::table::column::Table;
+use crate::value::Value;
+
+/// The rows of a record may have at most this many times its size. Each row repeats the values from outside
+/// the array of rows, so one megabyte could otherwise expand to gigabytes.
+const GROWTH_MAX: usize = 100;
+
+/// Routes the records of one topic and builds their rows, one record after the other.
+pub(crate) struct RecordReader<'t, 'b, T> {
+    router: RecordRouter<'t, 'b, T>,
+    arena: &'b RecordArena,
+    /// The builder for each table mapping, once that has taken a record.
+    builders: Vec<Option<RowBuilder<'b>>>,
+}
+
+impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
+    pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+        Self {
+            router: RecordRouter::new(topic, arena),
+            arena,
+            builders: topic.sections.iter().map(|_| None).collect(),
+        }
+    }
+
+    /// Calls `take` with each step of a record and its row. Stops at the first error.
+    #[inline]
+    pub(crate) fn read(
+        &mut self,
+        record: &Record<'b>,
+        mut take: impl FnMut(&RowStep<'_, 'b, T>, &RowBuilder<'b>) -> RecordResult,
+    ) -> RecordResult {
+        let (mut total_size, mut record_size) = (0, None);
+        self.router.route(record, &mut |step| {
+            if step.action == RowAction::Nothing {
+                return Ok(());
+            }
+            if step.mapping.absent.is_some() {
+                return step.without_table();
+            }
+            let row =
+                self.builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, self.arena));
+            if let Err(bad) = row.build(step).and_then(|()| take(step, row)) {
+                return Err(complete_error(step, row, bad));
+            }
+            if step.element.or(step.input.nth).is_some_and(|nth| nth > 0) {
+                // The key and the headers count too, because they are searched again for each of several
+                // values.
+                let metadata = record.key().map_or(0, <[u8]>::len) + record.headers().iter().size_hint().0;
+                total_size +=
+                    metadata + row.cells.iter().flatten().map(Value::approximate_size).sum::<usize>();
+                if total_size
+                    > GROWTH_MAX * *record_size.get_or_insert_with(|| metadata + size_of_values(record))
+                {
+                    return Err(Box::new(step.mapping.bad_record(
+                        record,
+                        Reason::TooLong,
+                        too_large(),
+                        None,
+                    )));
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+/// Adds to an error the other errors of its row, the position of the row, and how to widen the column.
+#[cold]
+fn complete_error<'b, T: Table>(
+    step: &RowStep<'_, 'b, T>,
+    row: &RowBuilder<'b>,
+    bad: Box<BadRecord>,
+) -> Box<BadRecord> {
+    let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
+    bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
+    step.with_widening_hint(row, bad)
+}
+
+/// Returns the total size of a record's value and the values of its headers.
+fn size_of_values(record: &Record<'_>) -> usize {
+    record.headers().iter().map(|(_, value)| value).chain([record.value()]).flatten().map(<[u8]>::len).sum()
+}
+
+fn too_large() -> String {
+    format!(
+        "its rows add up to more than {GROWTH_MAX} times its size, because each row repeats fields from \
+         outside the array; write those fields to a separate table"
+    )
+}

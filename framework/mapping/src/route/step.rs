@@ -1,0 +1,338 @@
+//! Splits a value into steps: the rows that each table mapping writes or deletes for it.
+
+use oncesink_engine::path::Path;
+use oncesink_engine::{BadRecord, Reason, Record, names};
+
+use super::topic::TopicRoutes;
+use crate::config::{FieldPath, TruncateAction};
+use crate::decode::debezium::ChangeEvent;
+use crate::decode::document::{Document, JsonNode, RowLocation};
+use crate::decode::error::RecordError;
+use crate::decode::key::RecordKey;
+use crate::decode::schema::Schema;
+use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
+use crate::map::projection::{self, Projection};
+use crate::map::source::ColumnSource;
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// The result of processing one record.
+pub(crate) type RecordResult = Result<(), Box<BadRecord>>;
+
+/// What a step does to its table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RowAction {
+    Write,
+    Delete,
+    /// Deletes all rows of the record's key, so that the following steps replace them.
+    Clear,
+    Truncate,
+    /// The value has no rows at the path that `rows` names.
+    Nothing,
+}
+
+/// A record's value, or one of several objects in it, together with the table mappings that take it.
+pub(crate) struct RoutedValue<'i, 'b, T> {
+    pub(super) topic: &'i TopicRoutes<T>,
+    /// The indices of the mappings that take the value.
+    pub(super) matched: &'i [usize],
+    pub(crate) record: &'i Record<'b>,
+    /// This is `None` for a tombstone.
+    pub(crate) value: Option<&'i Document<'b>>,
+    pub(crate) key: &'i Result<RecordKey<'b>, RecordError>,
+    /// The position of the value, if the record has several.
+    pub(crate) nth: Option<usize>,
+}
+
+/// One action of one table mapping for a value, such as writing a row.
+pub(crate) struct RowStep<'s, 'b, T> {
+    pub(crate) input: &'s RoutedValue<'s, 'b, T>,
+    /// The index of the mapping among those of its topic.
+    pub(crate) section: usize,
+    pub(crate) mapping: &'s Mapping<T>,
+    pub(crate) action: RowAction,
+    /// Where the row is in the value, if the step has one.
+    pub(crate) location: Option<RowLocation<'b>>,
+    /// The position of the row in the array that `rows` names.
+    pub(crate) element: Option<usize>,
+}
+
+/// An action, with the row that it applies to.
+type ActionWithRow<'b> = (RowAction, Option<RowLocation<'b>>);
+
+impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
+    /// Returns the mappings that write this value, each with its index.
+    fn mappings(&self) -> impl Iterator<Item = (usize, &'i Mapping<T>)> + use<'i, T> {
+        let topic = self.topic;
+        self.matched.iter().filter_map(|index| Some((*index, topic.sections[*index].mapping()?)))
+    }
+
+    #[inline]
+    pub(super) fn for_each_step(
+        &self,
+        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        for (section, mapping) in self.mappings() {
+            let mut step = |(action, location): ActionWithRow<'b>, element| {
+                take(&RowStep { input: self, section, mapping, action, location, element })
+            };
+            let reject = |error| Box::new(mapping.reject(self.record, error, None));
+            match (self.value, &mapping.section.rows) {
+                (None, _) => {
+                    if deletes_by_tombstone(mapping).map_err(reject)? {
+                        step((RowAction::Delete, None), None)?;
+                    }
+                }
+                (Some(event), _) if mapping.section.is_debezium => {
+                    let Some(action) = self.action_of_event(mapping, event).map_err(reject)? else {
+                        continue;
+                    };
+                    step(action, None)?;
+                    if let Some(before) = self.row_with_old_key(mapping, event, action) {
+                        step((RowAction::Delete, Some(RowLocation::Nested(before))), None)?;
+                    }
+                }
+                (Some(_), None) => step((RowAction::Write, Some(RowLocation::TopLevel)), None)?,
+                (Some(value), Some(path)) => self.for_each_nested_row(mapping, value, path, &mut step)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns what a Debezium event does to the table of a mapping, or `None` if it does nothing.
+    fn action_of_event(
+        &self,
+        mapping: &Mapping<T>,
+        event: &Document<'b>,
+    ) -> Result<Option<ActionWithRow<'b>>, RecordError> {
+        let deletes = mapping.tombstones == TombstonePolicy::Delete;
+        let is_column = |field: &str| mapping.slot_for(field).is_some();
+        Ok(match mapping.section.events.read(event, self.key.as_ref().ok(), &is_column)? {
+            ChangeEvent::Bare(_) if deletes && mapping.ignores_tombstones() => {
+                return Err(RecordError::new(
+                    Reason::Rejected,
+                    "a flattened event without __deleted: its source signals deletes with tombstones, which \
+                     have no value for when, newer and key_from to read. Set \
+                     delete.tombstone.handling.mode=rewrite in the source connector, or set delete = \"none\"",
+                ));
+            }
+            ChangeEvent::Row(row) | ChangeEvent::Bare(row) => Some((RowAction::Write, Some(row))),
+            ChangeEvent::Delete(Some(row)) if mapping.stores_delete_mark(event, row) => {
+                Some((RowAction::Write, Some(row)))
+            }
+            ChangeEvent::Delete(before) if deletes => Some((RowAction::Delete, before)),
+            ChangeEvent::Delete(Some(before)) if mapping.mode == Mode::Insert => {
+                Some((RowAction::Write, Some(before)))
+            }
+            ChangeEvent::Delete(None) if mapping.mode == Mode::Insert => {
+                return Err(RecordError::new(
+                    Reason::MissingField,
+                    "a delete event without a row in its before field",
+                ));
+            }
+            ChangeEvent::Truncate => match mapping.section.truncate {
+                Some(TruncateAction::Apply) => Some((RowAction::Truncate, None)),
+                Some(TruncateAction::Skip) => None,
+                None => {
+                    return Err(RecordError::new(
+                        Reason::Rejected,
+                        "the source's table was truncated: truncate = \"apply\" empties this one too, \"skip\" \
+                         keeps its rows",
+                    ));
+                }
+            },
+            ChangeEvent::Delete(_) | ChangeEvent::Other => None,
+        })
+    }
+
+    /// Returns the row to delete after `action`, if the event is an update that changes a key column.
+    fn row_with_old_key(
+        &self,
+        mapping: &Mapping<T>,
+        event: &Document<'b>,
+        action: ActionWithRow<'b>,
+    ) -> Option<JsonNode<'b>> {
+        match action {
+            (RowAction::Write, Some(RowLocation::Nested(after))) => mapping.row_with_old_key(event, after),
+            _ => None,
+        }
+    }
+
+    /// Takes the steps for the option `rows`, which names an object or an array of objects.
+    fn for_each_nested_row(
+        &self,
+        mapping: &Mapping<T>,
+        value: &Document<'b>,
+        path: &[String],
+        step: &mut impl FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
+    ) -> RecordResult {
+        let reject = |error| Box::new(mapping.reject(self.record, error, None));
+        let Some(rows) = value.at(path).map_err(reject)? else {
+            step((RowAction::Nothing, None), None)?;
+            return self.check_nothing_is_lost(mapping, value, path);
+        };
+        if mapping.replaces() {
+            step((RowAction::Clear, None), None)?;
+        }
+        let write = |row| (RowAction::Write, Some(row));
+        match rows.raw.as_bytes() {
+            b"null" | b"[]" => step((RowAction::Nothing, None), None),
+            [b'{', ..] if path.is_empty() => step(write(RowLocation::TopLevel), None),
+            [b'{', ..] => step(write(RowLocation::Nested(rows)), None),
+            [b'[', ..] => {
+                let mut elements = rows.elements().map_err(reject)?.into_iter().enumerate();
+                elements.try_for_each(|(nth, row)| step(write(RowLocation::Nested(row)), Some(nth)))
+            }
+            _ => {
+                let path = Path::Value(path.to_vec());
+                let message = format!("rows = \"{path}\": that field is neither an object nor an array");
+                Err(reject(RecordError::new(Reason::WrongType, message)))
+            }
+        }
+    }
+
+    /// Rejects a value that has unmapped fields but no rows for any mapping. Its rows may be under another
+    /// name, and the whole record would be lost.
+    fn check_nothing_is_lost(
+        &self,
+        mapping: &Mapping<T>,
+        value: &Document<'b>,
+        path: &[String],
+    ) -> RecordResult {
+        let has_rows = || {
+            self.mappings()
+                .filter_map(|(_, other)| other.section.rows.as_ref())
+                .any(|path| matches!(value.at(path), Ok(Some(_))))
+        };
+        let outer =
+            self.outer_projection().filter(|_| mapping.unknown != UnknownFieldPolicy::Ignore && !has_rows());
+        let unmapped =
+            outer.and_then(|outer| outer.unmapped_of(value.members().ok()?).ok()).unwrap_or_default();
+        if unmapped.is_empty() {
+            return Ok(());
+        }
+        let fields: Vec<String> =
+            projection::paths(&unmapped).iter().map(|path| names::field(path)).collect();
+        let message = format!(
+            "rows = \"{}\" is missing, and no column is mapped to {} (unknown_fields = \"ignore\" skips \
+             such records)",
+            Path::Value(path.to_vec()),
+            names::list(fields.iter().map(String::as_str))
+        );
+        Err(Box::new(mapping.unknown_field_error(self.record, &unmapped, message)))
+    }
+
+    /// Returns whether more than one mapping writes this value.
+    #[inline]
+    pub(crate) fn is_shared(&self) -> bool {
+        self.matched.len() > 1 && self.mappings().nth(1).is_some()
+    }
+
+    pub(crate) fn is_taken_by(&self, mapping: &Mapping<T>) -> bool {
+        self.mappings().any(|(_, other)| std::ptr::eq(other, mapping))
+    }
+
+    /// Returns whether a `when`, or a mapping whose rows are nested, reads this top-level field of the value.
+    fn reads_outside_rows(&self, field: &str) -> bool {
+        let begins_with_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
+        self.topic.conditions().any(begins_with_field)
+            || self.mappings().any(|(_, mapping)| {
+                mapping.outer_projection.reads(field) || self.outer_keys(mapping).any(|name| name == field)
+            })
+    }
+
+    /// Returns the fields of the value that fill the key columns of a mapping whose rows are nested.
+    fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
+        let field = move |column: &usize| mapping.member_for_key(*column, self.value?.names().ok()?).ok()?;
+        mapping.outer_keys.iter().filter_map(field)
+    }
+
+    /// Returns what the mappings read of the value that surrounds their rows. Returns `None` if the value
+    /// itself is the row of some mapping or is stored whole, because all its fields are then accounted for.
+    pub(crate) fn outer_projection(&self) -> Option<Projection> {
+        let mut outer = Projection::default();
+        for (_, mapping) in self.mappings() {
+            let rows = mapping.section.rows.as_ref();
+            rows.filter(|path| !path.is_empty() && !mapping.has(&ColumnSource::Value(Vec::new())))?;
+            outer.merge(&mapping.outer_projection);
+            self.outer_keys(mapping).for_each(|name| outer.add(&[name.to_owned()]));
+        }
+        for place in self.topic.conditions() {
+            if let FieldPath::Record(Path::Value(names)) = place {
+                outer.add(names);
+            }
+        }
+        Some(outer)
+    }
+}
+
+/// Returns whether a tombstone deletes a row of this mapping. Fails if the mapping does not accept
+/// tombstones.
+fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordError> {
+    match mapping.tombstones {
+        TombstonePolicy::Bad => Err(RecordError::new(
+            Reason::Tombstone,
+            "a record without a value (delete = \"none\" would skip it)",
+        )),
+        TombstonePolicy::Delete => {
+            Ok(!mapping.ignores_tombstones() && !mapping.section.events.skips_tombstones())
+        }
+        TombstonePolicy::Skip => Ok(false),
+    }
+}
+
+impl<'b, T: Table> RowStep<'_, 'b, T> {
+    /// Returns the row as JSON. This prints the value if it is the row and was not decoded from JSON.
+    pub(crate) fn row(&self) -> Option<JsonNode<'b>> {
+        Some(self.input.value?.row(self.location?))
+    }
+
+    pub(crate) fn row_schema(&self) -> Option<&'b Schema> {
+        match self.location? {
+            RowLocation::TopLevel => self.input.value?.schema,
+            RowLocation::Nested(row) => row.schema,
+        }
+    }
+
+    /// Returns whether the step has a row, and that row is an object.
+    #[inline]
+    pub(crate) fn has_object_row(&self) -> bool {
+        match self.location {
+            Some(RowLocation::TopLevel) => self.input.value.is_some_and(|value| value.starts_with(b'{')),
+            Some(RowLocation::Nested(row)) => row.raw.starts_with('{'),
+            None => false,
+        }
+    }
+
+    /// Returns whether this is the only step of its record.
+    #[inline]
+    pub(crate) fn is_sole(&self) -> bool {
+        self.input.nth.is_none()
+            && self.element.is_none()
+            && !self.mapping.replaces()
+            && !self.mapping.deletes_by_before
+            && !self.input.is_shared()
+    }
+
+    /// Returns whether the row is the value itself.
+    #[inline]
+    pub(crate) fn is_at_top(&self) -> bool {
+        matches!(self.location, Some(RowLocation::TopLevel))
+    }
+
+    /// Returns whether something else uses a field of the row for which this mapping has no column.
+    pub(crate) fn is_taken(&self, field: &str) -> bool {
+        let own = &self.mapping.section;
+        let takes = |(section, other): (usize, &Mapping<T>)| {
+            section != self.section
+                && !(own.adds_columns && other.section.adds_columns)
+                && (&other.section.rows, other.section.is_debezium) == (&own.rows, own.is_debezium)
+                && (other.slot_for(field).is_some()
+                    || (other.flattens(field) && !self.mapping.flattens(field))
+                    || (matches!(other.unknown, UnknownFieldPolicy::Column(_))
+                        && self.mapping.unknown == UnknownFieldPolicy::Error))
+        };
+        self.input.mappings().any(takes)
+            || (self.is_at_top() && (own.is_event_field(field) || self.input.reads_outside_rows(field)))
+    }
+}

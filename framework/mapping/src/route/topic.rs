@@ -1,0 +1,308 @@
+//! The table mappings of a topic, and [`RecordRouter`], which finds those that take a record.
+//!
+//! Invariant: a record only has no step if the configuration or its format says that there is nothing to
+//! write. This module never looks into a row.
+
+use oncesink_engine::path::Path;
+use oncesink_engine::{BadRecord, Reason, Record, names};
+
+use super::step::{RecordResult, RoutedValue, RowStep};
+use crate::config::{FieldPath, RecordFilter};
+use crate::decode::arena::RecordArena;
+use crate::decode::debezium::ChangeEvent;
+use crate::decode::document::{Document, DocumentDecoder, JsonNode};
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::key::RecordKey;
+use crate::decode::text::{TextDecoder, TextFormat};
+use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
+use crate::map::source::ColumnSource;
+use crate::table::column::{AcceptedValueKind, Table};
+
+/// A table mapping that has been compiled against its table.
+#[derive(Debug)]
+pub(crate) enum TableRoute<T> {
+    Write(Box<Mapping<T>>),
+    /// `mode = "skip"`. The records that match the condition do not reach any later mapping.
+    Skip(RecordFilter),
+}
+
+impl<T> TableRoute<T> {
+    #[inline]
+    pub(crate) fn mapping(&self) -> Option<&Mapping<T>> {
+        match self {
+            Self::Write(mapping) => Some(mapping),
+            Self::Skip(_) => None,
+        }
+    }
+
+    #[inline]
+    fn when(&self) -> &RecordFilter {
+        match self {
+            Self::Write(mapping) => &mapping.section.when,
+            Self::Skip(when) => when,
+        }
+    }
+}
+
+/// The table mappings of one topic, in the order of the configuration.
+#[derive(Debug)]
+pub(crate) struct TopicRoutes<T> {
+    pub(crate) sections: Vec<TableRoute<T>>,
+    /// The index of the target of each mapping that writes.
+    pub(crate) targets: Vec<usize>,
+}
+
+impl<T: Table> TopicRoutes<T> {
+    /// Returns the mappings that write.
+    pub(crate) fn mappings(&self) -> impl Iterator<Item = &Mapping<T>> {
+        self.sections.iter().filter_map(TableRoute::mapping)
+    }
+
+    /// Returns the field paths that any `when` tests.
+    pub(super) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
+        self.sections.iter().flat_map(|section| section.when().places())
+    }
+
+    fn has_condition_on_key(&self) -> bool {
+        self.conditions().any(|place| matches!(place, FieldPath::Record(Path::Key(_))))
+    }
+
+    /// Returns whether Kafka Connect envelopes are opened around values, and around keys. They stay closed
+    /// for a single plain mapping of a real table that has columns for the fields of the envelope itself.
+    fn opens_envelopes(&self) -> (bool, bool) {
+        const MEMBERS: [&str; 2] = ["schema", "payload"];
+        let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return (true, true) };
+        if !mapping.section.is_plain() || mapping.is_selection() {
+            return (true, true);
+        }
+        let known = MEMBERS.into_iter().filter(|name| mapping.slot_for(name).is_some()).count();
+        let takes_value = match mapping.unknown {
+            UnknownFieldPolicy::Error => known == MEMBERS.len(),
+            UnknownFieldPolicy::Ignore => known > 0 || mapping.has(&ColumnSource::Value(Vec::new())),
+            UnknownFieldPolicy::Column(_) => true,
+        };
+        (!takes_value, !MEMBERS.into_iter().any(|name| mapping.key_projection.reads(name)))
+    }
+
+    /// Returns whether keys are only stored as bytes. Such a key may begin like one that names a schema, so
+    /// the registry must not be asked about it.
+    fn takes_keys_raw(&self) -> bool {
+        let mut is_raw = false;
+        for source in
+            self.mappings().flat_map(|mapping| mapping.sources.iter().flatten()).flat_map(ColumnSource::each)
+        {
+            match source {
+                ColumnSource::KeyBytes => is_raw = true,
+                ColumnSource::Key(_) | ColumnSource::KeyColumn { .. } => return false,
+                _ => {}
+            }
+        }
+        is_raw && !self.has_condition_on_key()
+    }
+
+    /// Returns the decoder for values that are text or opaque bytes. Returns `None` if they reveal their
+    /// format.
+    fn text_decoder(&self) -> Option<TextDecoder<'_>> {
+        let skips_by_value = self
+            .sections
+            .iter()
+            .any(|section| matches!(section, TableRoute::Skip(when) if when.reads_value()));
+        let are_raw = !skips_by_value
+            && self.mappings().next().is_some()
+            && self.mappings().all(Mapping::stores_value_raw);
+        let configured = self.mappings().find_map(|mapping| mapping.section.text.as_ref());
+        let format = if are_raw { &TextFormat::Whole } else { configured? };
+        let is_binary =
+            *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
+        Some(TextDecoder { format, is_binary, skips_by_value })
+    }
+
+    #[cold]
+    fn reject(&self, record: &Record<'_>, error: RecordError) -> Box<BadRecord> {
+        Box::new(match self.sections.as_slice() {
+            [TableRoute::Write(mapping)] => mapping.reject(record, error, None),
+            _ => error.into_bad_record(record),
+        })
+    }
+
+    /// Handles a value that cannot be decoded. That is not an error if the record is skipped before any
+    /// mapping needs its value.
+    #[cold]
+    fn skip_or_reject(
+        &self,
+        record: &Record<'_>,
+        key: &Result<RecordKey<'_>, RecordError>,
+        error: RecordError,
+    ) -> RecordResult {
+        match self.sections.iter().find(|section| section.when().fits(record, None, key) != Ok(false)) {
+            Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(record, None, key).is_ok() => {
+                Ok(())
+            }
+            _ => Err(self.reject(record, error)),
+        }
+    }
+
+    /// Handles a record that no mapping takes. That is an error, unless it is a Debezium record about no row.
+    #[cold]
+    fn unmatched<'b>(
+        &self,
+        record: &Record<'_>,
+        value: Option<&Document<'b>>,
+        key: Option<&RecordKey<'b>>,
+    ) -> RecordResult {
+        if self.mappings().any(|mapping| mapping.section.is_debezium)
+            && value.is_some_and(|value| matches!(ChangeEvent::read(value, key), Ok(ChangeEvent::Other)))
+        {
+            return Ok(());
+        }
+        let places: std::collections::BTreeSet<String> = self.conditions().map(ToString::to_string).collect();
+        let message = format!(
+            "it matches the when condition of no table mapping (they test {}). Add a mapping for it, or \
+             a final one with mode = \"skip\" for all other records",
+            names::list(places.iter().map(String::as_str))
+        );
+        Err(Box::new(RecordError::unknown_record(message).into_bad_record(record)))
+    }
+}
+
+/// Returns whether a mapping uses a record's value as anything other than its bytes.
+fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
+    let mut sources = mapping.sources.iter().zip(mapping.table.columns());
+    mapping.section.when.reads_value()
+        || mapping.has(&ColumnSource::Row)
+        || sources.any(|(source, column)| {
+            column.takes != AcceptedValueKind::Bytes
+                && source
+                    .as_ref()
+                    .is_some_and(|source| source.each().contains(&ColumnSource::Value(Vec::new())))
+        })
+}
+
+/// Decodes the records of one topic, and splits each into steps for the table mappings that take it.
+pub(crate) struct RecordRouter<'t, 'b, T> {
+    topic: &'t TopicRoutes<T>,
+    values: DocumentDecoder<'b>,
+    text: Option<TextDecoder<'t>>,
+    /// This is `None` if nothing reads the keys.
+    keys: Option<DocumentDecoder<'b>>,
+    takes_keys_raw: bool,
+    /// Whether a value that is an array stands for several values, instead of the `rows` of one.
+    splits_arrays: bool,
+    /// The indices of the mappings that take the current value.
+    matched: Vec<usize>,
+}
+
+impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
+    pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+        let (opens_value, opens_key) = topic.opens_envelopes();
+        let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
+            || topic.has_condition_on_key();
+        Self {
+            topic,
+            values: DocumentDecoder::new(opens_value, arena),
+            text: topic.text_decoder(),
+            keys: reads_key.then(|| DocumentDecoder::new(opens_key, arena)),
+            takes_keys_raw: topic.takes_keys_raw(),
+            splits_arrays: !topic.mappings().any(|mapping| {
+                mapping.section.rows.as_ref().is_some_and(Vec::is_empty) || mapping.stores_arrays_whole()
+            }),
+            matched: Vec::new(),
+        }
+    }
+
+    #[inline]
+    fn key(&mut self, record: &Record<'b>) -> Result<RecordKey<'b>, RecordError> {
+        let Some(decoder) = &mut self.keys else { return Ok(RecordKey::None) };
+        match record.key() {
+            None => Ok(RecordKey::None),
+            Some(bytes) if self.takes_keys_raw && record.has_registry() => {
+                RecordKey::parse(bytes, decoder).or(Ok(RecordKey::None))
+            }
+            Some(_) => RecordKey::decode(record, decoder),
+        }
+    }
+
+    /// Calls `take` with the steps of a record in their order. Stops at the first error.
+    #[inline]
+    pub(crate) fn route(
+        &mut self,
+        record: &Record<'b>,
+        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        let key = self.key(record);
+        let decoded = match &self.text {
+            None => self.values.value_of(record),
+            Some(text) => text.value_of(record, &mut self.values),
+        };
+        let value = match &decoded {
+            Some(Err(error)) => return self.topic.skip_or_reject(record, &key, error.clone()),
+            Some(Ok(value)) if !value.is_null() => value,
+            _ => return self.route_value(record, None, &key, None, take),
+        };
+        let several = if self.splits_arrays && value.starts_with(b'[') {
+            match value.node().elements() {
+                Ok(elements) => elements,
+                Err(error) => return self.topic.skip_or_reject(record, &key, error),
+            }
+        } else {
+            // Text after the first object is a syntax error, which occurs before any step is taken. Splitting
+            // the value only then costs other records nothing.
+            let Err(bad) = self.route_value(record, Some(value), &key, None, take) else { return Ok(()) };
+            let may_be_several = self.splits_arrays && bad.reason == Reason::InvalidJson;
+            let several = may_be_several.then(|| json::split_concatenated(value.node().raw)).flatten();
+            several.ok_or(bad)?.into_iter().map(|raw| JsonNode { raw, schema: None }).collect()
+        };
+        for (nth, node) in several.into_iter().enumerate() {
+            let payload =
+                self.values.payload(node.raw.as_bytes()).map_err(|error| self.topic.reject(record, error))?;
+            let value = payload.unwrap_or_else(|| self.values.document(node));
+            self.route_value(record, Some(&value), &key, Some(nth), take)?;
+        }
+        Ok(())
+    }
+
+    /// Routes a record's value, or the `nth` of several values in it.
+    fn route_value(
+        &mut self,
+        record: &Record<'b>,
+        value: Option<&Document<'b>>,
+        key: &Result<RecordKey<'b>, RecordError>,
+        nth: Option<usize>,
+        take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        let topic = self.topic;
+        self.matched.clear();
+        for (index, section) in topic.sections.iter().enumerate() {
+            let when = section.when();
+            // A mapping whose `when` reads the value matches a tombstone only if it sets `delete`.
+            let ignores_record = || {
+                value.is_none()
+                    && when.reads_value()
+                    && section.mapping().is_none_or(|mapping| mapping.tombstones == TombstonePolicy::Bad)
+            };
+            if when.is_empty()
+                || (!ignores_record()
+                    && when.fits(record, value, key).map_err(|error| topic.reject(record, error))?)
+            {
+                self.matched.push(index);
+                if section.mapping().is_none() {
+                    break;
+                }
+            }
+        }
+        let Some(first) = self.matched.first() else {
+            return topic.unmatched(record, value, key.as_ref().ok());
+        };
+        if let (Some(text), Some(value)) = (&self.text, value)
+            && topic.sections[*first].mapping().is_some()
+        {
+            text.refuse_header(value).map_err(|error| topic.reject(record, error))?;
+        }
+        if value.is_none() {
+            // Child rows are deleted before their parents.
+            self.matched.reverse();
+        }
+        RoutedValue { topic, matched: &self.matched, record, value, key, nth }.for_each_step(take)
+    }
+}

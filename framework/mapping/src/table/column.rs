@@ -1,0 +1,279 @@
+//! The interface between the mappings and a connector: the columns of a table, and the encoding of their
+//! values.
+
+use std::fmt;
+
+use oncesink_engine::Reason;
+
+use super::capability::{Class, Target};
+use super::mode::Mode;
+use super::quote;
+use super::typed::TypedValue;
+use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
+
+/// The properties of a column that a mapping needs.
+#[derive(Clone, Debug)]
+pub struct Column {
+    /// The name, exactly as the catalog spells it.
+    pub name: String,
+    /// The type as the database prints it, for use in messages.
+    pub type_name: String,
+    /// The kind of values that the column accepts.
+    pub takes: AcceptedValueKind,
+    /// Whether a null value makes the record bad. It is false if a trigger may still fill the column, in
+    /// which case the server decides.
+    pub not_null: bool,
+    /// Whether a new row needs a value for the column, because it is NOT NULL and nothing else would fill it.
+    pub required: bool,
+    /// Whether the column is written on insert and never updated, as an identity column is.
+    pub insert_only: bool,
+    /// Whether the sink's database user may insert into the column.
+    pub insertable: bool,
+    /// Whether the sink's database user may update the column.
+    pub updatable: bool,
+}
+
+/// The kind of values that a column accepts, as far as it affects the mapping options.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AcceptedValueKind {
+    /// Values that can be read in only one way.
+    Plain,
+    /// Dates and times. A number needs a unit.
+    Time,
+    /// Text. An object or an array needs `as = "json-text"`.
+    Text,
+    /// Binary data. A string needs `as = "base64"`, `"hex"` or `"utf8"`. Headers and whole record keys are
+    /// written unchanged.
+    Bytes,
+    /// JSON documents.
+    Json,
+    /// A type that the connector cannot write. The column is accepted as long as no record has a value for
+    /// it.
+    Unsupported,
+    /// A column that the database computes. A field with its name is not written, but does not count as
+    /// unknown.
+    Generated,
+}
+
+impl AcceptedValueKind {
+    /// Returns whether this value of the option `as` applies to such a column.
+    pub fn allows(self, reading: ValueInterpretation) -> bool {
+        match reading {
+            ValueInterpretation::Epoch(_) => self == Self::Time,
+            ValueInterpretation::JsonText => self == Self::Text,
+            ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8 => {
+                self == Self::Bytes
+            }
+        }
+    }
+}
+
+/// A value that a connector has to encode for a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cell<'v> {
+    /// One syntactically valid JSON value. It has no surrounding whitespace and is not null.
+    Json(&'v str),
+    /// Raw bytes, for a binary column.
+    Bytes(&'v [u8]),
+}
+
+/// The properties of a column's type that its class does not determine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ColumnTypeDetail {
+    /// The class of the elements, if the type is an array. The other fields then describe the elements.
+    pub element: Option<Class>,
+    /// The number of fractional digits of a second that a time type stores.
+    pub digits: u8,
+    /// Whether the type is a 32-bit float.
+    pub is_single: bool,
+    /// Whether the type is a bit string of variable length.
+    pub is_varying: bool,
+    /// The connector sends the text of a value, and the database parses it. An array of such a type has no
+    /// [`ColumnTypeDetail::element`].
+    pub is_parsed: bool,
+    /// Debezium never sends values of this parsed type as encoded text.
+    pub is_sent_as_text: bool,
+    /// The length of a bit string of fixed length.
+    pub bits: u32,
+}
+
+/// A special time or number that JSON cannot express, but a schema or a change event can.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NonFinite {
+    /// Greater than every other value.
+    Infinity,
+    /// Less than every other value.
+    MinusInfinity,
+    /// Not a number.
+    NaN,
+}
+
+impl NonFinite {
+    /// Returns the JSON that stands for this value in an array on its way to [`Table::encode`].
+    #[doc(hidden)]
+    pub const fn as_element(self) -> &'static str {
+        match self {
+            Self::Infinity => r#"{"non_finite":"Infinity"}"#,
+            Self::MinusInfinity => r#"{"non_finite":"-Infinity"}"#,
+            Self::NaN => r#"{"non_finite":"NaN"}"#,
+        }
+    }
+
+    /// Reverses [`NonFinite::as_element`].
+    #[doc(hidden)]
+    pub fn from_element(raw: &str) -> Option<Self> {
+        [Self::Infinity, Self::MinusInfinity, Self::NaN].into_iter().find(|value| value.as_element() == raw)
+    }
+}
+
+/// A table that a connector has read from its catalog.
+pub trait Table: fmt::Debug + Send + Sync + 'static {
+    /// Returns the table's name for use in messages, such as `schema.table`.
+    fn display(&self) -> String;
+
+    /// Returns the table's quoted name for use in a statement.
+    fn sql(&self) -> String {
+        quote::identifier(&self.display())
+    }
+
+    /// Returns a column's quoted name for use in a statement.
+    fn quoted(&self, column: &str) -> String {
+        quote::identifier(column)
+    }
+
+    /// Returns all columns, in the table's order.
+    fn columns(&self) -> &[Column];
+
+    /// Returns the columns for modification. Only a connector that places the SQL expressions of columns in
+    /// its statements implements this. For all others, a mapping with an expression is rejected.
+    #[doc(hidden)]
+    fn columns_mut(&mut self) -> Option<&mut [Column]> {
+        None
+    }
+
+    /// Returns the bundled database that the table is in, whose entries in [`super::capability`] then apply.
+    /// Returns `None` for any other database.
+    fn target(&self) -> Option<Target> {
+        None
+    }
+
+    /// Returns the class of a column's type. An unsupported type has no class, and a type that the database
+    /// parses may have none. This is called only if [`Table::target`] returns a database.
+    fn class(&self, column: usize) -> Option<Class> {
+        let _ = column;
+        None
+    }
+
+    /// Appends a value in the connector's own encoding. After an error, the caller removes what was appended.
+    ///
+    /// # Errors
+    /// Returns a [`ConversionError`] if the column cannot hold the value exactly.
+    fn encode(
+        &self,
+        column: usize,
+        cell: Cell<'_>,
+        form: &ColumnReadOptions,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError>;
+
+    /// Appends a typed value without converting it to text first, and returns whether it succeeded.
+    ///
+    /// The bytes must be the same that [`Table::encode`] appends for the value's JSON. If this returns false,
+    /// the caller removes what was appended and passes the JSON to [`Table::encode`], which alone reports
+    /// errors.
+    fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
+        let _ = (column, value, out);
+        false
+    }
+
+    /// Returns further properties of a column's type.
+    fn detail(&self, column: usize) -> ColumnTypeDetail {
+        let _ = column;
+        ColumnTypeDetail::default()
+    }
+
+    /// Returns the server's default time zone, if other clients write instants in it and it is not UTC.
+    #[doc(hidden)]
+    fn server_zone(&self) -> Option<&str> {
+        None
+    }
+
+    /// Returns the connector's encoding of an infinity or NaN, or `None` if the column cannot hold it.
+    fn non_finite(&self, column: usize, value: NonFinite) -> Option<Vec<u8>> {
+        let _ = (column, value);
+        None
+    }
+
+    /// Returns the names of the primary key's columns. The list is empty if the table has no primary key.
+    fn primary_key(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns whether [`Table::key_form`] detects all equal values of a column, so that the database does
+    /// not have to be asked.
+    fn knows_equal_keys(&self, column: usize) -> bool {
+        let _ = column;
+        true
+    }
+
+    /// Returns the reason and the fix if the database cannot add to a numeric column exactly.
+    fn refuses_sums(&self, column: usize) -> Option<&'static str> {
+        let _ = column;
+        None
+    }
+
+    /// Appends the canonical form of an encoded key value. Two values must have the same form exactly when
+    /// the database considers them the same key.
+    fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {
+        let _ = column;
+        out.extend_from_slice(encoded);
+    }
+
+    /// Checks that a write by these columns matches at most one row. The database must enforce their
+    /// uniqueness immediately and for all rows. If [`Table::target`] returns a database, the classes of the
+    /// columns have already been checked.
+    ///
+    /// # Errors
+    /// Returns a message with the reason and the fix.
+    fn check_key(&self, columns: &[usize]) -> Result<(), String>;
+
+    /// Checks the unique indexes other than the key. `accepted` has the indexes that `accept_unique_indexes`
+    /// allows to conflict with a row.
+    ///
+    /// # Errors
+    /// Returns a message with the offending indexes and the fix. The default implementation refuses any entry
+    /// in `accepted`, which suits databases whose upsert matches only on the key's index.
+    fn check_accepted(&self, mode: Mode, key: &[usize], accepted: &[String]) -> Result<(), String> {
+        let _ = (mode, key);
+        match accepted.first() {
+            None => Ok(()),
+            Some(name) => Err(format!(
+                "accept_unique_indexes = [{name:?}] has no effect on this database, where only the key's \
+                 index decides which row is matched; remove this option"
+            )),
+        }
+    }
+
+    /// Returns whether deleting a row can change or delete other rows of the same table, through a
+    /// self-referencing foreign key. If so, writes are never reordered across a delete.
+    fn deletes_reach_other_rows(&self) -> bool {
+        false
+    }
+
+    /// Returns the names of the column types that can hold a JSON document, for use in messages.
+    fn json_types(&self) -> &'static str;
+
+    /// Returns the statement that lets the sink's user insert into a column, or `None` if the database has no
+    /// privileges.
+    fn grant(&self, column: &str) -> Option<String> {
+        let _ = column;
+        None
+    }
+
+    /// Returns the SQLSTATE that the server would report for an error that the mapping detects first.
+    fn sql_state(&self, reason: Reason) -> Option<&'static str> {
+        let _ = reason;
+        None
+    }
+}

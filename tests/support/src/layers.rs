@@ -1,0 +1,226 @@
+//! Checks that no module of a crate refers to a layer above its own.
+//!
+//! A layer is a set of top-level modules. The check reads the source text, including the tests. It follows
+//! grouped imports, `super::` and the re-exports of `lib.rs`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+/// Splits source text into words, `::` and single characters, and drops comments and literals.
+fn tokens(source: &str) -> Vec<&str> {
+    static TOKEN: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"//.*|(?s:/\*.*?\*/)|[bc]?r#*"|"(?s:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)'|\w+|::|\S"#)
+            .expect("a valid pattern")
+    });
+    let (mut tokens, mut position) = (Vec::new(), 0);
+    while let Some(found) = TOKEN.find_at(source, position) {
+        let token = found.as_str();
+        position = found.end();
+        if token.starts_with(['b', 'c', 'r']) && token.ends_with('"') {
+            let end = format!("\"{}", "#".repeat(token.matches('#').count()));
+            position += source[position..].find(&end).expect("the end of a raw string") + end.len();
+        } else if !["//", "/*", "\"", "'"].iter().any(|start| token.starts_with(start)) {
+            tokens.push(token);
+        }
+    }
+    tokens
+}
+
+/// A path in the source, and the name that it has if it is imported.
+struct Reference<'s> {
+    path: Vec<&'s str>,
+    name: &'s str,
+}
+
+/// Reads the path at the start of `tokens`, and adds a reference for each leaf of its groups. Returns the
+/// remaining tokens.
+fn read_path<'t, 's>(
+    mut tokens: &'t [&'s str],
+    mut path: Vec<&'s str>,
+    found: &mut Vec<Reference<'s>>,
+) -> &'t [&'s str] {
+    loop {
+        match tokens {
+            ["{", group @ ..] => {
+                tokens = group;
+                while tokens[0] != "}" {
+                    tokens = read_path(tokens, path.clone(), found);
+                    tokens = tokens.strip_prefix(&[","]).unwrap_or(tokens);
+                }
+                return &tokens[1..];
+            }
+            [segment, "::", rest @ ..] if rest[0] != "<" => {
+                path.push(segment);
+                tokens = rest;
+            }
+            [segment, "as", name, rest @ ..] => {
+                path.push(segment);
+                found.push(Reference { path, name });
+                return rest;
+            }
+            [name, rest @ ..] => {
+                path.push(name);
+                found.push(Reference { path, name });
+                return rest;
+            }
+            [] => return tokens,
+        }
+    }
+}
+
+/// Returns the paths in a module's source that can leave the module, each starting at the crate root.
+fn references<'s>(module: &[&'s str], source: &'s str) -> Vec<Vec<&'s str>> {
+    let tokens = tokens(source);
+    let mut rest = tokens.as_slice();
+    // Has an entry for each open brace, which is a name if the brace opens a module.
+    let mut braces: Vec<Option<&str>> = Vec::new();
+    let mut found = Vec::new();
+    loop {
+        rest = match rest {
+            ["mod", name, "{", rest @ ..] => {
+                braces.push(Some(name));
+                rest
+            }
+            ["{", rest @ ..] => {
+                braces.push(None);
+                rest
+            }
+            ["}", rest @ ..] => {
+                braces.pop();
+                rest
+            }
+            ["crate" | "oncesink_engine" | "super", "::" | "as", ..] | ["self", "::", ..] => {
+                let here = module.iter().chain(braces.iter().flatten()).copied().collect();
+                read_path(rest, here, &mut found)
+            }
+            [_, rest @ ..] => rest,
+            [] => return found.iter().map(|reference| normalized(&reference.path)).collect(),
+        };
+    }
+}
+
+fn normalized<'s>(path: &[&'s str]) -> Vec<&'s str> {
+    let mut normal = Vec::new();
+    for segment in path {
+        match *segment {
+            "crate" | "oncesink_engine" => normal.clear(),
+            "super" => normal.truncate(normal.len().saturating_sub(1)),
+            "self" => {}
+            name => normal.push(name),
+        }
+    }
+    normal
+}
+
+struct Layers<'s> {
+    /// The index of the layer behind each name in the crate root.
+    ranks: BTreeMap<&'s str, usize>,
+}
+
+impl<'s> Layers<'s> {
+    fn parse(crate_root: &'s str, layers: &[&[&str]]) -> Self {
+        let tokens = tokens(crate_root);
+        let rank = |module: &str| layers.iter().position(|layer| layer.contains(&module));
+        let declarations = tokens.windows(3).filter(|window| window[0] == "mod" && window[2] == ";");
+        let mut ranks: BTreeMap<&str, usize> = declarations
+            .map(|window| {
+                (window[1], rank(window[1]).unwrap_or_else(|| panic!("put {} into a layer", window[1])))
+            })
+            .collect();
+        let mut exports = Vec::new();
+        let mut depth = 0;
+        for (index, token) in tokens.iter().enumerate() {
+            match *token {
+                "{" => depth += 1,
+                "}" => depth -= 1,
+                "use" if depth == 0 => {
+                    read_path(&tokens[index + 1..], Vec::new(), &mut exports);
+                }
+                _ => {}
+            }
+        }
+        for Reference { path, name } in exports {
+            // An item of another crate is below all layers.
+            let origin = normalized(&path)[0];
+            ranks.insert(name, rank(origin).unwrap_or(0));
+        }
+        Self { ranks }
+    }
+
+    /// Returns the paths in a module that lead to a higher layer. A path whose layer is unknown, such as
+    /// `crate::*`, counts as one of them.
+    fn upward_paths(&self, module: &[&str], source: &str) -> Vec<String> {
+        let own = self.ranks[module[0]];
+        let rank = |path: &[&str]| self.ranks.get(*path.first()?).copied();
+        let paths = references(module, source).into_iter();
+        paths.filter(|path| rank(path).is_none_or(|rank| rank > own)).map(|path| path.join("::")).collect()
+    }
+}
+
+/// Adds the module path and the text of each Rust file below a folder.
+fn read_modules(folder: &Path, parent: &[String], modules: &mut Vec<(Vec<String>, String)>) {
+    for entry in fs::read_dir(folder).expect("readable source files") {
+        let path = entry.expect("readable source files").path();
+        let name = path.file_stem().expect("readable source files").to_str().expect("readable source files");
+        let mut module = parent.to_vec();
+        module.extend((name != "mod").then(|| name.to_owned()));
+        if path.is_dir() {
+            read_modules(&path, &module, modules);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            modules.push((module, fs::read_to_string(&path).expect("readable source files")));
+        }
+    }
+}
+
+/// Panics if a module of the package imports from a higher layer. The lowest layer comes first.
+pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
+    let source = Path::new(package).join("src");
+    let crate_root = fs::read_to_string(source.join("lib.rs")).expect("readable source files");
+    let mut modules = Vec::new();
+    read_modules(&source, &[], &mut modules);
+    for name in layers.concat() {
+        assert!(modules.iter().any(|(module, _)| module[0] == name), "the module {name} was not read");
+    }
+    let layers = Layers::parse(&crate_root, layers);
+    let mut upward = Vec::new();
+    for (module, source) in modules.iter().filter(|(module, _)| module[0] != "lib") {
+        let module: Vec<&str> = module.iter().map(String::as_str).collect();
+        for path in layers.upward_paths(&module, source) {
+            upward.push(format!("{} uses crate::{path}", module.join("::")));
+        }
+    }
+    assert!(upward.is_empty(), "move these items down, or their users up:\n{}", upward.join("\n"));
+}
+
+#[test]
+fn every_way_of_naming_a_higher_layer_is_found() {
+    let layers = Layers::parse(
+        "mod low; mod high; pub use high::{inner::Task as Job, run}; pub use low::Row; pub use uuid::Uuid;
+         pub mod kit { pub use crate::high::Row; }",
+        &[&["low"], &["high"]],
+    );
+    let cases: [(&str, &[&str]); 14] = [
+        ("use crate::high::Task;", &["high::Task"]),
+        ("use crate::{low::{A, B}, high::{self, inner::{C as D}},};", &["high", "high::inner::C"]),
+        ("use {crate::high::A, std::fmt};", &["high::A"]),
+        ("use crate::{Job, Row, Uuid, run};", &["Job", "run"]),
+        ("use crate::kit::Row;", &["kit::Row"]),
+        ("use oncesink_engine::Job;", &["Job"]),
+        ("use super::{super::high::A, high::B};", &["high::A"]),
+        ("mod tests { use super::super::high::A; use super::super::super::Job; }", &["Job"]),
+        ("mod tests { fn f() {} } fn g() { super::super::run::<u8>(); }", &["run"]),
+        ("macro_rules! m { () => { $crate::high::f() }; }", &["high::f"]),
+        ("use crate::*; use crate as root;", &["*", ""]),
+        ("// crate::high::A\n/* crate::Job */ pub(crate) const A: &str = \"\\\" crate::Job\";", &[]),
+        ("const A: &str = r#\"\" crate::Job\"#; use crate::run;", &["run"]),
+        ("fn f<'a>(_: &'a u8) -> [char; 2] { ['\"', '{'] } use super::super::run;", &["run"]),
+    ];
+    for (source, expected) in cases {
+        assert_eq!(layers.upward_paths(&["low", "file"], source), expected, "{source}");
+    }
+    assert!(layers.upward_paths(&["high"], "use crate::{Job, Row, low::A};").is_empty());
+}
