@@ -125,6 +125,9 @@ async fn corrections_of_dead_letters_are_kept<P: Home>() {
     assert_refused(&rig, 0, &["and 1 row", "@0: written from a corrected dead letter"]).await;
     // The second dead letter was replayed as it is in Kafka.
     assert_undone(&rig, 1, 3).await;
+    run_in(&rig, "dead-letters delete --status replayed --reason cleanup").await.done();
+    assert_refused(&rig, 0, &["dead letters in this range were deleted"]).await;
+    assert_undone(&rig, 2, 2).await;
 }
 
 async fn rows_of_an_earlier_topic_are_kept<P: Home>() {

@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 
 use oncesink_engine::Failure;
+use oncesink_engine::letters::DEAD_LETTERS_DELETED;
 use oncesink_engine::position::Interval;
 use oncesink_engine::store::halts::{HaltKind, NeededReset};
-use oncesink_engine::store::operator_rules::{OffsetMove, ResetRequest};
+use oncesink_engine::store::operator_rules::{OffsetMove, ResetRequest, is_other_cluster};
 use oncesink_engine::tables::{GroupTargetTable, TableOwners, target_tables};
 
 use super::session::Session;
@@ -34,6 +35,8 @@ pub(super) struct PartitionReads {
     passes: Vec<(Interval, i64)>,
     /// The range that contains every offset that the group has ever had.
     span: Interval,
+    /// The ranges in which `dead-letters delete` has removed dead letters.
+    deleted_letters: Vec<Interval>,
 }
 
 impl PartitionReads {
@@ -54,6 +57,11 @@ impl PartitionReads {
     /// Returns a time before the group last read an offset, or `None` if the group jumped over it.
     pub(super) fn read_since(&self, offset: i64) -> Option<i64> {
         self.passes.iter().find(|(range, _)| (range.from..range.to).contains(&offset)).map(|(_, time)| *time)
+    }
+
+    /// Returns whether an offset may have had a dead letter that was deleted.
+    pub(super) fn may_lack_dead_letter(&self, offset: i64) -> bool {
+        self.deleted_letters.iter().any(|range| (range.from..range.to).contains(&offset))
     }
 
     /// Returns whether the group may have written the record at an offset into a table.
@@ -80,12 +88,14 @@ pub(super) async fn read<S: SqlStore<Transaction: DdlTransaction>>(
             replaced_from: replaced_from(&row, reset)?,
             passes: vec![(Interval { from: 0, to: i64::MAX }, i64::MIN)],
             span: Interval { from: 0, to: 0 },
+            deleted_letters: Vec::new(),
         };
         all.entry(row.small(1)?).or_default().insert(row.text(0)?, reads);
     }
     let events = format!(
         "SELECT consumer_group, partition_id, kind, old_offset, new_offset, {} FROM @events@ AS e
-         WHERE topic = $1 AND kind IN ('{STARTED}', 'adopted', 'reset', 'skipped', 'expired', 'moved', '{LOG_REPLACED}')
+         WHERE topic = $1 AND kind IN ('{STARTED}', 'adopted', 'reset', 'skipped', 'expired', 'moved', '{LOG_REPLACED}',
+                                       '{DEAD_LETTERS_DELETED}')
          ORDER BY id",
         (S::Transaction::DIALECT.milliseconds)("e.at")
     );
@@ -93,6 +103,9 @@ pub(super) async fn read<S: SqlStore<Transaction: DdlTransaction>>(
         let (group, kind, to) = (row.text(0)?, row.text(2)?, row.maybe_int(4)?.unwrap_or(0));
         match all.get_mut(&row.small(1)?).and_then(|groups| groups.get_mut(&group)) {
             Some(reads) if kind == LOG_REPLACED => reads.cut_at(to),
+            Some(reads) if kind == DEAD_LETTERS_DELETED => {
+                reads.deleted_letters.push(Interval { from: row.int(3)?, to })
+            }
             Some(reads) => reads.jump(row.maybe_int(3)?.filter(|_| kind != "adopted"), to, row.int(5)?),
             None => {}
         }
@@ -133,7 +146,9 @@ pub(in crate::offsets) async fn record_replaced_logs<S: SqlStore>(
 /// Returns [`PartitionReads::replaced_from`] for a row of [`OFFSETS`].
 fn replaced_from(row: &ResultRow, reset: &ResetRequest<'_>) -> Result<Option<i64>, Failure> {
     let differs = |stored: Option<String>, now: &str| !now.is_empty() && stored.is_some_and(|id| id != now);
-    if differs(row.maybe_text(4)?, reset.cluster_id) || differs(row.maybe_text(5)?, &reset.topic.id) {
+    if is_other_cluster(row.maybe_text(4)?.as_deref(), reset.cluster_id)
+        || differs(row.maybe_text(5)?, &reset.topic.id)
+    {
         return Ok(Some(0));
     }
     Ok(match HaltKind::of(row.maybe_text(6)?.as_deref(), row.maybe_text(7)?.as_deref()) {

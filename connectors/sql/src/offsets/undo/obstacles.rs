@@ -12,6 +12,7 @@ pub(super) enum Obstacle {
     OtherGroup(String),
     NotWritten,
     CorrectedLetter,
+    DeletedLetter,
     /// The row is itself a pending dead letter, which the sink would overwrite.
     PendingCorrection,
     /// The record is a bad record with this reason code.
@@ -27,6 +28,7 @@ impl Obstacle {
             Self::OtherGroup(group) => format!("consumer group {group:?} has also read the record for this table"),
             Self::NotWritten => "this consumer group did not write the record; it started later, skipped the record or saved it as a dead letter".into(),
             Self::CorrectedLetter => "written from a corrected dead letter, which differs from the record in Kafka".into(),
+            Self::DeletedLetter => "dead letters in this range were deleted, so the row may have come from a corrected one".into(),
             Self::PendingCorrection => "a corrected dead letter would be overwritten; copy the correction and discard the dead letter".into(),
             Self::Rejected(code) => format!("the current configuration rejects the record ({code})"),
             Self::Surplus => "the table has more rows for the record than the current configuration produces".into(),

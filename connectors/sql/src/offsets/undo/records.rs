@@ -205,8 +205,11 @@ impl<'c> RecordCheck<'c> {
         if let Some((group, _)) = other {
             return Some(Obstacle::OtherGroup(group.clone()));
         }
-        let read_since =
-            self.ours.get(&record.partition()).and_then(|reads| reads.read_since(record.offset()));
+        let ours = self.ours.get(&record.partition());
+        if letter.is_none() && ours.is_some_and(|reads| reads.may_lack_dead_letter(record.offset())) {
+            return Some(Obstacle::DeletedLetter);
+        }
+        let read_since = ours.and_then(|reads| reads.read_since(record.offset()));
         let is_written = match letter {
             // A dead letter stays in its table if the record is read again and written.
             Some(letter) => letter.status == REPLAYED || read_since >= Some(letter.last_seen),
