@@ -161,7 +161,10 @@ async fn skip_resume_and_reset_work_on_a_sqlite_file_beside_a_running_sink() {
     assert_eq!(fixture.run("reset t --to earliest --reason x").await.unwrap(), Exit::Done);
     assert_eq!(fixture.offsets().await, [0, 0]);
     let events: Vec<String> = fixture.file.column("SELECT kind FROM oncesink_events ORDER BY id").await;
-    assert_eq!(events, ["started", "started", "resumed", "skipped", "reset", "reset", "reset"]);
+    assert_eq!(
+        events,
+        ["started", "started", "resumed", "skipped", "log_replaced", "reset", "reset", "reset"]
+    );
     let here: Vec<String> = fixture.file.column("SELECT DISTINCT topic_id FROM kafka_offsets").await;
     assert_ne!(here, ["before"], "a reset takes over the identity");
 }
