@@ -399,10 +399,14 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             }
             None => diagnosis.set(PartitionState::Running, None, None),
         },
-        (Some(_), _) => {
-            let reason = "it has no stored offset. If this lasts, see the log of its process";
-            diagnosis.set(PartitionState::Claiming, Some(reason).filter(|_| facts.row.is_none()), None);
+        (Some(_), _) if facts.row.is_none() => {
+            let reason = "it has no stored offset. If this lasts, the offsets were lost; see the log of its \
+                          process before you restart it";
+            diagnosis.set(PartitionState::Claiming, Some(reason), None);
+            // The configured start says nothing about how far a process had read before its offsets were lost.
+            diagnosis.lag = None;
         }
+        (Some(_), _) => diagnosis.set(PartitionState::Claiming, None, None),
     }
 }
 

@@ -154,3 +154,20 @@ fn a_topic_that_left_the_configuration_is_wanted_only_while_a_member_has_it() {
         assert_eq!(diagnose(&facts).is_wanted, is_wanted);
     }
 }
+
+#[test]
+fn the_lag_is_unknown_if_a_running_process_has_no_stored_offset() {
+    let topic = TopicState::Exists { id: None, partitions: 1 };
+    for (members, lag) in [(GroupMembers::default(), Some(0)), (group(&[0]), None)] {
+        let (start, topic, ends, group) = (Some(20), Some(&topic), Some(&ENDS), Some(&members));
+        let diagnosis = diagnose(&PartitionFacts {
+            sink: Some("s"),
+            start,
+            topic,
+            ends,
+            group,
+            ..PartitionFacts::new(&place())
+        });
+        assert_eq!(diagnosis.lag, lag);
+    }
+}
