@@ -41,7 +41,9 @@ impl SelectedDeadLetters<'_> {
         let mut text =
             format!("{sink}: {deleted} {}", if arguments.dry_run { "would be deleted" } else { "deleted" });
         if pending > 0 {
-            text += &format!(", {pending} kept. A pending dead letter must be replayed or discarded first");
+            text += &format!(
+                ", {pending} kept. A dead letter with the status new must be replayed or discarded first"
+            );
         }
         let result =
             json!({ "sink": sink, "deleted": deleted, "pending": pending, "dry_run": arguments.dry_run });

@@ -96,7 +96,7 @@ pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) ->
         files: files(options),
         verify,
         keys: KEYS,
-        mode: "ssl-mode",
+        mode: "ssl-mode and any other TLS parameter, such as ssl-ca, sslaccept or useSSL,",
         probe_tls,
     };
     diagnose::cause(attempt).await
