@@ -93,7 +93,7 @@ fn references<'s>(module: &[&'s str], source: &'s str) -> Vec<Vec<&'s str>> {
                 braces.pop();
                 rest
             }
-            ["crate" | "oncesink_engine" | "super", "::" | "as", ..] | ["self", "::", ..] => {
+            ["crate" | "super", "::" | "as", ..] | ["self", "::", ..] => {
                 let here = module.iter().chain(braces.iter().flatten()).copied().collect();
                 read_path(rest, here, &mut found)
             }
@@ -107,7 +107,7 @@ fn normalized<'s>(path: &[&'s str]) -> Vec<&'s str> {
     let mut normal = Vec::new();
     for segment in path {
         match *segment {
-            "crate" | "oncesink_engine" => normal.clear(),
+            "crate" => normal.clear(),
             "super" => normal.truncate(normal.len().saturating_sub(1)),
             "self" => {}
             name => normal.push(name),
@@ -117,6 +117,8 @@ fn normalized<'s>(path: &[&'s str]) -> Vec<&'s str> {
 }
 
 struct Layers<'s> {
+    /// The name in `extern crate self as NAME`, which is another way to write `crate`.
+    own_name: Option<&'s str>,
     /// The index of the layer behind each name in the crate root.
     ranks: BTreeMap<&'s str, usize>,
 }
@@ -148,7 +150,8 @@ impl<'s> Layers<'s> {
             let origin = normalized(&path)[0];
             ranks.insert(name, rank(origin).unwrap_or(0));
         }
-        Self { ranks }
+        let alias = tokens.windows(5).find(|window| window[..4] == ["extern", "crate", "self", "as"]);
+        Self { own_name: alias.map(|window| window[4]), ranks }
     }
 
     /// Returns the paths in a module that lead to a higher layer. A path whose layer is unknown, such as
@@ -156,7 +159,8 @@ impl<'s> Layers<'s> {
     fn upward_paths(&self, module: &[&str], source: &str) -> Vec<String> {
         let own = self.ranks[module[0]];
         let rank = |path: &[&str]| self.ranks.get(*path.first()?).copied();
-        let paths = references(module, source).into_iter();
+        let source = source.replace(self.own_name.unwrap_or("crate"), "crate");
+        let paths = references(module, &source).into_iter();
         paths.filter(|path| rank(path).is_none_or(|rank| rank > own)).map(|path| path.join("::")).collect()
     }
 }
@@ -200,7 +204,7 @@ pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
 fn every_way_of_naming_a_higher_layer_is_found() {
     let layers = Layers::parse(
         "mod low; mod high; pub use high::{inner::Task as Job, run}; pub use low::Row; pub use uuid::Uuid;
-         pub mod kit { pub use crate::high::Row; }",
+         extern crate self as oncesink_engine; pub mod kit { pub use crate::high::Row; }",
         &[&["low"], &["high"]],
     );
     let cases: [(&str, &[&str]); 14] = [
