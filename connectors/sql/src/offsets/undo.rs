@@ -3,7 +3,7 @@
 //! The offsets are locked and fenced before anything is deleted. A batch that was being written has therefore
 //! committed and is deleted with the rest, or it can no longer commit.
 //!
-//! Invariant: a row is deleted only if [`records`] has found its record. Most records are checked before the
+//! Invariant: a row is deleted only if `records` has found its record. Most records are checked before the
 //! offsets are locked, so that a running sink waits only for the check of what it has written meanwhile.
 
 mod history;
