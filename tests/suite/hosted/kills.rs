@@ -36,7 +36,8 @@ async fn create_tables(schema: &Schema) {
     });
     schema
         .execute(&format!(
-            "CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE oncesink_with_password;
+            "SET password_encryption = 'scram-sha-256';
+             CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE oncesink_with_password;
              GRANT USAGE, CREATE ON SCHEMA {name} TO app;
              ALTER ROLE app SET search_path = {name};
              CREATE TYPE origin AS ENUM ('x', 'y');
