@@ -12,7 +12,8 @@ use super::stage::Stage;
 use crate::command::ended;
 use crate::harness::{PATIENCE, Place};
 
-/// `full` is the parameter that verifies the host name, and `authority_only` makes the client verify only the CA.
+/// `full` is the parameter that verifies the host name, and `authority_only` makes the client verify only the
+/// CA.
 async fn only_the_bundle_is_trusted<P: Place>(mut stage: Stage<P>, full: &str, authority_only: &str) {
     let (ca, bundle) =
         (stage.secured.ca().display().to_string(), stage.secured.path(&format!("{}.bundle", stage.name)));
