@@ -403,8 +403,11 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             let reason = "it has no stored offset. If this lasts, the offsets were lost; see the log of its \
                           process before you restart it";
             diagnosis.set(PartitionState::Claiming, Some(reason), None);
-            // The configured start says nothing about how far a process had read before its offsets were lost.
-            diagnosis.lag = None;
+            // A process may have read less than the configured start before its offsets were lost. Only a lag
+            // that counts the whole log cannot be too small.
+            if facts.start != facts.ends.map(|ends| ends.log_start) {
+                diagnosis.lag = None;
+            }
         }
         (Some(_), _) => diagnosis.set(PartitionState::Claiming, None, None),
     }
