@@ -30,7 +30,7 @@ pub use operated::OperableStore;
 mod commands;
 mod http;
 mod overview;
-mod place;
+mod partition_selector;
 mod progress;
 mod registry;
 mod relays;
@@ -169,7 +169,7 @@ impl Command {
         let name = path.display().to_string();
         let config = Config::parse(&text, &name, &environment, &known)?;
         self.registry.check(&config)?;
-        oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
+        oncesink::command_hints::name_implied_sinks(partition_selector::implied_sinks(&config));
         if let CliCommand::Config { .. } = command {
             let mut resolved = ResolvedConfig::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {

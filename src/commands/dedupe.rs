@@ -6,14 +6,14 @@ use serde_json::json;
 use super::{CommandContext, cluster, store_result};
 use crate::arguments::DedupeCommand;
 use crate::exit::{CliError, Exit};
-use crate::place;
+use crate::partition_selector;
 
 pub(crate) async fn run(context: &CommandContext, command: &DedupeCommand) -> Result<Exit, CliError> {
     let (stored, change) = match command {
         DedupeCommand::KeepIds(change) => (StoredIdsAction::Keep, change),
         DedupeCommand::ForgetIds(change) => (StoredIdsAction::Forget, change),
     };
-    let sink = place::sink(change.sink.as_deref(), &context.config)?;
+    let sink = partition_selector::sink(change.sink.as_deref(), &context.config)?;
     let name = &sink.name;
     let Some(dedupe) = &sink.dedupe else {
         return Err(CliError::refused(format!("{name} has no dedupe option; nothing was changed")));

@@ -8,7 +8,7 @@ use super::pause::unsupported;
 use super::{CommandContext, sink_error};
 use crate::exit::{CliError, Exit};
 use crate::output::timestamp;
-use crate::place;
+use crate::partition_selector;
 use crate::terminal::{Terminal, escaped};
 
 #[derive(Debug, clap::Args)]
@@ -39,7 +39,8 @@ pub(crate) async fn run(context: &CommandContext, events: &EventsArgs) -> Result
     let (sinks, places): (Vec<&SinkSection>, _) = if events.places.is_empty() {
         (context.config.sinks.iter().collect(), Vec::new())
     } else {
-        place::parse_selectors(&events.places, &context.config).map(|(sink, places)| (vec![sink], places))?
+        partition_selector::parse_selectors(&events.places, &context.config)
+            .map(|(sink, places)| (vec![sink], places))?
     };
     // One more event shows whether the list is cut off.
     let limit = events.limit as usize;

@@ -41,7 +41,7 @@ use serde::Serialize;
 
 use crate::exit::CliError;
 use crate::output::ResultPrinter;
-use crate::place::PartitionSelector;
+use crate::partition_selector::PartitionSelector;
 use crate::registry::{AnyStore, ConnectorRegistry};
 use crate::relays::AnyRelay;
 

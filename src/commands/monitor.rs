@@ -19,7 +19,7 @@ use crate::http::{HttpServer, group_metrics, page};
 use crate::output::ResultPrinter;
 use crate::overview::{MonitorScope, SnapshotCollector};
 use crate::registry::ConnectorRegistry;
-use crate::{place, signals};
+use crate::{partition_selector, signals};
 
 /// It differs from the default of `run`, so that both can run on one host.
 const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 9720);
@@ -120,7 +120,7 @@ pub(crate) fn run(
 ) -> Result<Exit, CliError> {
     let has_sinks = monitor.target.is_none();
     if has_sinks {
-        oncesink::command_hints::name_implied_sinks(place::implied_sinks(&config));
+        oncesink::command_hints::name_implied_sinks(partition_selector::implied_sinks(&config));
     }
     // Options that can never work are reported now, and not as an outage.
     super::cluster::monitor(&config.kafka)?;

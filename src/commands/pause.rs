@@ -18,7 +18,7 @@ use crate::arguments::filled;
 use crate::diagnosis::pauses;
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
-use crate::place::{self, PartitionSelector};
+use crate::partition_selector::{self, PartitionSelector};
 use crate::registry::AnyStore;
 use crate::terminal::escaped;
 
@@ -35,7 +35,7 @@ pub(crate) struct PauseArgs {
 }
 
 pub(crate) async fn run(context: &CommandContext, pause: &PauseArgs) -> Result<Exit, CliError> {
-    let (sink, places) = place::parse_selectors(&pause.places, &context.config)?;
+    let (sink, places) = partition_selector::parse_selectors(&pause.places, &context.config)?;
     let (store, scopes) = (context.store(sink)?, scopes(&places));
     if sink.target.cluster().is_some() {
         return Err(CliError::refused(format!(
@@ -113,10 +113,12 @@ async fn require_known(
         let has_row = rows.iter().any(|row| {
             *row.place.topic == **topic && partition.is_none_or(|partition| partition == row.place.partition)
         });
-        if has_row || partition.is_none() && sink.topics.contains(topic) && place::reads(sink, topic) {
+        if has_row
+            || partition.is_none() && sink.topics.contains(topic) && partition_selector::reads(sink, topic)
+        {
             continue;
         }
-        if !place::reads(sink, topic) {
+        if !partition_selector::reads(sink, topic) {
             return Err(refused(format!(
                 "it does not read topic {topic:?}; it reads {}",
                 sink.topics.join(", ")

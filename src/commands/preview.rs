@@ -14,7 +14,7 @@ use super::sample::{self, TopicSample};
 use super::{CommandContext, cluster};
 use crate::arguments;
 use crate::exit::{CliError, Exit};
-use crate::place;
+use crate::partition_selector;
 
 /// A record, and what the sink would write for it.
 #[derive(Debug, Serialize)]
@@ -98,14 +98,14 @@ pub(crate) async fn run(
     };
     let record = record.map(parse_record).transpose()?;
     let mut sinks = match name {
-        Some(name) => vec![place::sink(Some(name), &context.config)?],
+        Some(name) => vec![partition_selector::sink(Some(name), &context.config)?],
         None => context.config.sinks.iter().collect(),
     };
     if arguments.ddl {
         return super::tables::preview(context, sinks).await;
     }
     if let Some((place, _)) = &record {
-        sinks.retain(|sink| sink.relay().is_none() && place::reads(sink, &place.topic));
+        sinks.retain(|sink| sink.relay().is_none() && partition_selector::reads(sink, &place.topic));
         if sinks.is_empty() {
             let who = name.map_or("no sink reads".to_owned(), |name| format!("sink {name} does not read"));
             return Err(CliError::refused(format!("{who} topic {:?}", &*place.topic)));
@@ -152,7 +152,7 @@ pub(crate) async fn run(
 /// Parses `TOPIC/PARTITION@OFFSET`.
 fn parse_record(text: &str) -> Result<(TopicPartition, i64), CliError> {
     let parsed = text.rsplit_once('@').and_then(|(partition, offset)| {
-        let place = place::PartitionSelector::parse(&[partition.to_owned()]).ok()?;
+        let place = partition_selector::PartitionSelector::parse(&[partition.to_owned()]).ok()?;
         let offset = offset.parse().ok().filter(|offset| *offset >= 0)?;
         Some((TopicPartition::new(place.topic, place.partition?), offset))
     });

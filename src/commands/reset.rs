@@ -21,13 +21,13 @@ use super::{
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
-use crate::place::{self, PartitionSelector};
+use crate::partition_selector::{self, PartitionSelector};
 use crate::registry::AnyStore;
 
 pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<Exit, CliError> {
-    let (sink, mut places) = place::parse_selectors(&reset.places, &context.config)?;
+    let (sink, mut places) = partition_selector::parse_selectors(&reset.places, &context.config)?;
     // A reset needs a topic, so a name that stands alone means the topic as well as the sink.
-    if places.is_empty() && place::implied_sink(&sink.name, &context.config).is_some() {
+    if places.is_empty() && partition_selector::implied_sink(&sink.name, &context.config).is_some() {
         places.push(PartitionSelector { sink: None, topic: sink.name.clone(), partition: None });
     }
     check_arguments(reset, sink, &places)?;
@@ -139,7 +139,7 @@ fn check_arguments(
         return Err(CliError::configuration("--expect needs one partition: TOPIC/PARTITION"));
     }
     for place in places {
-        if !place::reads(sink, &place.topic) {
+        if !partition_selector::reads(sink, &place.topic) {
             let topics = sink.topics.join(", ");
             return Err(CliError::refused(format!(
                 "{} does not read topic {:?}; it reads {topics}",

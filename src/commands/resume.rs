@@ -17,7 +17,7 @@ use super::{
 use crate::arguments::filled;
 use crate::diagnosis::{PartitionFacts, diagnose};
 use crate::exit::{CliError, Exit};
-use crate::place;
+use crate::partition_selector;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ResumeArgs {
@@ -62,7 +62,7 @@ fn until(text: &str) -> Result<DeadLetterRangeEnd, String> {
 }
 
 pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result<Exit, CliError> {
-    let (sink, places) = place::parse_selectors(&resume.places, &context.config)?;
+    let (sink, places) = partition_selector::parse_selectors(&resume.places, &context.config)?;
     if resume.accept_damage {
         return accept_damage(context, sink, resume.reason.as_deref().unwrap_or_default()).await;
     }

@@ -22,17 +22,17 @@ pub use catalog::{column_types, folded_collations};
 
 mod value;
 
+mod custom_sql;
 mod equal_keys;
-mod run;
 mod statement;
 mod verify;
 mod write;
 
 #[cfg(feature = "testing")]
-mod offline;
+mod test_table;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub use offline::of_every_type;
+pub use test_table::of_every_type;
 mod sink;
 #[doc(hidden)]
 pub use sink::Mysql;

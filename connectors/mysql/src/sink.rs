@@ -11,7 +11,7 @@ use oncesink_sql::{Database, sink};
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::equal_keys;
 use crate::store::{self, Tx};
-use crate::{run, write};
+use crate::{custom_sql, write};
 
 /// A sink that writes records to MySQL or MariaDB tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
@@ -52,7 +52,7 @@ impl Database for Mysql {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-        run::prepare(tx, statement).await
+        custom_sql::prepare(tx, statement).await
     }
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {

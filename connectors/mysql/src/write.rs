@@ -16,7 +16,7 @@ use sqlx::Arguments;
 use sqlx::mysql::MySqlArguments;
 
 use crate::catalog::{self, Table};
-use crate::run;
+use crate::custom_sql;
 use crate::sink::{BatchChanges, TableChanges};
 use crate::statement::{self, PARAMETERS_MAX, ROWS};
 use crate::store::Tx;
@@ -129,7 +129,7 @@ impl TableWriter<'_> {
                             chosen,
                             first,
                             &chosen.group.columns,
-                            run::rows_max(statement),
+                            custom_sql::rows_max(statement),
                         )?;
                 first = rows.end;
                 let some = SelectedRows {
@@ -137,7 +137,7 @@ impl TableWriter<'_> {
                     sources: &chosen.sources[rows],
                     ..chosen
                 };
-                run::run(self.tx, batch, &self.work.table, statement, some).await?;
+                custom_sql::run(self.tx, batch, &self.work.table, statement, some).await?;
             }
         }
         Ok(())
@@ -340,7 +340,7 @@ impl TableWriter<'_> {
             } else {
                 let cells = columns.iter().map(|column| match cell(chosen, row, *column) {
                     cell @ Some(_) if merge.is_parameter(*column) => {
-                        Some(run::typed(&self.work.table, *column, cell).1)
+                        Some(custom_sql::typed(&self.work.table, *column, cell).1)
                     }
                     cell => cell,
                 });

@@ -24,17 +24,17 @@ mod value;
 mod encode;
 mod statement;
 
+mod custom_sql;
 mod find_refused;
-mod run;
 mod unparsable;
 mod verify;
 mod write;
 
 #[cfg(feature = "testing")]
-mod offline;
+mod test_table;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub use offline::of_every_type;
+pub use test_table::of_every_type;
 mod sink;
 #[doc(hidden)]
 pub use sink::Postgres;

@@ -11,7 +11,7 @@ use oncesink_sql::{Database, sink};
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::encode::{self, EncodedBatch};
 use crate::store::Tx;
-use crate::{run, unparsable, write};
+use crate::{custom_sql, unparsable, write};
 
 /// A sink that writes records to Postgres tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
@@ -48,7 +48,7 @@ impl Database for Postgres {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-        run::prepare(tx, statement).await
+        custom_sql::prepare(tx, statement).await
     }
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {

@@ -18,7 +18,7 @@ use crate::catalog::{self, FINGERPRINTS, Table, TableFingerprint};
 use crate::encode::EncodedBatch;
 use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, WriteStatement};
 use crate::store::Tx;
-use crate::{find_refused, run};
+use crate::{custom_sql, find_refused};
 
 /// The size of one COPY data message in bytes.
 const SEND_BYTES: usize = 256 * 1024;
@@ -69,7 +69,9 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Re
                     done.map_err(|error| failed(leading_keywords(&bound.sql), table, error))?;
                 }
                 WriteStatement::Probe { ask, sources } => probe(tx, batch, table, ask, sources).await?,
-                WriteStatement::Run { load, sources } => run::run(tx, batch, table, load, sources).await?,
+                WriteStatement::Run { load, sources } => {
+                    custom_sql::run(tx, batch, table, load, sources).await?
+                }
             }
         }
     }

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use oncesink_engine::{BadRecord, Counts, Reason, Record};
 use oncesink_mapping::extract::{Action, Extracted, ExtractedRow, RowConsumer};
-use oncesink_mapping::value::Fault;
+use oncesink_mapping::value::ConversionError;
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 
 use crate::config::{Command, OperationMapping, Template};
@@ -189,13 +189,13 @@ impl<'b> RowEncoder<'_, '_, 'b> {
                     "a value that contains the separator {separator:?}, so other values could give the same \
                      name; add |escape to the placeholder, or use another separator"
                 );
-                return Err(self.bad_value(placeholder.value, &Fault::new(Reason::Rejected, what)));
+                return Err(self.bad_value(placeholder.value, &ConversionError::new(Reason::Rejected, what)));
             }
         }
         Ok(name)
     }
 
-    fn operand<T>(&self, parse: impl Fn(&[u8]) -> Result<T, Fault>) -> Checked<T> {
+    fn operand<T>(&self, parse: impl Fn(&[u8]) -> Result<T, ConversionError>) -> Checked<T> {
         let index = self.mapping.operand;
         let bytes = self.required(index, Reason::MissingField, Reason::NullInNotNull)?;
         parse(&bytes).map_err(|fault| self.bad_value(index, &fault))
@@ -204,8 +204,8 @@ impl<'b> RowEncoder<'_, '_, 'b> {
     fn required(&self, index: usize, if_missing: Reason, if_null: Reason) -> Checked<Cow<'b, [u8]>> {
         match self.value(index)? {
             Extracted::Bytes(bytes) => Ok(bytes),
-            Extracted::Missing => Err(self.bad_value(index, &Fault::new(if_missing, "missing"))),
-            Extracted::Null => Err(self.bad_value(index, &Fault::new(if_null, "null"))),
+            Extracted::Missing => Err(self.bad_value(index, &ConversionError::new(if_missing, "missing"))),
+            Extracted::Null => Err(self.bad_value(index, &ConversionError::new(if_null, "null"))),
         }
     }
 
@@ -214,7 +214,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
     }
 
     #[cold]
-    fn bad_value(&self, index: usize, fault: &Fault) -> Box<BadRecord> {
+    fn bad_value(&self, index: usize, fault: &ConversionError) -> Box<BadRecord> {
         let name = self.mapping.value_name(index);
         let mut bad = self.bad(fault.reason, &format!("{name} is {}", fault.what));
         bad.column = Some(name.to_owned());

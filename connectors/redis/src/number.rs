@@ -1,26 +1,26 @@
 //! Parses amounts and scores. A number that Redis would have to round is an error.
 
 use oncesink_engine::Reason;
-use oncesink_mapping::value::{self, Decimal, Fault};
+use oncesink_mapping::value::{self, ConversionError, Decimal};
 
 /// The number of significant digits that distinguishes every 64-bit float from its neighbours.
 const DIGITS_MAX: usize = 17;
 
-fn text(bytes: &[u8]) -> Result<&str, Fault> {
+fn text(bytes: &[u8]) -> Result<&str, ConversionError> {
     let text = std::str::from_utf8(bytes).ok().filter(|text| Decimal::parse(text).is_some());
-    text.ok_or(Fault::new(Reason::NotANumber, "not a number"))
+    text.ok_or(ConversionError::new(Reason::NotANumber, "not a number"))
 }
 
-pub(crate) fn integer(bytes: &[u8]) -> Result<i64, Fault> {
+pub(crate) fn integer(bytes: &[u8]) -> Result<i64, ConversionError> {
     value::integer(text(bytes)?)
 }
 
 /// Parses a float. The text must be what printing that float gives, with some number of digits.
-pub(crate) fn score(bytes: &[u8]) -> Result<f64, Fault> {
+pub(crate) fn score(bytes: &[u8]) -> Result<f64, ConversionError> {
     let text = text(bytes)?;
     let (score, exact) = (value::double(text)?, value::decimal(text)?);
     if score.is_subnormal() {
-        return Err(Fault::new(Reason::OutOfRange, "a number out of range"));
+        return Err(ConversionError::new(Reason::OutOfRange, "a number out of range"));
     }
     let is_exact = |printed: String| Decimal::parse(&printed) == Some(exact);
     if is_exact(format!("{score:e}"))
@@ -29,5 +29,5 @@ pub(crate) fn score(bytes: &[u8]) -> Result<f64, Fault> {
     {
         return Ok(score);
     }
-    Err(Fault::new(Reason::Inexact, "a number with more digits than a score keeps"))
+    Err(ConversionError::new(Reason::Inexact, "a number with more digits than a score keeps"))
 }

@@ -18,16 +18,16 @@ pub use catalog::declared::DRY;
 
 mod value;
 
-mod run;
+mod custom_sql;
 mod statement;
 mod verify;
 mod write;
 
 #[cfg(feature = "testing")]
-mod offline;
+mod test_table;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub use offline::of_every_type;
+pub use test_table::of_every_type;
 mod sink;
 #[doc(hidden)]
 pub use sink::Sqlite;

@@ -10,7 +10,7 @@ use oncesink_sql::{Database, sink};
 
 use crate::catalog::{self, Table};
 use crate::store::Tx;
-use crate::{run, write};
+use crate::{custom_sql, write};
 
 /// A sink that writes records to SQLite tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
@@ -47,7 +47,7 @@ impl Database for Sqlite {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-        run::prepare(tx, statement).await
+        custom_sql::prepare(tx, statement).await
     }
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {

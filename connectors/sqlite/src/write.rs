@@ -10,7 +10,7 @@ use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, Row};
 
 use crate::catalog;
-use crate::run;
+use crate::custom_sql;
 use crate::sink::{BatchChanges, TableChanges};
 use crate::statement;
 use crate::store::Tx;
@@ -76,7 +76,7 @@ impl TableWriter<'_> {
         let work = self.work;
         let TableChanges { table, mode, key, changes, .. } = work;
         if let Some(statement) = &table.statement {
-            return run::run(self.tx, batch, statement, changes).await;
+            return custom_sql::run(self.tx, batch, statement, changes).await;
         }
         if changes.truncate().is_some() {
             let done = sqlx::query(&format!("DELETE FROM {}", table.sql())).execute(self.tx.sql()).await;

@@ -29,14 +29,14 @@ pub use clients::ca_file;
 pub use clients::diagnose;
 pub use clients::{kafka, schemas};
 pub use model::accounting::{Counts, Written};
-pub use model::answers::{Account, FieldPathMatch, MappingSummary, Origin, Preview, Touches};
-#[doc(hidden)]
-pub use model::answers::{FieldPathMatch as Met, MappingSummary as Outlook};
 pub use model::batch::{Batch, Encoded, Part, RecordIter, Slice, SliceBuilder, SliceEnd};
 pub use model::dead_letter::DeadLetter;
 #[doc(hidden)]
 pub use model::error::FailureCause;
 pub use model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
+pub use model::preview::{Account, FieldPathMatch, MappingSummary, Origin, Preview, Touches};
+#[doc(hidden)]
+pub use model::preview::{FieldPathMatch as Met, MappingSummary as Outlook};
 pub use model::record::{Headers, Record, TopicPartition};
 pub use model::settings::{BatchLimits, SinkSettings};
 pub use model::sink::{Sink, Statements};
@@ -51,7 +51,7 @@ pub use runtime::supervisor::{LiveSink, SinkOutcome, SinkTask, StartupCheckRepor
 #[doc(hidden)]
 pub use runtime::supervisor::{refuse_swapped, rehearse};
 pub use runtime::writer::ConfigSource;
-pub use services::{entries, letters, relay};
+pub use services::{dead_letters as letters, entries, relay};
 #[doc(hidden)]
 pub use services::{id_paths, verify};
 pub use util::command_hints;

@@ -22,7 +22,7 @@ use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TableRoute;
 use crate::table::capability::Class;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
-use crate::value::{self, Fault, Form, Reading, Value};
+use crate::value::{self, ColumnReadOptions, ConversionError, Value, ValueInterpretation};
 
 /// What a value is used as. This decides how an ambiguous value is converted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,7 +123,13 @@ impl Table for ValueTable {
     }
 
     /// Accepts everything. Values are taken from the row's cells, and are never encoded.
-    fn encode(&self, _: usize, _: Cell<'_>, _: &Form, _: &mut Vec<u8>) -> Result<(), Fault> {
+    fn encode(
+        &self,
+        _: usize,
+        _: Cell<'_>,
+        _: &ColumnReadOptions,
+        _: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
         Ok(())
     }
 
@@ -239,7 +245,7 @@ impl<'b> ExtractedRow<'_, 'b> {
     }
 
     /// Returns the value with this index in [`Selection::values`].
-    pub fn value(&self, index: usize) -> Result<Extracted<'b>, Fault> {
+    pub fn value(&self, index: usize) -> Result<Extracted<'b>, ConversionError> {
         match self.row.cells[index] {
             Some(cell) => self.bytes_of(cell, &self.step.mapping.converters[index]),
             None => Ok(Extracted::Missing),
@@ -248,10 +254,16 @@ impl<'b> ExtractedRow<'_, 'b> {
 
     /// Returns the top-level fields of the row whose names `wanted` accepts. A field that Debezium has
     /// replaced with its placeholder is [`Extracted::Missing`].
-    pub fn fields(&self, wanted: impl Fn(&str) -> bool) -> Result<Vec<(Cow<'b, str>, Extracted<'b>)>, Fault> {
+    pub fn fields(
+        &self,
+        wanted: impl Fn(&str) -> bool,
+    ) -> Result<Vec<(Cow<'b, str>, Extracted<'b>)>, ConversionError> {
         let (mapping, arena, schema) = (self.step.mapping, self.row.arena, self.step.row_schema());
         let Some(members) = self.step.row().and_then(|row| json::members(row.raw).ok()) else {
-            return Err(Fault::new(Reason::WrongType, "the value is not an object with unique field names"));
+            return Err(ConversionError::new(
+                Reason::WrongType,
+                "the value is not an object with unique field names",
+            ));
         };
         let converter = &mapping.converters[mapping.converters.len() - 1];
         let source = match mapping.section.is_debezium {
@@ -268,15 +280,19 @@ impl<'b> ExtractedRow<'_, 'b> {
             }
             match self.bytes_of(converter.convert(&field, ConversionContext { source, arena }), converter) {
                 Ok(value) => Ok((name, value)),
-                Err(Fault { reason, what }) => {
-                    Err(Fault::new(reason, format!("field {} is {what}", names::field(&name))))
+                Err(ConversionError { reason, what }) => {
+                    Err(ConversionError::new(reason, format!("field {} is {what}", names::field(&name))))
                 }
             }
         };
         members.map(extract).collect()
     }
 
-    fn bytes_of(&self, cell: Value<'b>, converter: &ColumnConverter) -> Result<Extracted<'b>, Fault> {
+    fn bytes_of(
+        &self,
+        cell: Value<'b>,
+        converter: &ColumnConverter,
+    ) -> Result<Extracted<'b>, ConversionError> {
         if let (Some(text), None) = (cell.as_text(), converter.form.reading) {
             return Ok(Extracted::Bytes(text.as_bytes().into()));
         }
@@ -284,7 +300,7 @@ impl<'b> ExtractedRow<'_, 'b> {
             Value::Json(raw) => (raw, converter.form.reading),
             Value::Formatted { json, reading, .. } => (json, reading),
             Value::RawBytes(bytes) => match converter.form.reading {
-                reading @ Some(Reading::Base64 | Reading::Hex) => {
+                reading @ Some(ValueInterpretation::Base64 | ValueInterpretation::Hex) => {
                     (self.row.arena.print(&Value::Text(&String::from_utf8_lossy(bytes))), reading)
                 }
                 _ => return Ok(Extracted::Bytes(bytes.into())),
@@ -294,8 +310,8 @@ impl<'b> ExtractedRow<'_, 'b> {
             _ => return Ok(Extracted::Null),
         };
         Ok(Extracted::Bytes(match reading {
-            Some(Reading::Base64 | Reading::Hex | Reading::Utf8) => {
-                value::bytes(raw, &Form { reading, zone: None })?.into()
+            Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8) => {
+                value::bytes(raw, &ColumnReadOptions { reading, zone: None })?.into()
             }
             None if raw.starts_with('"') => match value::unescape(raw)? {
                 Cow::Borrowed(text) => text.as_bytes().into(),

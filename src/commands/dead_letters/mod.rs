@@ -13,7 +13,7 @@ use serde_json::json;
 use super::{CommandContext, sink_error, store_result};
 use crate::arguments::{DeadLetterFilterArgs, DeadLettersCommand, DiscardArgs};
 use crate::exit::{CliError, Exit};
-use crate::place;
+use crate::partition_selector;
 
 pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) -> Result<Exit, CliError> {
     if let Some(events) = events::SelectedDeadEvents::named_by(context, command) {
@@ -84,7 +84,7 @@ impl SelectedDeadLetters<'_> {
                 (topic, Some(partition), Some(offset)) => {
                     format!("{topic}/{partition}@{offset} is not a dead letter")
                 }
-                (topic, ..) if !place::reads(self.sink, topic) => {
+                (topic, ..) if !partition_selector::reads(self.sink, topic) => {
                     format!("this sink does not read topic {topic}")
                 }
                 _ => continue,
@@ -143,7 +143,7 @@ fn parse_selection<'c>(
     };
     let (words, offsets): (Vec<String>, Vec<Option<i64>>) =
         words.iter().map(split).collect::<Result<_, _>>()?;
-    let (sink, places) = place::parse_selectors(&words, &context.config)?;
+    let (sink, places) = partition_selector::parse_selectors(&words, &context.config)?;
     let offsets = offsets.into_iter().skip(words.len() - places.len());
     let mut selection = DeadLetterFilter::default();
     selection.places.extend(

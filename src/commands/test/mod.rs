@@ -19,7 +19,7 @@ use self::rows::MappedRecord;
 use crate::exit::{CliError, Exit};
 use crate::json_file::{self, JsonFileEntry};
 use crate::output::{ResultPrinter, counted};
-use crate::{logging, place};
+use crate::{logging, partition_selector};
 
 const UNKNOWN: &str = "defaults, constraints, triggers, grants, and existing rows";
 
@@ -76,7 +76,7 @@ pub(crate) fn run(
     let text = secrets::with_placeholders(&Config::text(path)?, known);
     let config = Config::parse(&text, &path.display().to_string(), environment, known)?;
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
-    let sink = place::sink(test.sink.as_deref(), &config)
+    let sink = partition_selector::sink(test.sink.as_deref(), &config)
         .map_err(|failed| CliError::configuration(failed.message))?;
     let target = crate::offline::connector(sink)?.target();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;

@@ -18,7 +18,7 @@ use serde::Serialize;
 use super::{CommandContext, operator_name, sink_error};
 use crate::exit::{CliError, Exit};
 use crate::operated::OperableStore;
-use crate::place;
+use crate::partition_selector;
 use crate::progress::ProgressReporter;
 
 #[derive(Debug, Args)]
@@ -71,7 +71,7 @@ fn selected_sinks<'c>(
         None => context.config.sinks.iter().collect(),
         name => {
             vec![
-                place::sink(name, &context.config)
+                partition_selector::sink(name, &context.config)
                     .map_err(|failed| CliError::configuration(failed.message))?,
             ]
         }

@@ -70,6 +70,6 @@ fn every_exit_code_is_listed() {
 
 #[test]
 fn every_replay_code_is_listed() {
-    let codes = returned_by("framework/engine/src/services/letters/report.rs", "fn code(&self)");
+    let codes = returned_by("framework/engine/src/services/dead_letters/report.rs", "fn code(&self)");
     assert_eq!(documented("docs/operations/bad-records.md", "### When a dead letter is not replayed"), codes);
 }

@@ -41,8 +41,8 @@ mod claim;
 mod dead_letters;
 mod frozen_sessions;
 pub(crate) mod ignored;
+mod inbox;
 mod partition_lists;
-mod seen;
 
 mod settle;
 mod tables;
@@ -309,7 +309,7 @@ impl Store for Mysql {
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::seen::SqlInbox(self)))
+        Some(Box::new(offsets::inbox::SqlInbox(self)))
     }
 
     fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {

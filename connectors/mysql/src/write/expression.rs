@@ -8,7 +8,7 @@ use oncesink_engine::SinkError;
 use oncesink_sql::plan::SelectedRows;
 
 use super::{TableWriter, cell};
-use crate::run;
+use crate::custom_sql;
 use crate::sink::TableChanges;
 use crate::statement::{self, ROWS};
 
@@ -52,7 +52,7 @@ impl TableWriter<'_> {
 pub(super) fn value(work: &TableChanges, chosen: SelectedRows<'_>, row: usize, column: usize) -> String {
     let Some(expression) = work.changes.merge().expression(column) else { return "?".to_owned() };
     expression.sql(|parameter| {
-        let (type_name, _) = run::typed(&work.table, parameter, cell(chosen, row, parameter));
+        let (type_name, _) = custom_sql::typed(&work.table, parameter, cell(chosen, row, parameter));
         format!(" CAST(? AS {type_name})")
     })
 }

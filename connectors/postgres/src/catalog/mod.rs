@@ -83,7 +83,7 @@ pub struct Table {
     /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
     /// Set if this describes a custom statement from the configuration instead of a table.
-    pub(crate) statement: Option<crate::run::PlpgsqlRowLoop>,
+    pub(crate) statement: Option<crate::custom_sql::PlpgsqlRowLoop>,
 }
 
 impl Table {

@@ -19,7 +19,7 @@ use std::ops::Range;
 use oncesink_sql::plan::{Changes, Mode, RecordPosition, SelectedRows, WriteTarget};
 
 use crate::catalog::Table;
-use crate::run;
+use crate::custom_sql;
 
 /// The maximum number of rows in one UNNEST. Longer arrays were measured to be slower.
 const UNNEST_CHUNK: usize = 1000;
@@ -125,12 +125,13 @@ pub(crate) fn parsed_columns<'c>(
 fn runs(table: &Table, chosen: SelectedRows<'_>) -> Vec<WriteStatement> {
     let columns = &chosen.group.columns;
     if columns.is_empty() {
-        let load = BoundStatement::plain(run::load(0, &format!("generate_series(1, {})", chosen.len())));
+        let load =
+            BoundStatement::plain(custom_sql::load(0, &format!("generate_series(1, {})", chosen.len())));
         return vec![WriteStatement::Run { load, sources: chosen.sources.to_vec() }];
     }
     let run = |source: array::RowSource| {
         let (sql, sources) =
-            (run::load(columns.len(), &source.from), chosen.sources[source.rows.clone()].to_vec());
+            (custom_sql::load(columns.len(), &source.from), chosen.sources[source.rows.clone()].to_vec());
         WriteStatement::Run { load: source.bound(sql), sources }
     };
     array::default_chunks(table, chosen, columns).map(run).collect()

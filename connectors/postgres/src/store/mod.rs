@@ -37,7 +37,7 @@ pub use tx::Tx;
 
 mod dead_letters;
 
-mod seen;
+mod inbox;
 
 mod settle;
 
@@ -340,7 +340,7 @@ impl Store for Postgres {
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::seen::SqlInbox(self)))
+        Some(Box::new(offsets::inbox::SqlInbox(self)))
     }
 
     fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {

@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
-use oncesink_engine::config::{Choice, SinkSection};
+use oncesink_engine::config::{OptionalFeature, SinkSection};
 use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, EventIdCapacity, TargetCheck};
 
 use self::address::Address;
@@ -265,12 +265,14 @@ impl EntryTarget for Redis {
         Address::parse(url).map(drop)
     }
 
-    fn refuses(choice: Choice) -> Option<&'static str> {
+    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
         match choice {
-            Choice::AsynchronousCommit => {
+            OptionalFeature::AsynchronousCommit => {
                 Some("the server's setting appendfsync decides this; remove the option")
             }
-            Choice::Pooler => Some("oncesink connects directly to the Redis server; remove the option"),
+            OptionalFeature::Pooler => {
+                Some("oncesink connects directly to the Redis server; remove the option")
+            }
             _ => None,
         }
     }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use oncesink::config::{Config, Environment, Kind, Known, Librdkafka, SinkSection};
+use oncesink::config::{
+    Config, Environment, LibrdkafkaValidator, SinkKind, SinkSection, SupportedKindsAndProperties,
+};
 use oncesink::entries::{CommitOutcome, EntryTarget, EntryUpdate};
 use oncesink::{BadRecord, Batch, Failure, SinkError, TopicPartition};
 use oncesink_engine::{Part, SliceBuilder};
@@ -18,7 +20,7 @@ pub(crate) fn section(target: &str, operations: &str) -> Result<SinkSection, Str
         "kafka.brokers = 'localhost:9092'\n[sinks.test]\ntopics = ['{TOPIC}']\n\
          target = {{ kind = 'redis', {target} }}\noperations = {operations}"
     );
-    let kind = Kind {
+    let kind = SinkKind {
         name: "redis",
         schemes: Redis::SCHEMES,
         example: Redis::EXAMPLE,
@@ -26,7 +28,7 @@ pub(crate) fn section(target: &str, operations: &str) -> Result<SinkSection, Str
         one_writer: false,
         refuses: Redis::refuses,
     };
-    let known = Known { kafka: &Librdkafka, kinds: &[kind] };
+    let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &[kind] };
     let config = Config::parse(&text, "test.toml", &Environment::from_iter([]), &known);
     let section = config.map_err(|error| error.to_string())?.sinks.remove(0);
     section.sink_config::<RedisConfig>().map_err(|error| error.to_string())?;

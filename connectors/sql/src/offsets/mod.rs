@@ -19,10 +19,10 @@ mod topics;
 pub mod undo;
 
 mod controls;
-mod letters;
+mod dead_letters;
+pub mod inbox;
 mod operator;
 mod pause;
-pub mod seen;
 
 pub mod managed;
 mod migrate;
@@ -39,8 +39,8 @@ use oncesink_engine::store::operator_rules::StatusRow;
 
 pub use self::completeness::note_complete;
 pub use self::controls::SqlOperatorControls;
+pub use self::dead_letters::{SinkTransactionSql, SqlDeadLetterStore};
 use self::events::recent_events;
-pub use self::letters::{SinkTransactionSql, SqlDeadLetterStore};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
 pub use self::partition_state::{forward, let_go, note_epoch, note_state, record};

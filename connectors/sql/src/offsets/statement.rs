@@ -85,7 +85,7 @@ impl OwnTableNames {
             adopted: qualified(&before),
             completeness: qualified(bookkeeping::COMPLETENESS),
             complete_until: qualified(bookkeeping::COMPLETE_UNTIL),
-            seen: qualified(super::seen::TABLE),
+            seen: qualified(super::inbox::TABLE),
             before: Some(before).filter(|name| (dialect.fits)(name)),
             is_shown: !dialect.one_schema,
         }

@@ -17,7 +17,7 @@ use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
 /// How many of the latest events are read. One command may write an event for each partition.
 const EVENTS: usize = 200;
 /// The kinds of events that only record facts for oncesink itself.
-const BOOKKEEPING: [&str; 2] = [super::table_owners::FILLED, super::seen::PATHS];
+const BOOKKEEPING: [&str; 2] = [super::table_owners::FILLED, super::inbox::PATHS];
 
 /// The contents of an offsets table and of the tables next to it.
 #[derive(Clone, Debug, Default)]

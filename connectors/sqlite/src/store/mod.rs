@@ -29,7 +29,7 @@ mod lock_owner;
 mod tx;
 pub use tx::Tx;
 
-mod seen;
+mod inbox;
 
 mod settle;
 
@@ -323,7 +323,7 @@ impl Store for Sqlite {
     }
 
     fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::seen::SqlInbox(self)))
+        Some(Box::new(offsets::inbox::SqlInbox(self)))
     }
 
     fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {

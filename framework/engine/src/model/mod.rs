@@ -2,7 +2,6 @@
 //! connection.
 
 pub(crate) mod accounting;
-pub(crate) mod answers;
 pub(crate) mod batch;
 pub(crate) mod commit_refusal;
 pub(crate) mod dead_letter;
@@ -10,6 +9,7 @@ pub(crate) mod error;
 pub mod inbox;
 pub(crate) mod outbox;
 pub mod position;
+pub(crate) mod preview;
 pub(crate) mod record;
 pub(crate) mod schemas;
 pub(crate) mod settings;

@@ -4,9 +4,9 @@ use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
 use crate::model::accounting::Written;
-use crate::model::answers::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::SinkError;
+use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::store::Store;
 use crate::model::tables::{Foreseen, Managed};

@@ -24,7 +24,7 @@ use super::mirror::{self, MirrorCommitter, MirroredOffsets};
 use super::settings::ConsumerSettings;
 use super::{ErrorCode, OversizedResponse, assignment};
 use crate::model::record::TopicPartition;
-use crate::model::store::seat::{GroupMembership, SharedGroupMembership};
+use crate::model::store::membership::{GroupMembership, SharedGroupMembership};
 use crate::util::partition_log::log_partition;
 
 /// The longest time that the thread sleeps. It is only a safeguard against a lost wake-up.

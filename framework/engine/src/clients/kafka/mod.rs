@@ -75,7 +75,7 @@ pub use store::{Kafka, Session, TopicConfig, TopicSink, Tx};
 pub use store::{dead_letter_topic, target_topics, transactional_prefix};
 
 pub use crate::model::settings::GroupProtocol;
-pub use crate::model::store::seat::SharedGroupMembership;
+pub use crate::model::store::membership::SharedGroupMembership;
 
 /// librdkafka's error codes.
 #[doc(hidden)]

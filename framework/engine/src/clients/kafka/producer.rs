@@ -30,7 +30,7 @@ use super::ffi::transaction as native;
 use super::{ErrorCode, PropertySource, SecretsFingerprint};
 pub use crate::model::record::Header;
 use crate::model::record::TopicPartition;
-pub use crate::model::store::seat::GroupMemberIdentity;
+pub use crate::model::store::membership::GroupMemberIdentity;
 
 // These names were released, and must keep working.
 #[doc(hidden)]

@@ -36,12 +36,12 @@ pub mod claim_rules;
 pub mod controls;
 #[doc(hidden)]
 pub mod halts;
+pub(crate) mod membership;
 pub mod operator_rules;
 #[doc(hidden)]
 pub mod other_groups;
 #[doc(hidden)]
 pub mod pauses;
-pub(crate) mod seat;
 /// These module names were released, and must keep working.
 #[doc(hidden)]
 pub use self::{claim_rules as judge, operator_rules as operate};
@@ -292,7 +292,7 @@ pub trait Store: Send + Sync + 'static {
 
     /// Returns the handle through which the consumer shares its group membership, if this store keeps its
     /// offsets in Kafka.
-    fn seat(&self) -> Option<seat::SharedGroupMembership> {
+    fn seat(&self) -> Option<membership::SharedGroupMembership> {
         None
     }
 

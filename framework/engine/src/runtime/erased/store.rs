@@ -13,8 +13,8 @@ use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
+use crate::model::store::membership::SharedGroupMembership;
 use crate::model::store::other_groups::OtherGroups;
-use crate::model::store::seat::SharedGroupMembership;
 use crate::model::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
 };

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::model::answers::Origin;
+use crate::model::preview::Origin;
 
 /// The subscribed topics and their targets. The supervisor, the claimer and the search for new topics share
 /// it, and it outlives a Kafka client.

@@ -10,10 +10,10 @@
 
 mod change;
 mod controls;
+mod dead_letters;
 mod events;
 mod inbox;
 mod keys;
-mod letters;
 mod operator;
 mod other_groups;
 mod partitions;

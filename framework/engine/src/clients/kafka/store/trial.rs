@@ -18,7 +18,7 @@ use crate::clients::kafka::monitor::locked;
 use crate::clients::kafka::producer::GroupMemberIdentity;
 use crate::model::position::Interval;
 use crate::model::settings::OnBadRecord;
-use crate::model::store::seat::GroupMembership;
+use crate::model::store::membership::GroupMembership;
 use crate::{Failure, Record, SinkSettings, TopicPartition};
 
 /// The largest number of partitions that a test scenario reads.

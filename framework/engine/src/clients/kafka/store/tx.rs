@@ -17,7 +17,7 @@ use crate::clients::kafka::monitor::locked;
 use crate::clients::kafka::producer::{CommitOutcome, Header, OutgoingRecord, Transaction};
 use crate::clients::kafka::receipt::TransactionReceipt;
 use crate::model::store::Step;
-use crate::model::store::seat::GroupMembership;
+use crate::model::store::membership::GroupMembership;
 use crate::{Class, CommitFailure, DeadLetter, Failure, TopicPartition};
 
 /// The time after which the brokers have usually completed a producer's last transaction. A transaction with

@@ -3,8 +3,8 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
+use oncesink_sql::offsets::inbox::{COLUMNS, InboxTable, TABLE};
 use oncesink_sql::offsets::optional_table::OptionalTable;
-use oncesink_sql::offsets::seen::{COLUMNS, InboxTable, TABLE};
 
 use super::Sqlite;
 use super::control_transaction::ControlTransaction;

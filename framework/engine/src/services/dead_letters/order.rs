@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
 
 use super::NotReplayedReason;
-use crate::model::answers::Touches;
+use crate::model::preview::Touches;
 use crate::model::record::Record;
 
 /// Tracks whether later records supersede the order-dependent dead letters of a partition.

@@ -17,11 +17,11 @@ use super::{
 };
 use crate::clients::kafka::{LogReader, Monitor, TopicState};
 use crate::clients::schemas::Schemas;
-use crate::model::answers::Touches;
 use crate::model::batch::Part;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, DedupeOptions};
 use crate::model::position::{Interval, after};
+use crate::model::preview::Touches;
 use crate::model::record::{Record, TopicPartition};
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;

@@ -4,8 +4,8 @@ use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::offsets::inbox::{COLUMNS, InboxTable, PRIVILEGES, TABLE};
 use oncesink_sql::offsets::optional_table::OptionalTable;
-use oncesink_sql::offsets::seen::{COLUMNS, InboxTable, PRIVILEGES, TABLE};
 
 use super::control_transaction::ControlTransaction;
 use super::names::quote;

@@ -18,7 +18,7 @@ use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::OffsetMove;
-use crate::services::letters::{
+use crate::services::dead_letters::{
     DEAD_LETTERS_DELETED, DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata,
     DeadLetterStore, DeadLetterTally, EVERY_OFFSET, NEW, OffsetHistory, REPLAYED, ReplayOperations,
 };
