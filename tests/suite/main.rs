@@ -1,49 +1,14 @@
-//! The command against real servers: what reaches the table, whatever happens on the way. One binary, so that the tests share their servers.
+//! Tests of the command against real servers. They are one binary, so that they can share the servers.
 
-// Helpers of tests fail as tests do.
+// A test's helper functions may panic, like the test itself.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod architecture;
-mod attack;
-mod basics;
-mod behaviour;
-mod brokers;
-mod capabilities;
-mod cases;
-mod command;
-mod dead_letters;
-mod debezium_types;
-mod demo;
-mod deploy;
+mod commands;
+mod databases;
+mod delivery;
+mod directions;
 mod documents;
 mod example;
-mod expressions;
-mod faults;
-mod first;
-mod handover;
 mod harness;
-mod hosted;
-mod inbox;
-mod kafka;
-mod logins;
-mod logs;
-mod metrics;
-mod monitor;
-mod mysql;
-mod operator;
-mod payloads;
-mod pooler;
-mod positions;
-mod rebalance;
-mod rebuild;
-mod redis;
-mod registry;
-mod relay;
-mod reports;
-mod schema_files;
-mod secrets;
-mod secured;
-mod sqlite;
-mod startup;
-mod tables;
-mod verify;
+mod mapping;
+mod operations;

@@ -1,5 +1,7 @@
 //! The documents: what they show works as it is written, and their links lead somewhere.
 
+mod architecture;
+mod cases;
 mod codes;
 mod configurations;
 mod form;

@@ -4,7 +4,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 
-use crate::first::Folder;
+use crate::harness::Folder;
 
 /// The JSON object that the text shows as a record.
 fn record(readme: &Page) -> &str {

@@ -4,18 +4,22 @@
 
 mod broker_restart;
 mod directions;
+mod folder;
 mod mocked;
 mod mysql;
 mod place;
 mod pooled;
+mod room;
 mod sqlite;
 
 pub(crate) use broker_restart::restart_during_transactions;
 pub(crate) use directions::Directions;
+pub(crate) use folder::Folder;
 pub(crate) use mocked::Mocked;
 pub(crate) use mysql::Mysql;
 pub(crate) use place::{Home, Open, Place};
 pub(crate) use pooled::Pooled;
+pub(crate) use room::Room;
 pub(crate) use sqlite::Sqlite;
 
 use std::path::PathBuf;

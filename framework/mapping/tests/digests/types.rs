@@ -81,7 +81,8 @@ fn change_events(case: &Value, schemas: &Value) -> Vec<TestRecord> {
 }
 
 pub(crate) fn debezium() -> Transcripts {
-    let table = std::fs::read_to_string(repository().join("tests/suite/debezium_types/types.toml")).unwrap();
+    let table =
+        std::fs::read_to_string(repository().join("tests/suite/mapping/debezium_types/types.toml")).unwrap();
     let (table, no_registry) = (toml::from_str::<Value>(&table).unwrap(), Schemas::default());
     let mut transcripts = Transcripts::new();
     for case in table["cases"].as_array().unwrap() {

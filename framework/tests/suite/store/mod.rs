@@ -1,7 +1,9 @@
-//! The store on real databases: every rule of the contract, with the fault that would break it.
+//! Tests each rule of the `Store` trait on real databases, with the failure that would break it.
 //!
-//! What is promised of all databases stands in `shared/` and runs on each: the files of that name in `mysql/`, `postgres/` and `sqlite/` are links to it, and `Bench`
-//! and `Db` there are the database's own.
+//! The module of each database includes the tests in `shared/`, and defines their `StoreFixture` and `Db`.
+
+// The shared tests are compiled once for each database.
+#![allow(clippy::duplicate_mod)]
 
 mod mysql;
 mod postgres;

@@ -10,7 +10,7 @@ use oncesink_test_support::{Servers, eventually_within};
 
 use super::directory::Directory;
 use super::lines::offsets;
-use crate::command::{Ended, ended};
+use crate::commands::{Ended, ended};
 use crate::harness::PATIENCE;
 
 /// A topic, a directory and the program between them.

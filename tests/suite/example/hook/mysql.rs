@@ -6,7 +6,7 @@ use oncesink_test_support::mysql::Database;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::command::{Ended, ended};
+use crate::commands::{Ended, ended};
 use crate::harness::PATIENCE;
 
 const TABLES: &str = "

@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
-use crate::command::{Ended, ended};
+use crate::commands::{Ended, ended};
 use crate::harness::{PATIENCE, Rig};
 
 const TABLES: &str = "

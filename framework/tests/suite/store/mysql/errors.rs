@@ -6,7 +6,7 @@ use oncesink::{Class, Failure, Reason, Statements};
 use oncesink_test_support::mysql::MysqlServer;
 use sqlx::Executor;
 
-use super::Bench;
+use super::StoreFixture;
 
 const TABLES: &str = "
     CREATE TABLE goods (id bigint PRIMARY KEY, amount decimal(6,2), name varchar(5) NOT NULL, at datetime, kind enum('a', 'b'),
@@ -16,8 +16,8 @@ const TABLES: &str = "
     CREATE TRIGGER refuse BEFORE INSERT ON guarded FOR EACH ROW SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'no item 5550123 today';
     INSERT INTO goods (id, amount, name) VALUES (5550123, 1, 'a')";
 
-async fn failure(bench: &Bench, sql: &str) -> Failure {
-    let store = bench.store();
+async fn failure(fixture: &StoreFixture, sql: &str) -> Failure {
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}: {failure}");
@@ -30,11 +30,11 @@ type Case<'c> = (&'c str, u16, Reason, Option<&'c str>, Option<&'c str>);
 
 #[tokio::test]
 async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
-    let bench = Bench::with_rows("errors_data", 1).await;
-    bench.schema.execute(TABLES).await;
-    let goods = format!("{}.goods", bench.schema.name());
+    let fixture = StoreFixture::with_rows("errors_data", 1).await;
+    fixture.schema.execute(TABLES).await;
+    let goods = format!("{}.goods", fixture.schema.name());
     // MySQL names no table in these, and has another number for a check.
-    let is_mariadb = bench.is_mariadb().await;
+    let is_mariadb = fixture.is_mariadb().await;
     let (named, check) = if is_mariadb { (Some(&*goods), 4025) } else { (None, 3819) };
     let cases: [Case<'_>; 14] = [
         (
@@ -107,7 +107,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
         ("INSERT INTO goods (id, name) SELECT 1 / 0, '5550123'", 1365, Reason::ServerData, None, None),
     ];
     for (sql, number, reason, table, column) in cases {
-        let failure = failure(&bench, sql).await;
+        let failure = failure(&fixture, sql).await;
         assert_eq!(failure.class, Class::BadRecord, "{sql}: {failure}");
         assert!(failure.message.contains(&format!("(error {number})")), "{sql}: {failure}");
         let data = failure.data.as_deref().unwrap();
@@ -123,7 +123,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
 
 #[tokio::test]
 async fn what_is_raised_under_a_borrowed_number_keeps_its_words_to_itself() {
-    let bench = Bench::with_rows("errors_raised", 1).await;
+    let fixture = StoreFixture::with_rows("errors_raised", 1).await;
     for (state, number, class) in [
         ("45000", 30_001, Class::BadRecord),
         ("45123", 1644, Class::BadRecord),
@@ -133,8 +133,8 @@ async fn what_is_raised_under_a_borrowed_number_keeps_its_words_to_itself() {
             "DROP PROCEDURE IF EXISTS raises;
              CREATE PROCEDURE raises() SIGNAL SQLSTATE '{state}' SET MESSAGE_TEXT = '''5550123''', MYSQL_ERRNO = {number}"
         );
-        bench.schema.execute(&raise).await;
-        let failure = failure(&bench, "CALL raises()").await;
+        fixture.schema.execute(&raise).await;
+        let failure = failure(&fixture, "CALL raises()").await;
         assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{failure}");
         assert!(!format!("{failure:?}").contains("5550123"), "the value is told: {failure:?}");
     }
@@ -142,15 +142,15 @@ async fn what_is_raised_under_a_borrowed_number_keeps_its_words_to_itself() {
 
 #[tokio::test]
 async fn what_is_not_data_has_its_own_class() {
-    let bench = Bench::with_rows("errors_other", 1).await;
-    let mut holder = bench.schema.connection().await;
+    let fixture = StoreFixture::with_rows("errors_other", 1).await;
+    let mut holder = fixture.schema.connection().await;
     holder.execute(sqlx::raw_sql("INSERT INTO items VALUES (1); BEGIN; DELETE FROM items")).await.unwrap();
-    let mut ddl = bench.schema.connection().await;
+    let mut ddl = fixture.schema.connection().await;
     ddl.execute("CREATE TABLE locked (n int) ENGINE = InnoDB").await.unwrap();
     ddl.execute("LOCK TABLES locked WRITE").await.unwrap();
     let many = "SET SESSION max_execution_time = 50;
         SELECT count(*) FROM information_schema.columns AS a JOIN information_schema.columns AS b JOIN information_schema.columns AS c";
-    let (locked, slow, timeout) = if bench.is_mariadb().await {
+    let (locked, slow, timeout) = if fixture.is_mariadb().await {
         (1205, "SET SESSION max_statement_time = 0.05; SELECT SLEEP(5)", 1969)
     } else {
         (3572, many, 3024)
@@ -168,7 +168,7 @@ async fn what_is_not_data_has_its_own_class() {
         (slow, timeout, Class::Timeout),
         ("INSERT INTO mysql.user VALUES (1)", 1142, Class::SickObject),
     ] {
-        let failure = failure(&bench, sql).await;
+        let failure = failure(&fixture, sql).await;
         assert_eq!(failure.class, class, "{sql}: {failure}");
         assert!(failure.message.contains(&format!("(error {number})")), "{sql}: {failure}");
         assert!(failure.data.is_none(), "{sql}");
@@ -177,8 +177,8 @@ async fn what_is_not_data_has_its_own_class() {
 
 #[tokio::test]
 async fn a_session_that_the_server_ended_is_not_alive() {
-    let bench = Bench::with_rows("errors_ended", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("errors_ended", 1).await;
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     let error = tx.sql().execute("KILL CONNECTION_ID()").await.unwrap_err();
     let failure = Failure::from(error);

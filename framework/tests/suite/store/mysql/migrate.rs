@@ -8,7 +8,7 @@ use oncesink::store::Store;
 use oncesink::store::operate::OffsetMeaning;
 use oncesink_test_support::eventually_within;
 
-use super::{Bench, starts, wanted};
+use super::{StoreFixture, starts, wanted};
 
 const RECIPE: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
@@ -16,10 +16,10 @@ const RECIPE: &str = "
 
 #[tokio::test]
 async fn applied_once_and_again_does_nothing() {
-    let bench = Bench::empty("migrate_again").await;
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_again").await;
+    let store = fixture.store();
     assert_eq!(store.pending().await.unwrap(), [1, 2]);
-    let table = format!("{}.kafka_offsets", bench.schema.name());
+    let table = format!("{}.kafka_offsets", fixture.schema.name());
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
     assert!(before.problems[0].contains("Run: oncesink migrate"), "{before:?}");
@@ -29,15 +29,15 @@ async fn applied_once_and_again_does_nothing() {
     let after = store.preflight().await.unwrap();
     assert_eq!(after.problems, Vec::<String>::new());
     assert_eq!((after.offsets, after.encryption.as_deref()), (table, Some("not encrypted")));
-    assert_eq!(after.role, Some(format!("{}@%", bench.schema.account())));
-    assert_eq!(after.server_version, bench.schema.value::<String>("SELECT VERSION()").await);
+    assert_eq!(after.role, Some(format!("{}@%", fixture.schema.account())));
+    assert_eq!(after.server_version, fixture.schema.value::<String>("SELECT VERSION()").await);
 }
 
 #[tokio::test]
 async fn many_at_once_create_one() {
-    let bench = Bench::empty("migrate_race").await;
+    let fixture = StoreFixture::empty("migrate_race").await;
     let runs = (0..8).map(|_| {
-        let store = bench.store();
+        let store = fixture.store();
         tokio::spawn(async move { store.apply(None).await })
     });
     let mut created = 0;
@@ -49,62 +49,63 @@ async fn many_at_once_create_one() {
 
 #[tokio::test]
 async fn a_dba_can_apply_what_is_printed() {
-    let bench = Bench::empty("migrate_print").await;
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_print").await;
+    let store = fixture.store();
     let text = store.print();
-    assert!(text.contains(&format!("`{}`.`kafka_offsets`", bench.schema.name())), "{text}");
+    assert!(text.contains(&format!("`{}`.`kafka_offsets`", fixture.schema.name())), "{text}");
     assert!(!text.contains('@'), "a placeholder is left: {text}");
-    bench.schema.execute(&text).await;
+    fixture.schema.execute(&text).await;
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn two_tables_of_offsets_may_stand_in_one_database() {
-    let bench = Bench::new("migrate_two").await;
-    let second = format!("{}.Other offsets", bench.schema.name());
-    let store = Mysql::new(MysqlConfig::new(bench.schema.url()).with_offsets(&second), &bench.group).unwrap();
+    let fixture = StoreFixture::new("migrate_two").await;
+    let second = format!("{}.Other offsets", fixture.schema.name());
+    let store =
+        Mysql::new(MysqlConfig::new(fixture.schema.url()).with_offsets(&second), &fixture.group).unwrap();
     assert_eq!(store.apply(None).await.unwrap(), [format!("created {second} (version 2)")]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-    store.register(&bench.identity("a"), &starts("t", 1, 5)).await.unwrap();
-    assert_eq!(bench.schema.count("kafka_offsets").await, 0);
-    assert_eq!(bench.schema.count("`Other offsets`").await, 1);
+    store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
+    assert_eq!(fixture.schema.count("`Other offsets`").await, 1);
 }
 
-async fn is_adopted(bench: &Bench, store: &Mysql, expected: [i64; 2]) {
+async fn is_adopted(fixture: &StoreFixture, store: &Mysql, expected: [i64; 2]) {
     let offsets: Vec<i64> =
-        bench.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
+        fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, expected);
-    let old: Vec<i64> = bench
+    let old: Vec<i64> = fixture
         .schema
         .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
         .await;
     assert_eq!(old, [41, 0]);
-    assert_eq!(bench.events().await, ["adopted", "adopted"]);
+    assert_eq!(fixture.events().await, ["adopted", "adopted"]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn the_old_recipes_table_is_asked_about_and_taken_over() {
     for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
-        let bench = Bench::empty("migrate_adopt").await;
-        bench.schema.execute(RECIPE).await;
-        let store = bench.store();
+        let fixture = StoreFixture::empty("migrate_adopt").await;
+        fixture.schema.execute(RECIPE).await;
+        let store = fixture.store();
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
         assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
-        assert_eq!(bench.schema.count("kafka_offsets").await, 2);
+        assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
 
         let done = store.apply(Some(meaning)).await.unwrap();
         assert_eq!(done.len(), 3, "{done:?}");
-        is_adopted(&bench, &store, expected).await;
+        is_adopted(&fixture, &store, expected).await;
         assert_eq!(store.apply(Some(meaning)).await.unwrap_err().class, Class::Fatal, "adopted twice");
 
         // The adopted rows are claimed where they stand; partition 2, unknown to the recipe, begins by the policy.
-        store.register(&bench.identity("a"), &starts("t", 3, 100)).await.unwrap();
+        store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
         let claims = store
-            .claim(&bench.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
+            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
             .await
             .unwrap();
         let offsets: Vec<i64> = claims.iter().map(|claim| super::claimed(claim).offset).collect();
@@ -118,11 +119,11 @@ async fn a_migration_that_was_cut_off_is_run_again() {
     let mut cuts = 0;
     for round in 0..60 {
         let adopt = (round % 2 == 0).then_some(OffsetMeaning::Next);
-        let bench = Bench::empty("migrate_cut").await;
+        let fixture = StoreFixture::empty("migrate_cut").await;
         if adopt.is_some() {
-            bench.schema.execute(RECIPE).await;
+            fixture.schema.execute(RECIPE).await;
         }
-        let store = bench.store();
+        let store = fixture.store();
         let patience = Duration::from_millis(5 + round);
         let cut = tokio::time::timeout(patience, store.apply(adopt)).await;
         if cut.is_err() {
@@ -143,7 +144,7 @@ async fn a_migration_that_was_cut_off_is_run_again() {
             eventually_within(Duration::from_secs(30), again, Result::is_ok).await.expect("a migration");
         }
         match adopt {
-            Some(_) => is_adopted(&bench, &store, [41, 0]).await,
+            Some(_) => is_adopted(&fixture, &store, [41, 0]).await,
             None => assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new()),
         }
     }
@@ -154,17 +155,17 @@ async fn a_migration_that_was_cut_off_is_run_again() {
 #[tokio::test]
 async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
     for renamed in [false, true] {
-        let bench = Bench::empty("migrate_half").await;
-        bench.schema.execute(RECIPE).await;
-        let store = bench.store();
+        let fixture = StoreFixture::empty("migrate_half").await;
+        fixture.schema.execute(RECIPE).await;
+        let store = fixture.store();
         let bookkeeping = include_str!("../../../../../connectors/mysql/migrations/bookkeeping.sql");
-        bench.schema.execute(&bookkeeping.replace("@migrations@", "oncesink_migrations")).await;
-        bench
+        fixture.schema.execute(&bookkeeping.replace("@migrations@", "oncesink_migrations")).await;
+        fixture
             .schema
             .execute("INSERT INTO oncesink_migrations (offsets_table, version) VALUES ('kafka_offsets', 0)")
             .await;
         if renamed {
-            bench.schema.execute("RENAME TABLE kafka_offsets TO kafka_offsets_before_oncesink").await;
+            fixture.schema.execute("RENAME TABLE kafka_offsets TO kafka_offsets_before_oncesink").await;
         }
         let problems = store.preflight().await.unwrap().problems;
         assert!(problems.len() == 1 && problems[0].contains("was interrupted"), "{problems:?}");
@@ -172,30 +173,30 @@ async fn an_adoption_cut_off_between_its_steps_is_known_and_finished() {
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed"), "{failure}");
         store.apply(Some(OffsetMeaning::Next)).await.unwrap();
-        is_adopted(&bench, &store, [41, 0]).await;
+        is_adopted(&fixture, &store, [41, 0]).await;
     }
 }
 
 #[tokio::test]
 async fn a_failed_adoption_starts_nothing_and_is_finished_when_the_cause_is_gone() {
-    let bench = Bench::empty("migrate_failed").await;
-    bench.schema.execute(RECIPE).await;
-    bench.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_failed").await;
+    fixture.schema.execute(RECIPE).await;
+    fixture.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
+    let store = fixture.store();
     store.apply(Some(OffsetMeaning::Next)).await.unwrap_err();
-    assert_eq!(bench.schema.count("kafka_offsets").await, 0, "no part of them");
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 0, "no part of them");
     assert!(store.preflight().await.unwrap().problems[0].contains("was interrupted"));
-    bench.schema.execute("DELETE FROM kafka_offsets_before_oncesink WHERE partition_id = 2").await;
+    fixture.schema.execute("DELETE FROM kafka_offsets_before_oncesink WHERE partition_id = 2").await;
     store.apply(Some(OffsetMeaning::Next)).await.unwrap();
-    is_adopted(&bench, &store, [41, 0]).await;
+    is_adopted(&fixture, &store, [41, 0]).await;
 }
 
 #[tokio::test]
 async fn a_strangers_table_is_not_ours() {
-    let bench = Bench::empty("migrate_stranger").await;
-    bench.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
+    let fixture = StoreFixture::empty("migrate_stranger").await;
+    fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
     for adopt in [None, Some(OffsetMeaning::Next)] {
-        let failure = bench.store().apply(adopt).await.unwrap_err();
+        let failure = fixture.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("choose another name"), "{failure}");
     }
@@ -203,17 +204,17 @@ async fn a_strangers_table_is_not_ours() {
 
 #[tokio::test]
 async fn each_problem_names_the_object_and_what_helps() {
-    let bench = Bench::new("migrate_problems").await;
-    let (url, account) = bench.schema.stranger().await;
-    let database = bench.schema.name();
-    bench
+    let fixture = StoreFixture::new("migrate_problems").await;
+    let (url, account) = fixture.schema.stranger().await;
+    let database = fixture.schema.name();
+    fixture
         .schema
         .execute_as_root(&format!(
             "GRANT SELECT ON {database}.* TO {account}; ALTER TABLE oncesink_topics ENGINE = MEMORY;
              GRANT INSERT, UPDATE ON {database}.oncesink_topics TO {account}"
         ))
         .await;
-    let found = bench.store_at(&url).preflight().await.unwrap();
+    let found = fixture.store_at(&url).preflight().await.unwrap();
     let expected = [
         format!("Run: GRANT INSERT, UPDATE ON `{database}`.`kafka_offsets` TO {account}"),
         format!("{database}.oncesink_topics is stored by MEMORY"),
@@ -228,11 +229,11 @@ async fn each_problem_names_the_object_and_what_helps() {
     // Each of these is a GRANT as it stands.
     for problem in &found.problems {
         if let Some((_, grant)) = problem.split_once("Run: GRANT ") {
-            bench.schema.execute_as_root(&format!("GRANT {grant}")).await;
+            fixture.schema.execute_as_root(&format!("GRANT {grant}")).await;
         }
     }
-    bench.schema.execute_as_root("ALTER TABLE oncesink_topics ENGINE = InnoDB").await;
-    assert_eq!(bench.store_at(&url).preflight().await.unwrap().problems, Vec::<String>::new());
+    fixture.schema.execute_as_root("ALTER TABLE oncesink_topics ENGINE = InnoDB").await;
+    assert_eq!(fixture.store_at(&url).preflight().await.unwrap().problems, Vec::<String>::new());
     let other = Mysql::new(MysqlConfig::new(&*url).with_offsets(format!("{database}.more")), "g").unwrap();
     let failure = other.apply(None).await.unwrap_err();
     assert_eq!(failure.class, Class::Fatal, "{failure}");
@@ -241,9 +242,9 @@ async fn each_problem_names_the_object_and_what_helps() {
 
 #[tokio::test]
 async fn targets_that_do_not_roll_back_are_known() {
-    let bench = Bench::new("migrate_storage").await;
-    let store = bench.store();
-    bench
+    let fixture = StoreFixture::new("migrate_storage").await;
+    let store = fixture.store();
+    fixture
         .schema
         .execute(
             "CREATE TABLE good (n int) ENGINE = InnoDB;
@@ -255,7 +256,7 @@ async fn targets_that_do_not_roll_back_are_known() {
         )
         .await;
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Known).await.unwrap();
-    let database = bench.schema.name();
+    let database = fixture.schema.name();
     for (table, expected) in [
         ("good", None),
         ("parts", None),

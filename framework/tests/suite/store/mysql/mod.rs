@@ -1,20 +1,28 @@
 //! The store on a real MySQL or MariaDB, whose defaults are those of a careless administrator.
 
+#[path = "../shared/admin.rs"]
 mod admin;
+#[path = "../shared/claim.rs"]
 mod claim;
+#[path = "../shared/completeness.rs"]
 mod completeness;
+#[path = "../shared/dead_letters.rs"]
 mod dead_letters;
 mod errors;
+#[path = "../shared/fence.rs"]
 mod fence;
 mod frozen;
 mod guard;
 mod held;
+#[path = "../shared/lost.rs"]
 mod lost;
 mod migrate;
+#[path = "../shared/register.rs"]
 mod register;
 mod reports;
 mod secured;
 mod sessions;
+#[path = "../shared/settle.rs"]
 mod settle;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
@@ -28,12 +36,12 @@ use super::{claimed, names, starts, step, topic, wanted};
 type Db = Mysql;
 
 /// A database with our tables, and the trigger that refuses an offset that goes back in silence.
-struct Bench {
+struct StoreFixture {
     schema: Database,
     group: String,
 }
 
-impl Bench {
+impl StoreFixture {
     /// An empty database.
     async fn empty(stem: &str) -> Self {
         let schema = Servers::shared().await.mysql().await.database(stem).await;
@@ -42,24 +50,24 @@ impl Bench {
 
     /// With tables.
     async fn new(stem: &str) -> Self {
-        let bench = Self::empty(stem).await;
-        bench.store().apply(None).await.unwrap();
-        bench.schema.guard_offsets().await;
-        bench
+        let fixture = Self::empty(stem).await;
+        fixture.store().apply(None).await.unwrap();
+        fixture.schema.guard_offsets().await;
+        fixture
     }
 
     /// With tables, and topic `t` registered with `count` partitions that begin at 10.
     async fn registered(stem: &str, count: i32) -> Self {
-        let bench = Self::new(stem).await;
-        bench.store().register(&bench.identity("setup"), &starts("t", count, 10)).await.unwrap();
-        bench
+        let fixture = Self::new(stem).await;
+        fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
+        fixture
     }
 
     /// The same with a table for rows: `items (n bigint)`; `rows` is a reserved word here.
     async fn with_rows(stem: &str, count: i32) -> Self {
-        let bench = Self::registered(stem, count).await;
-        bench.schema.execute("CREATE TABLE items (n bigint PRIMARY KEY) ENGINE = InnoDB").await;
-        bench
+        let fixture = Self::registered(stem, count).await;
+        fixture.schema.execute("CREATE TABLE items (n bigint PRIMARY KEY) ENGINE = InnoDB").await;
+        fixture
     }
 
     /// Whether the server is MariaDB; otherwise it is MySQL.

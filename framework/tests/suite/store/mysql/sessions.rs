@@ -10,7 +10,7 @@ use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use sqlx::Executor;
 
-use super::{Bench, claimed, step, wanted};
+use super::{StoreFixture, claimed, step, wanted};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -67,9 +67,9 @@ async fn is_pinned(store: &Mysql, statements: Statements) {
 
 #[tokio::test]
 async fn every_session_is_pinned() {
-    let bench = Bench::new("session_pins").await;
+    let fixture = StoreFixture::new("session_pins").await;
     for statements in [Statements::Known, Statements::Foreign] {
-        is_pinned(&bench.store(), statements).await;
+        is_pinned(&fixture.store(), statements).await;
     }
 }
 
@@ -77,19 +77,19 @@ async fn every_session_is_pinned() {
 async fn hostile_defaults_of_a_server_change_nothing() {
     let server = MysqlServer::start_with(&HOSTILE).await;
     let schema = server.database("session_hostile").await;
-    let bench = Bench { schema, group: "group of hostile".into() };
+    let fixture = StoreFixture { schema, group: "group of hostile".into() };
     // Those that are no options of a start.
-    bench.schema.execute_as_root("SET GLOBAL foreign_key_checks = 0; SET GLOBAL unique_checks = 0; SET GLOBAL sql_select_limit = 1; SET GLOBAL sql_safe_updates = 1").await;
-    let store = bench.store();
+    fixture.schema.execute_as_root("SET GLOBAL foreign_key_checks = 0; SET GLOBAL unique_checks = 0; SET GLOBAL sql_select_limit = 1; SET GLOBAL sql_safe_updates = 1").await;
+    let store = fixture.store();
     store.apply(None).await.unwrap();
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
     is_pinned(&store, Statements::Known).await;
     is_pinned(&store, Statements::Foreign).await;
-    store.register(&bench.identity("a"), &super::starts("t", 3, 10)).await.unwrap();
-    bench.schema.execute("CREATE TABLE items (n bigint PRIMARY KEY) ENGINE = InnoDB").await;
+    store.register(&fixture.identity("a"), &super::starts("t", 3, 10)).await.unwrap();
+    fixture.schema.execute("CREATE TABLE items (n bigint PRIMARY KEY) ENGINE = InnoDB").await;
     for statements in [Statements::Known, Statements::Foreign] {
         let claims = store
-            .claim(&bench.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
+            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
             .await
             .unwrap();
         let at = claimed(&claims[0]).offset;
@@ -104,23 +104,23 @@ async fn hostile_defaults_of_a_server_change_nothing() {
         let tx = store.begin(session, statements).await.unwrap();
         assert!(store.rollback(tx).await.is_some());
     }
-    assert_eq!(bench.target().await, (12, 2));
+    assert_eq!(fixture.target().await, (12, 2));
 }
 
 #[tokio::test]
 async fn settings_that_a_server_does_not_take_stop_the_start_by_name() {
     let server = MysqlServer::start().await;
     let schema = server.database("session_refused").await;
-    let bench = Bench { schema, group: "g".into() };
+    let fixture = StoreFixture { schema, group: "g".into() };
     // What undoes a pin between the two, as a proxy in front of the server may.
-    let proxy = Proxy::start(bench.schema.url());
-    let store = bench.store_at(proxy.url());
+    let proxy = Proxy::start(fixture.schema.url());
+    let store = fixture.store_at(proxy.url());
     proxy.arm(Point::Statement("SET SESSION".into()), Action::CutBefore);
     let failure = store.connect().await.err().expect("refused");
     assert_eq!(failure.class, Class::Transient, "{failure}");
     drop(proxy);
     let store = {
-        let mut config = MysqlConfig::new(bench.schema.url());
+        let mut config = MysqlConfig::new(fixture.schema.url());
         // More than the server's largest.
         config.timeouts.idle = Duration::from_secs(400_000_000);
         Mysql::new(config, "g").unwrap()
@@ -134,11 +134,11 @@ async fn settings_that_a_server_does_not_take_stop_the_start_by_name() {
 async fn a_read_only_server_is_the_wrong_one() {
     let server = MysqlServer::start().await;
     let schema = server.database("session_read_only").await;
-    let bench = Bench { schema, group: "g".into() };
-    let store = bench.store();
+    let fixture = StoreFixture { schema, group: "g".into() };
+    let store = fixture.store();
     store.apply(None).await.unwrap();
     let session = store.connect().await.unwrap();
-    bench.schema.execute_as_root("SET GLOBAL read_only = 1").await;
+    fixture.schema.execute_as_root("SET GLOBAL read_only = 1").await;
     let failure = store.connect().await.err().expect("refused");
     assert_eq!(failure.class, Class::WrongServer, "{failure}");
     assert!(failure.message.contains("read_only is ON"), "{failure}");
@@ -146,7 +146,7 @@ async fn a_read_only_server_is_the_wrong_one() {
     let mut tx = store.begin(session, Statements::Known).await.unwrap();
     let error = tx.sql().execute("DELETE FROM kafka_offsets").await.unwrap_err();
     assert_eq!(oncesink::Failure::from(error).class, Class::WrongServer);
-    bench.schema.execute_as_root("SET GLOBAL read_only = 0").await;
+    fixture.schema.execute_as_root("SET GLOBAL read_only = 0").await;
     store.connect().await.unwrap();
 }
 
@@ -182,8 +182,8 @@ async fn of_several_servers_all_sessions_are_on_the_one_that_took_writes_last() 
 
 #[tokio::test]
 async fn what_does_not_answer_is_given_up_in_time_and_what_refuses_is_fatal() {
-    let bench = Bench::registered("session_connect", 1).await;
-    let proxy = Proxy::start(bench.schema.url());
+    let fixture = StoreFixture::registered("session_connect", 1).await;
+    let proxy = Proxy::start(fixture.schema.url());
     proxy.black_hole();
     let mut config = MysqlConfig::new(proxy.url());
     config.timeouts = Timeouts { connect: Duration::from_millis(200), ..Timeouts::default() };
@@ -193,27 +193,27 @@ async fn what_does_not_answer_is_given_up_in_time_and_what_refuses_is_fatal() {
     assert_eq!(failure.class, Class::Transient, "{failure}");
     assert!(begin.elapsed() < Duration::from_secs(5));
 
-    let (server, _) = bench.schema.url().rsplit_once('/').unwrap();
+    let (server, _) = fixture.schema.url().rsplit_once('/').unwrap();
     for (url, says) in [
         (format!("{server}/no_such_database"), "GRANT"),
-        (bench.schema.url().replacen("ordinary", "wrong", 1), "password"),
-        (format!("{}?ssl-mode=REQUIRED", bench.schema.url()), "TLS"),
+        (fixture.schema.url().replacen("ordinary", "wrong", 1), "password"),
+        (format!("{}?ssl-mode=REQUIRED", fixture.schema.url()), "TLS"),
     ] {
-        let failure = bench.store_at(&url).connect().await.err().expect("refused");
+        let failure = fixture.store_at(&url).connect().await.err().expect("refused");
         assert_eq!(failure.class, Class::Fatal, "{failure}");
         assert!(failure.message.contains(says), "{failure}");
     }
-    let closed = bench.store_at("mysql://root@127.0.0.1:1/x").connect().await.err().expect("refused");
+    let closed = fixture.store_at("mysql://root@127.0.0.1:1/x").connect().await.err().expect("refused");
     assert_eq!(closed.class, Class::Transient);
     assert!(closed.message.contains("Check host and port"), "{closed}");
 }
 
 #[tokio::test]
 async fn a_session_that_the_server_closed_while_it_rested_is_no_error() {
-    let bench = Bench::registered("session_rested", 1).await;
-    let mut config = MysqlConfig::new(bench.schema.url());
+    let fixture = StoreFixture::registered("session_rested", 1).await;
+    let mut config = MysqlConfig::new(fixture.schema.url());
     config.timeouts.idle = Duration::from_secs(4);
-    let store = Mysql::new(config, &bench.group).unwrap();
+    let store = Mysql::new(config, &fixture.group).unwrap();
     let (kept, ended) = (store.connect().await.unwrap(), store.connect().await.unwrap());
     let id = Mysql::session_id(&ended);
     // One that answered lately is not asked.
@@ -229,16 +229,16 @@ async fn a_session_that_the_server_closed_while_it_rested_is_no_error() {
 
 #[tokio::test]
 async fn a_spare_session_that_died_is_replaced_without_an_error() {
-    let bench = Bench::registered("session_spare", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("session_spare", 1).await;
+    let store = fixture.store();
     let places = [wanted("t", 0).place];
     let of_account = format!(
         "SELECT CAST(id AS SIGNED) FROM information_schema.processlist WHERE user = '{}'",
-        bench.schema.account()
+        fixture.schema.account()
     );
     for _ in 0..3 {
         assert_eq!(store.rows(&places).await.unwrap().len(), 1);
-        let mut root = bench.schema.root().await;
+        let mut root = fixture.schema.root().await;
         let ids: Vec<i64> = sqlx::query_scalar(&of_account).fetch_all(&mut root).await.unwrap();
         for id in ids {
             // One that has gone by itself is as good.
@@ -269,18 +269,18 @@ async fn configuration_that_cannot_be_is_refused_without_telling_secrets() {
 
 #[tokio::test]
 async fn which_rows_are_held_is_seen_and_the_look_holds_none() {
-    let bench = Bench::registered("session_locked", 3).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("session_locked", 3).await;
+    let store = fixture.store();
     let mut steps = Vec::new();
     for partition in 0..3 {
-        steps.push(step(partition, bench.claim(&store, partition).await.fence, 10, 11));
+        steps.push(step(partition, fixture.claim(&store, partition).await.fence, 10, 11));
     }
     assert_eq!(store.locked(&steps).await.unwrap(), []);
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     store.advance(&mut tx, &steps[1..2]).await.unwrap();
     assert_eq!(store.locked(&steps).await.unwrap(), [steps[1].place.clone()]);
     let claims =
-        store.claim(&bench.identity("b"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)]).await.unwrap();
+        store.claim(&fixture.identity("b"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)]).await.unwrap();
     let busy: Vec<bool> = claims.iter().map(|claim| *claim == Claim::Busy).collect();
     assert_eq!(busy, [false, true, false]);
 }
@@ -288,16 +288,16 @@ async fn which_rows_are_held_is_seen_and_the_look_holds_none() {
 /// Groups and topics are bytes: nothing folds, pads or cuts them.
 #[tokio::test]
 async fn groups_that_differ_in_case_or_a_blank_are_different_and_long_ones_are_whole() {
-    let bench = Bench::new("session_groups").await;
+    let fixture = StoreFixture::new("session_groups").await;
     let long = "ü".repeat(254);
     let groups = ["g".to_owned(), "G".to_owned(), "g ".to_owned(), format!("{long}a"), format!("{long}b")];
     for (at, group) in (1..).zip(&groups) {
-        let theirs = Bench { schema: bench.schema.clone(), group: group.clone() };
+        let theirs = StoreFixture { schema: fixture.schema.clone(), group: group.clone() };
         theirs.store().register(&theirs.identity("x"), &super::starts("t", 1, at)).await.unwrap();
     }
-    assert_eq!(bench.schema.count("kafka_offsets").await, 5);
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 5);
     for (at, group) in (1..).zip(&groups) {
-        let theirs = Bench { schema: bench.schema.clone(), group: group.clone() };
+        let theirs = StoreFixture { schema: fixture.schema.clone(), group: group.clone() };
         assert_eq!(theirs.claim(&theirs.store(), 0).await.offset, at, "{group:?}");
         assert_eq!(theirs.store().status(Some(group)).await.unwrap()[0].group, *group);
     }
@@ -306,12 +306,12 @@ async fn groups_that_differ_in_case_or_a_blank_are_different_and_long_ones_are_w
 /// A call that is dropped closes its connection: no later one finds itself inside its transaction, and none stays open on the server.
 #[tokio::test]
 async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
-    let bench = Bench::registered("session_cancelled", 1).await;
-    let proxy = Proxy::start(bench.schema.url());
-    let store = bench.store_at(proxy.url());
-    let account = bench.schema.account().to_owned();
+    let fixture = StoreFixture::registered("session_cancelled", 1).await;
+    let proxy = Proxy::start(fixture.schema.url());
+    let store = fixture.store_at(proxy.url());
+    let account = fixture.schema.account().to_owned();
     let sessions = format!("SELECT count(*) FROM information_schema.processlist WHERE user = '{account}'");
-    let before: i64 = bench.schema.value(&sessions).await;
+    let before: i64 = fixture.schema.value(&sessions).await;
     let mut cancelled = 0;
     for round in 0..100_u64 {
         // START TRANSACTION and XA START.
@@ -333,13 +333,13 @@ async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
         let _ = tokio::time::timeout(Duration::from_micros(400), look).await;
     }
     assert_eq!(store.rows(&places).await.unwrap().len(), 1);
-    let few = async || bench.schema.value::<i64>(&sessions).await <= before + 2;
+    let few = async || fixture.schema.value::<i64>(&sessions).await <= before + 2;
     eventually(DEADLINE, || async { few().await.then_some(()) }).await;
     let open = format!(
         "SELECT count(*) FROM information_schema.innodb_trx AS t JOIN information_schema.processlist AS p ON p.id = t.trx_mysql_thread_id
           WHERE p.user = '{account}'"
     );
-    let mut root = bench.schema.root().await;
+    let mut root = fixture.schema.root().await;
     let open: i64 = sqlx::query_scalar(&open).fetch_one(&mut root).await.unwrap();
     assert_eq!(open, 0);
 }

@@ -4,7 +4,7 @@ use oncesink::store::Store;
 use oncesink::{Class, Failure, Reason};
 use sqlx::Executor;
 
-use super::Bench;
+use super::StoreFixture;
 
 const TABLES: &str = "
     CREATE TABLE items (id bigint PRIMARY KEY, amount numeric(6,2), name varchar(5) NOT NULL, at timestamptz, CHECK (amount > 0));
@@ -13,8 +13,8 @@ const TABLES: &str = "
     CREATE TRIGGER refuse BEFORE INSERT ON guarded FOR EACH ROW EXECUTE FUNCTION refuse();
     INSERT INTO items VALUES (5550123, 1, 'a', now())";
 
-async fn failure(bench: &Bench, sql: &str) -> Failure {
-    let store = bench.store();
+async fn failure(fixture: &StoreFixture, sql: &str) -> Failure {
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}");
@@ -24,8 +24,8 @@ async fn failure(bench: &Bench, sql: &str) -> Failure {
 
 #[tokio::test]
 async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
-    let bench = Bench::with_rows("errors_data", 1).await;
-    bench.schema.execute(TABLES).await;
+    let fixture = StoreFixture::with_rows("errors_data", 1).await;
+    fixture.schema.execute(TABLES).await;
     let cases = [
         ("INSERT INTO items VALUES (5550123, 1, 'b')", "23505", Reason::Unique, "constraint items_pkey"),
         (
@@ -52,7 +52,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
         ("INSERT INTO guarded VALUES (5550123)", "P0001", Reason::Trigger, "raised by a trigger"),
     ];
     for (sql, state, reason, says) in cases {
-        let failure = failure(&bench, sql).await;
+        let failure = failure(&fixture, sql).await;
         assert_eq!(
             (failure.class, failure.sql_state.as_deref()),
             (Class::BadRecord, Some(state)),
@@ -66,12 +66,12 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
 
 #[tokio::test]
 async fn what_is_raised_under_a_borrowed_state_keeps_its_words_to_itself() {
-    let bench = Bench::with_rows("errors_raised", 1).await;
+    let fixture = StoreFixture::with_rows("errors_raised", 1).await;
     for (state, class) in
         [("55P03", Class::SickObject), ("40001", Class::Transient), ("ZZ001", Class::BadRecord)]
     {
         let sql = format!("DO $$ BEGIN RAISE EXCEPTION 'row 5550123' USING ERRCODE = '{state}'; END $$");
-        let failure = failure(&bench, &sql).await;
+        let failure = failure(&fixture, &sql).await;
         assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{failure}");
         assert!(!format!("{failure:?}").contains("5550123"), "the value is told: {failure:?}");
     }
@@ -79,9 +79,9 @@ async fn what_is_raised_under_a_borrowed_state_keeps_its_words_to_itself() {
 
 #[tokio::test]
 async fn copy_tells_table_and_column() {
-    let bench = Bench::with_rows("errors_copy", 1).await;
-    bench.schema.execute(TABLES).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("errors_copy", 1).await;
+    fixture.schema.execute(TABLES).await;
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let mut copy = tx.sql().copy_in_raw("COPY items (id, amount, name) FROM STDIN").await.unwrap();
     copy.send(&b"1\t1\ta\n2\tsecret\tb\n"[..]).await.unwrap();
@@ -95,8 +95,8 @@ async fn copy_tells_table_and_column() {
 
 #[tokio::test]
 async fn what_is_not_data_has_its_own_class() {
-    let bench = Bench::with_rows("errors_other", 1).await;
-    let mut holder = bench.schema.connection().await;
+    let fixture = StoreFixture::with_rows("errors_other", 1).await;
+    let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN; LOCK TABLE rows").await.unwrap();
     let cases = [
         ("INSERT INTO rows VALUES (1)", "55P03", Class::SickObject),
@@ -106,7 +106,7 @@ async fn what_is_not_data_has_its_own_class() {
         ("SET LOCAL transaction_read_only = on; DELETE FROM kafka_offsets", "25006", Class::WrongServer),
     ];
     for (sql, state, class) in cases {
-        let failure = failure(&bench, sql).await;
+        let failure = failure(&fixture, sql).await;
         assert_eq!((failure.class, failure.sql_state.as_deref()), (class, Some(state)), "{sql}: {failure}");
         assert!(failure.data.is_none(), "{sql}");
     }
@@ -114,8 +114,8 @@ async fn what_is_not_data_has_its_own_class() {
 
 #[tokio::test]
 async fn a_session_that_the_server_ended_is_not_alive() {
-    let bench = Bench::with_rows("errors_ended", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("errors_ended", 1).await;
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let error = tx.sql().execute("SELECT pg_terminate_backend(pg_backend_pid())").await.unwrap_err();
     let failure = Failure::from(error);

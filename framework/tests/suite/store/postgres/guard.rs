@@ -5,10 +5,10 @@ use oncesink::store::Store;
 use oncesink::{Class, CommitFailure, Reason};
 use sqlx::{Acquire, Executor};
 
-use super::{Bench, step};
+use super::{StoreFixture, step};
 
-async fn begun(bench: &Bench, store: &Postgres) -> Tx {
-    let fence = bench.claim(store, 0).await.fence;
+async fn begun(fixture: &StoreFixture, store: &Postgres) -> Tx {
+    let fence = fixture.claim(store, 0).await.fence;
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut tx, &[step(0, fence, 10, 12)]).await.unwrap(), [true]);
     tx
@@ -16,23 +16,23 @@ async fn begun(bench: &Bench, store: &Postgres) -> Tx {
 
 #[tokio::test]
 async fn a_swallowed_error_never_commits() {
-    let bench = Bench::with_rows("guard_swallowed", 1).await;
-    let store = bench.store();
-    let mut tx = begun(&bench, &store).await;
+    let fixture = StoreFixture::with_rows("guard_swallowed", 1).await;
+    let store = fixture.store();
+    let mut tx = begun(&fixture, &store).await;
     tx.sql().execute("INSERT INTO rows VALUES (1), (1)").await.unwrap_err();
     let failure = store.guard(&mut tx).await.unwrap_err();
     assert_eq!((failure.class, failure.sql_state.as_deref()), (Class::Fatal, Some("25P02")));
     assert!(failure.message.contains("the connector swallowed an error"), "{failure}");
     assert!(store.rollback(tx).await.is_some(), "the session itself is fine");
-    assert_eq!((bench.offset(0).await, bench.schema.count("rows").await), (10, 0));
+    assert_eq!((fixture.offset(0).await, fixture.schema.count("rows").await), (10, 0));
 }
 
 #[tokio::test]
 async fn a_transaction_ended_by_the_connector_is_found() {
     for sql in ["COMMIT", "ROLLBACK", "COMMIT; BEGIN", "ROLLBACK; BEGIN; SAVEPOINT oncesink_x"] {
-        let bench = Bench::with_rows("guard_ended", 1).await;
-        let store = bench.store();
-        let mut tx = begun(&bench, &store).await;
+        let fixture = StoreFixture::with_rows("guard_ended", 1).await;
+        let store = fixture.store();
+        let mut tx = begun(&fixture, &store).await;
         tx.sql().execute(sql).await.unwrap();
         let failure = store.guard(&mut tx).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal, "{sql}: {failure}");
@@ -45,26 +45,26 @@ async fn a_transaction_ended_by_the_connector_is_found() {
 
 #[tokio::test]
 async fn the_drivers_own_transactions_are_savepoints_inside_ours() {
-    let bench = Bench::with_rows("guard_nested", 1).await;
-    let store = bench.store();
-    let mut tx = begun(&bench, &store).await;
+    let fixture = StoreFixture::with_rows("guard_nested", 1).await;
+    let store = fixture.store();
+    let mut tx = begun(&fixture, &store).await;
     let mut inner = tx.sql().begin().await.unwrap();
     inner.execute("INSERT INTO rows VALUES (1)").await.unwrap();
     inner.commit().await.unwrap();
     let mut dropped = tx.sql().begin().await.unwrap();
     dropped.execute("INSERT INTO rows VALUES (2)").await.unwrap();
     drop(dropped);
-    assert_eq!(bench.schema.count("rows").await, 0, "the inner COMMIT reached the server");
+    assert_eq!(fixture.schema.count("rows").await, 0, "the inner COMMIT reached the server");
     store.guard(&mut tx).await.unwrap();
     store.commit(tx).await.map_err(|_| "commit").unwrap();
-    assert_eq!((bench.offset(0).await, bench.schema.count("rows").await), (12, 1));
+    assert_eq!((fixture.offset(0).await, fixture.schema.count("rows").await), (12, 1));
 }
 
 #[tokio::test]
 async fn a_transaction_left_open_inside_ours_is_found() {
-    let bench = Bench::with_rows("guard_left", 1).await;
-    let store = bench.store();
-    let mut tx = begun(&bench, &store).await;
+    let fixture = StoreFixture::with_rows("guard_left", 1).await;
+    let store = fixture.store();
+    let mut tx = begun(&fixture, &store).await;
     std::mem::forget(tx.sql().begin().await.unwrap());
     assert_eq!(store.guard(&mut tx).await.unwrap_err().class, Class::Fatal);
     assert!(store.rollback(tx).await.is_none());
@@ -72,16 +72,16 @@ async fn a_transaction_left_open_inside_ours_is_found() {
 
 #[tokio::test]
 async fn a_deferred_constraint_is_a_bad_record_before_commit() {
-    let bench = Bench::with_rows("guard_deferred", 1).await;
-    bench
+    let fixture = StoreFixture::with_rows("guard_deferred", 1).await;
+    fixture
         .schema
         .execute(
             "CREATE TABLE parents (id bigint PRIMARY KEY);
              CREATE TABLE children (id bigint, parent bigint REFERENCES parents DEFERRABLE INITIALLY DEFERRED)",
         )
         .await;
-    let store = bench.store();
-    let mut tx = begun(&bench, &store).await;
+    let store = fixture.store();
+    let mut tx = begun(&fixture, &store).await;
     tx.sql().execute("INSERT INTO children VALUES (1, 4711)").await.unwrap();
     let failure = store.guard(&mut tx).await.unwrap_err();
     assert_eq!((failure.class, failure.sql_state.as_deref()), (Class::BadRecord, Some("23503")));
@@ -97,9 +97,9 @@ async fn a_deferred_constraint_is_a_bad_record_before_commit() {
 
 #[tokio::test]
 async fn a_session_with_an_answer_in_the_line_is_not_given_back() {
-    let bench = Bench::with_rows("guard_copy", 1).await;
-    let store = bench.store();
-    let mut tx = begun(&bench, &store).await;
+    let fixture = StoreFixture::with_rows("guard_copy", 1).await;
+    let store = fixture.store();
+    let mut tx = begun(&fixture, &store).await;
     let mut copy = tx.sql().copy_in_raw("COPY rows FROM STDIN").await.unwrap();
     copy.send(&b"1\n"[..]).await.unwrap();
     drop(copy);
@@ -113,8 +113,8 @@ async fn a_session_with_an_answer_in_the_line_is_not_given_back() {
 
 #[tokio::test]
 async fn the_session_is_pinned_inside_the_transaction_only() {
-    let bench = Bench::with_rows("guard_pins", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("guard_pins", 1).await;
+    let store = fixture.store();
     let show = "SELECT concat_ws(' ', current_setting('timezone'), current_setting('lock_timeout'), current_setting('statement_timeout'),
                 current_setting('idle_in_transaction_session_timeout'), current_setting('transaction_isolation'), current_setting('synchronous_commit'))";
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();

@@ -8,45 +8,45 @@ use oncesink_test_support::proxy::{Cut, Proxy};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{Bench, claimed, step, wanted};
+use super::{StoreFixture, claimed, step, wanted};
 
 /// How long a test waits for what takes at most a few seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_held_row_is_busy_and_the_free_ones_are_claimed() {
-    let bench = Bench::registered("claim_busy", 3).await;
-    let store = bench.store();
-    let mut holder = bench.schema.connection().await;
+    let fixture = StoreFixture::registered("claim_busy", 3).await;
+    let store = fixture.store();
+    let mut holder = fixture.schema.connection().await;
     sqlx::raw_sql("BEGIN; SELECT FROM kafka_offsets WHERE partition_id = 1 FOR UPDATE")
         .execute(&mut holder)
         .await
         .unwrap();
     let all: Vec<_> = (0..3).map(|partition| wanted("t", partition)).collect();
-    let claims = store.claim(&bench.identity("a"), &all).await.unwrap();
+    let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
     assert_eq!(claims[1], Claim::Busy);
     assert_eq!((claimed(&claims[0]).fence.epoch, claimed(&claims[2]).fence.epoch), (1, 1));
     assert_ne!(claimed(&claims[0]).fence.token, claimed(&claims[2]).fence.token);
 
     // Alone it waits, up to the lock timeout, and touches nothing.
-    let alone = store.claim_waiting(&bench.identity("a"), &all[1], false).await.unwrap();
+    let alone = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
     assert_eq!(alone, Claim::Busy);
     sqlx::raw_sql("COMMIT").execute(&mut holder).await.unwrap();
-    let alone = store.claim_waiting(&bench.identity("a"), &all[1], false).await.unwrap();
+    let alone = store.claim_waiting(&fixture.identity("a"), &all[1], false).await.unwrap();
     assert_eq!(claimed(&alone).fence.epoch, 1);
 }
 
 #[tokio::test]
 async fn a_claim_waits_for_the_transaction_under_way_and_finds_where_it_ended() {
-    let bench = Bench::registered("claim_waits", 1).await;
-    let (first, second) = (bench.store(), bench.store());
-    let owner = bench.claim(&first, 0).await;
+    let fixture = StoreFixture::registered("claim_waits", 1).await;
+    let (first, second) = (fixture.store(), fixture.store());
+    let owner = fixture.claim(&first, 0).await;
     let mut tx = first.begin(first.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     first.advance(&mut tx, &[step(0, owner.fence, 10, 15)]).await.unwrap();
     let pid: i32 = sqlx::query_scalar("SELECT pg_backend_pid()").fetch_one(tx.sql()).await.unwrap();
     first.guard(&mut tx).await.unwrap();
 
-    let (identity, want) = (bench.identity("b"), wanted("t", 0));
+    let (identity, want) = (fixture.identity("b"), wanted("t", 0));
     let claiming = eventually(DEADLINE, || async {
         // Busy when its lock timeout was shorter than the wait.
         let claim = second.claim_waiting(&identity, &want, false).await.unwrap();
@@ -55,7 +55,7 @@ async fn a_claim_waits_for_the_transaction_under_way_and_finds_where_it_ended() 
     let committing = async {
         let blocked =
             format!("SELECT count(*) FROM pg_stat_activity WHERE {pid} = ANY(pg_blocking_pids(pid))");
-        eventually(DEADLINE, || async { (bench.schema.value::<i64>(&blocked).await > 0).then_some(()) })
+        eventually(DEADLINE, || async { (fixture.schema.value::<i64>(&blocked).await > 0).then_some(()) })
             .await;
         first.commit(tx).await.map_err(|_| "commit").unwrap();
     };
@@ -66,10 +66,10 @@ async fn a_claim_waits_for_the_transaction_under_way_and_finds_where_it_ended() 
 #[tokio::test]
 async fn a_lost_commit_is_settled_on_either_side() {
     for (cut, expected) in [(Cut::Before, 10), (Cut::AfterApplied, 12)] {
-        let bench = Bench::with_rows("settle_cut", 1).await;
-        let proxy = Proxy::start(bench.schema.url());
-        let (store, direct) = (bench.store_at(proxy.url()), bench.store());
-        let fence = bench.claim(&direct, 0).await.fence;
+        let fixture = StoreFixture::with_rows("settle_cut", 1).await;
+        let proxy = Proxy::start(fixture.schema.url());
+        let (store, direct) = (fixture.store_at(proxy.url()), fixture.store());
+        let fence = fixture.claim(&direct, 0).await.fence;
         let steps = [step(0, fence, 10, 12)];
         let mut tx =
             store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
@@ -83,15 +83,15 @@ async fn a_lost_commit_is_settled_on_either_side() {
         let token = Uuid::new_v4();
         let verdict = eventually(DEADLINE, || async { direct.settle(&steps, token).await.ok() }).await;
         assert!(matches!(verdict[0], Settled::Mine { offset, .. } if offset == expected), "{verdict:?}");
-        assert_eq!(bench.schema.count("rows").await, expected - 10);
+        assert_eq!(fixture.schema.count("rows").await, expected - 10);
     }
 }
 
 #[tokio::test]
 async fn a_settle_waits_out_the_old_backend_and_judges_what_it_did() {
-    let bench = Bench::with_rows("settle_waits", 1).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("settle_waits", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     store.advance(&mut tx, &steps).await.unwrap();
@@ -110,9 +110,9 @@ async fn a_settle_waits_out_the_old_backend_and_judges_what_it_did() {
 
 #[tokio::test]
 async fn an_old_backend_that_never_ends_is_ended() {
-    let bench = Bench::with_rows("settle_frozen", 1).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("settle_frozen", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     store.advance(&mut tx, &steps).await.unwrap();

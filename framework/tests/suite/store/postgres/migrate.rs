@@ -6,7 +6,7 @@ use oncesink::store::Store;
 use oncesink::store::operate::OffsetMeaning;
 use sqlx::Executor;
 
-use super::{Bench, starts, wanted};
+use super::{StoreFixture, starts, wanted};
 
 const RECIPE: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
@@ -14,10 +14,10 @@ const RECIPE: &str = "
 
 #[tokio::test]
 async fn applied_once_and_again_does_nothing() {
-    let bench = Bench::empty("migrate_again").await;
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_again").await;
+    let store = fixture.store();
     assert_eq!(store.pending().await.unwrap(), [1, 2]);
-    let table = format!("{}.kafka_offsets", bench.schema.name());
+    let table = format!("{}.kafka_offsets", fixture.schema.name());
     let before = store.preflight().await.unwrap();
     assert_eq!(before.problems.len(), 1, "{before:?}");
     assert!(before.problems[0].contains("Run: oncesink migrate"), "{before:?}");
@@ -32,9 +32,9 @@ async fn applied_once_and_again_does_nothing() {
 
 #[tokio::test]
 async fn many_at_once_create_one() {
-    let bench = Bench::empty("migrate_race").await;
+    let fixture = StoreFixture::empty("migrate_race").await;
     let runs = (0..8).map(|_| {
-        let store = bench.store();
+        let store = fixture.store();
         tokio::spawn(async move { store.apply(None).await })
     });
     let mut created = 0;
@@ -46,15 +46,15 @@ async fn many_at_once_create_one() {
 
 #[tokio::test]
 async fn a_dba_can_apply_what_is_printed() {
-    let bench = Bench::empty("migrate_print").await;
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_print").await;
+    let store = fixture.store();
     let text = store.print().await.unwrap();
     assert!(
-        text.contains(&format!("CREATE TABLE IF NOT EXISTS \"{}\".\"kafka_offsets\"", bench.schema.name())),
+        text.contains(&format!("CREATE TABLE IF NOT EXISTS \"{}\".\"kafka_offsets\"", fixture.schema.name())),
         "{text}"
     );
     assert!(!text.contains('@'), "a placeholder is left: {text}");
-    bench.schema.execute(&text).await;
+    fixture.schema.execute(&text).await;
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
     // With a schema named nothing is contacted.
@@ -65,47 +65,47 @@ async fn a_dba_can_apply_what_is_printed() {
 
 #[tokio::test]
 async fn two_tables_of_offsets_may_stand_in_one_schema() {
-    let bench = Bench::new("migrate_two").await;
-    let second = format!("{}.Other offsets", bench.schema.name());
-    let config = PostgresConfig::new(bench.schema.url()).with_offsets(&second);
-    let store = Postgres::new(config, &bench.group).unwrap();
+    let fixture = StoreFixture::new("migrate_two").await;
+    let second = format!("{}.Other offsets", fixture.schema.name());
+    let config = PostgresConfig::new(fixture.schema.url()).with_offsets(&second);
+    let store = Postgres::new(config, &fixture.group).unwrap();
     assert_eq!(store.apply(None).await.unwrap(), [format!("created {second} (version 2)")]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-    store.register(&bench.identity("a"), &starts("t", 1, 5)).await.unwrap();
-    assert_eq!(bench.schema.count("kafka_offsets").await, 0);
-    assert_eq!(bench.schema.count("\"Other offsets\"").await, 1);
+    store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
+    assert_eq!(fixture.schema.count("\"Other offsets\"").await, 1);
 }
 
 #[tokio::test]
 async fn the_old_recipes_table_is_asked_about_and_taken_over() {
     for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
-        let bench = Bench::empty("migrate_adopt").await;
-        bench.schema.execute(RECIPE).await;
-        let store = bench.store();
+        let fixture = StoreFixture::empty("migrate_adopt").await;
+        fixture.schema.execute(RECIPE).await;
+        let store = fixture.store();
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
         assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
-        assert_eq!(bench.schema.count("kafka_offsets").await, 2);
+        assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
 
         let done = store.apply(Some(meaning)).await.unwrap();
         assert_eq!(done.len(), 3, "{done:?}");
         let offsets: Vec<i64> =
-            bench.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
+            fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
         assert_eq!(offsets, expected);
-        let old: Vec<i64> = bench
+        let old: Vec<i64> = fixture
             .schema
             .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
             .await;
         assert_eq!(old, [41, 0]);
-        assert_eq!(bench.events().await, ["adopted", "adopted"]);
+        assert_eq!(fixture.events().await, ["adopted", "adopted"]);
         assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
         assert_eq!(store.apply(Some(meaning)).await.unwrap_err().class, Class::Fatal, "adopted twice");
 
         // The adopted rows are claimed where they stand; partition 2, unknown to the recipe, begins by the policy.
-        store.register(&bench.identity("a"), &starts("t", 3, 100)).await.unwrap();
+        store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
         let claims = store
-            .claim(&bench.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
+            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
             .await
             .unwrap();
         let offsets: Vec<i64> = claims.iter().map(|claim| super::claimed(claim).offset).collect();
@@ -115,22 +115,22 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 
 #[tokio::test]
 async fn a_failed_adoption_leaves_everything_as_it_was() {
-    let bench = Bench::empty("migrate_failed").await;
-    bench.schema.execute(RECIPE).await;
-    bench.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
-    bench.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
-    assert_eq!(bench.schema.count("kafka_offsets").await, 3);
+    let fixture = StoreFixture::empty("migrate_failed").await;
+    fixture.schema.execute(RECIPE).await;
+    fixture.schema.execute("INSERT INTO kafka_offsets VALUES ('t', 2, -1)").await;
+    fixture.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 3);
     let tables: i64 =
-        bench.schema.value("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()").await;
+        fixture.schema.value("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()").await;
     assert_eq!(tables, 1);
 }
 
 #[tokio::test]
 async fn a_strangers_table_is_not_ours() {
-    let bench = Bench::empty("migrate_stranger").await;
-    bench.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
+    let fixture = StoreFixture::empty("migrate_stranger").await;
+    fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
     for adopt in [None, Some(OffsetMeaning::Next)] {
-        let failure = bench.store().apply(adopt).await.unwrap_err();
+        let failure = fixture.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("choose another name"), "{failure}");
     }
@@ -138,10 +138,10 @@ async fn a_strangers_table_is_not_ours() {
 
 #[tokio::test]
 async fn each_problem_names_the_object_and_what_helps() {
-    let bench = Bench::new("migrate_problems").await;
+    let fixture = StoreFixture::new("migrate_problems").await;
     let role = oncesink_test_support::unique("reader");
-    let schema = bench.schema.name();
-    bench
+    let schema = fixture.schema.name();
+    fixture
         .schema
         .execute(&format!(
             "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA {schema} TO {role};
@@ -149,8 +149,8 @@ async fn each_problem_names_the_object_and_what_helps() {
              ALTER TABLE oncesink_topics SET UNLOGGED"
         ))
         .await;
-    let url = bench.schema.url().replacen("postgres@", &format!("{role}@"), 1);
-    let found = bench.store_at(&url).preflight().await.unwrap();
+    let url = fixture.schema.url().replacen("postgres@", &format!("{role}@"), 1);
+    let found = fixture.store_at(&url).preflight().await.unwrap();
     assert_eq!(found.role.as_deref(), Some(&*role));
     let expected = [
         format!("Run: GRANT INSERT, UPDATE ON \"{schema}\".\"kafka_offsets\" TO \"{role}\""),
@@ -164,23 +164,23 @@ async fn each_problem_names_the_object_and_what_helps() {
         assert!(problem.contains(&expected), "{problem} does not say {expected}");
     }
     // After a DBA made the tables, nothing at all is granted.
-    bench.schema.execute(&format!("REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role}")).await;
-    let found = bench.store_at(&url).preflight().await.unwrap();
+    fixture.schema.execute(&format!("REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role}")).await;
+    let found = fixture.store_at(&url).preflight().await.unwrap();
     let grant = format!("Run: GRANT SELECT ON \"{schema}\".\"oncesink_migrations\" TO \"{role}\"");
     assert!(found.problems.len() == 5 && found.problems[4].contains(&grant), "{found:?}");
     let other = Postgres::new(PostgresConfig::new(&url).with_offsets(format!("{schema}.more")), "g").unwrap();
     let failure = other.apply(None).await.unwrap_err();
     assert_eq!(failure.class, Class::Fatal);
     assert!(failure.message.contains("oncesink migrate --print"), "{failure}");
-    bench.schema.execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
+    fixture.schema.execute(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
 }
 
 #[tokio::test]
 async fn targets_that_lose_rows_in_a_crash_are_known() {
     use oncesink::postgres::{TableDurability, storage_of};
-    let bench = Bench::new("migrate_storage").await;
-    let store = bench.store();
-    bench
+    let fixture = StoreFixture::new("migrate_storage").await;
+    let store = fixture.store();
+    fixture
         .schema
         .execute(
             "CREATE TABLE good (n int);
@@ -194,7 +194,7 @@ async fn targets_that_lose_rows_in_a_crash_are_known() {
         .await;
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     tx.sql().execute("CREATE TEMPORARY TABLE brief (n int)").await.unwrap();
-    let schema = bench.schema.name();
+    let schema = fixture.schema.name();
     let cases = [
         ("good", None),
         ("parts", None),

@@ -1,20 +1,28 @@
 //! The store on a real Postgres.
 
+#[path = "../shared/admin.rs"]
 mod admin;
+#[path = "../shared/claim.rs"]
 mod claim;
+#[path = "../shared/completeness.rs"]
 mod completeness;
+#[path = "../shared/dead_letters.rs"]
 mod dead_letters;
 mod durable;
 mod errors;
+#[path = "../shared/fence.rs"]
 mod fence;
 mod frozen;
 mod guard;
 mod held;
+#[path = "../shared/lost.rs"]
 mod lost;
 mod migrate;
 mod pooled;
+#[path = "../shared/register.rs"]
 mod register;
 mod sessions;
+#[path = "../shared/settle.rs"]
 mod settle;
 mod survey;
 mod timestamps;
@@ -30,12 +38,12 @@ use super::{claimed, names, starts, step, topic, wanted};
 type Db = Postgres;
 
 /// A schema with our tables, and the trigger that refuses an offset that goes back in silence.
-struct Bench {
+struct StoreFixture {
     schema: Schema,
     group: String,
 }
 
-impl Bench {
+impl StoreFixture {
     /// An empty schema.
     async fn empty(stem: &str) -> Self {
         let schema = Servers::shared().await.postgres().schema(stem).await;
@@ -44,34 +52,34 @@ impl Bench {
 
     /// On a server of the test's own: with tables, a table for rows, and topic `t` with one partition that begins at 10.
     async fn on(server: &PostgresServer, stem: &str) -> Self {
-        let bench = Self { schema: server.schema(stem).await, group: format!("group of {stem}") };
-        bench.store().apply(None).await.unwrap();
-        bench.schema.guard_offsets().await;
-        bench.store().register(&bench.identity("setup"), &starts("t", 1, 10)).await.unwrap();
-        bench.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
-        bench
+        let fixture = Self { schema: server.schema(stem).await, group: format!("group of {stem}") };
+        fixture.store().apply(None).await.unwrap();
+        fixture.schema.guard_offsets().await;
+        fixture.store().register(&fixture.identity("setup"), &starts("t", 1, 10)).await.unwrap();
+        fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
+        fixture
     }
 
     /// With tables.
     async fn new(stem: &str) -> Self {
-        let bench = Self::empty(stem).await;
-        bench.store().apply(None).await.unwrap();
-        bench.schema.guard_offsets().await;
-        bench
+        let fixture = Self::empty(stem).await;
+        fixture.store().apply(None).await.unwrap();
+        fixture.schema.guard_offsets().await;
+        fixture
     }
 
     /// With tables, and topic `t` registered with `count` partitions that begin at 10.
     async fn registered(stem: &str, count: i32) -> Self {
-        let bench = Self::new(stem).await;
-        bench.store().register(&bench.identity("setup"), &starts("t", count, 10)).await.unwrap();
-        bench
+        let fixture = Self::new(stem).await;
+        fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
+        fixture
     }
 
     /// The same with a table for rows: `rows (n bigint)`.
     async fn with_rows(stem: &str, count: i32) -> Self {
-        let bench = Self::registered(stem, count).await;
-        bench.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
-        bench
+        let fixture = Self::registered(stem, count).await;
+        fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
+        fixture
     }
 
     fn store(&self) -> Postgres {

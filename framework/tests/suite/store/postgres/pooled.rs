@@ -8,24 +8,24 @@ use oncesink_test_support::postgres::Pooler;
 use sqlx::{Connection, Executor, PgConnection, Row};
 use uuid::Uuid;
 
-use super::{Bench, step, wanted};
+use super::{StoreFixture, step, wanted};
 
-async fn pooled(bench: &Bench, sessions: u32) -> (Postgres, Pooler) {
+async fn pooled(fixture: &StoreFixture, sessions: u32) -> (Postgres, Pooler) {
     let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
-    let mut config = PostgresConfig::new(pooler.url(bench.schema.url()));
+    let mut config = PostgresConfig::new(pooler.url(fixture.schema.url()));
     config.pooler = true;
-    (Postgres::new(config, &bench.group).unwrap(), pooler)
+    (Postgres::new(config, &fixture.group).unwrap(), pooler)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_connector_prepares_is_taken_back_before_the_session_goes_on_to_others() {
-    let bench = Bench::with_rows("pooled_left", 1).await;
-    let (store, _pooler) = pooled(&bench, 1).await;
-    let mut fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("pooled_left", 1).await;
+    let (store, _pooler) = pooled(&fixture, 1).await;
+    let mut fence = fixture.claim(&store, 0).await.fence;
     for (round, commits) in [true, false, true].into_iter().enumerate() {
         let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
         assert!(tx.is_pooled());
-        let from = bench.offset(0).await;
+        let from = fixture.offset(0).await;
         store.advance(&mut tx, &[step(0, fence, from, from + 1)]).await.unwrap();
         // By name, as the driver does unless it is told otherwise.
         sqlx::query("INSERT INTO rows VALUES ($1)").bind(round as i64).execute(tx.sql()).await.unwrap();
@@ -41,16 +41,16 @@ async fn what_a_connector_prepares_is_taken_back_before_the_session_goes_on_to_o
         // The same again, on what may be another session.
         sqlx::query("INSERT INTO rows VALUES ($1)").bind(-1_i64).execute(next.sql()).await.unwrap();
         store.rollback(next).await.unwrap();
-        fence = bench.claim(&store, 0).await.fence;
+        fence = fixture.claim(&store, 0).await.fence;
     }
-    assert_eq!(bench.schema.count("rows").await, 2);
+    assert_eq!(fixture.schema.count("rows").await, 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_transaction_is_known_and_ended_by_way_of_the_pooler() {
-    let bench = Bench::with_rows("pooled_frozen", 1).await;
-    let (store, _pooler) = pooled(&bench, 4).await;
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("pooled_frozen", 1).await;
+    let (store, _pooler) = pooled(&fixture, 4).await;
+    let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
     // Dropped in mid-statement it is ended by what it is known by.
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
@@ -69,17 +69,17 @@ async fn an_old_transaction_is_known_and_ended_by_way_of_the_pooler() {
 }
 
 /// Starts a pooler that accepts the driver's startup parameters, and returns its URL.
-async fn tolerant_pooler(bench: &Bench, sessions: u32) -> (String, Pooler) {
+async fn tolerant_pooler(fixture: &StoreFixture, sessions: u32) -> (String, Pooler) {
     let settings = "ignore_startup_parameters = extra_float_digits, options";
     let pooler = Pooler::start_with(Servers::shared().await.postgres(), sessions, settings, &[]).await;
-    (pooler.url(bench.schema.url()), pooler)
+    (pooler.url(fixture.schema.url()), pooler)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connector_runs_its_own_statement_when_another_client_has_used_the_same_name() {
-    let bench = Bench::with_rows("pooled_names", 1).await;
-    let (url, _pooler) = tolerant_pooler(&bench, 1).await;
-    let store = bench.store_at(&url);
+    let fixture = StoreFixture::with_rows("pooled_names", 1).await;
+    let (url, _pooler) = tolerant_pooler(&fixture, 1).await;
+    let store = fixture.store_at(&url);
     let mut other = PgConnection::connect(&url).await.unwrap();
     let mut session = store.connect().await.unwrap();
     for n in 1..=3_i64 {
@@ -91,14 +91,14 @@ async fn a_connector_runs_its_own_statement_when_another_client_has_used_the_sam
         sqlx::query("INSERT INTO rows VALUES ($1)").bind(n).execute(tx.sql()).await.unwrap();
         session = store.commit(tx).await.unwrap();
     }
-    assert_eq!(bench.schema.column::<i64>("SELECT n FROM rows ORDER BY n").await, [1, 2, 3]);
+    assert_eq!(fixture.schema.column::<i64>("SELECT n FROM rows ORDER BY n").await, [1, 2, 3]);
 }
 
 /// A proxy could forward the startup message, and only later let another client use the session.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_direct_session_whose_statements_were_replaced_is_not_used_again() {
-    let bench = Bench::with_rows("pooled_late", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("pooled_late", 1).await;
+    let store = fixture.store();
     let insert = |n: i64| sqlx::query("INSERT INTO rows VALUES ($1)").bind(n);
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
     assert!(!tx.is_pooled());
@@ -115,17 +115,17 @@ async fn a_direct_session_whose_statements_were_replaced_is_not_used_again() {
     assert!(tx.is_pooled());
     insert(2).execute(tx.sql()).await.unwrap();
     store.commit(tx).await.unwrap();
-    assert_eq!(bench.schema.count("rows").await, 2);
+    assert_eq!(fixture.schema.count("rows").await, 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_client_that_has_inherited_our_application_name_is_not_terminated() {
-    let bench = Bench::with_rows("pooled_inherited", 1).await;
-    let (url, _pooler) = tolerant_pooler(&bench, 4).await;
-    let store = bench.store_at(&url);
+    let fixture = StoreFixture::with_rows("pooled_inherited", 1).await;
+    let (url, _pooler) = tolerant_pooler(&fixture, 4).await;
+    let store = fixture.store_at(&url);
     let idle = store.connect().await.unwrap();
     let mut other = PgConnection::connect(&url).await.unwrap();
-    let (group, schema) = (&bench.group, bench.schema.name());
+    let (group, schema) = (&fixture.group, fixture.schema.name());
     let lock = format!(
         "BEGIN; SET application_name = 'oncesink {group}'; SELECT FROM {schema}.kafka_offsets FOR UPDATE"
     );
@@ -133,7 +133,7 @@ async fn another_client_that_has_inherited_our_application_name_is_not_terminate
     assert!(!store.end_session(idle.id()).await.unwrap());
     // During the second claim, the transaction is old enough to count as frozen.
     for _ in 0..2 {
-        let claim = store.claim_waiting(&bench.identity("next"), &wanted("t", 0), true).await.unwrap();
+        let claim = store.claim_waiting(&fixture.identity("next"), &wanted("t", 0), true).await.unwrap();
         assert_eq!(claim, Claim::Busy);
     }
     other.execute("COMMIT").await.unwrap();
@@ -141,11 +141,11 @@ async fn another_client_that_has_inherited_our_application_name_is_not_terminate
 
 #[tokio::test(flavor = "multi_thread")]
 async fn synchronous_commit_is_raised_but_never_lowered() {
-    let bench = Bench::empty("pooled_commit").await;
-    let (pooled, _pooler) = tolerant_pooler(&bench, 2).await;
-    for url in [bench.schema.url(), &pooled] {
+    let fixture = StoreFixture::empty("pooled_commit").await;
+    let (pooled, _pooler) = tolerant_pooler(&fixture, 2).await;
+    for url in [fixture.schema.url(), &pooled] {
         for (given, expected) in [("remote_apply", "remote_apply"), ("remote_write", "on"), ("off", "on")] {
-            let store = bench.store_at(&format!("{url}&options[synchronous_commit]={given}"));
+            let store = fixture.store_at(&format!("{url}&options[synchronous_commit]={given}"));
             let mut tx = store.begin(store.connect().await.unwrap(), Statements::Known).await.unwrap();
             assert_eq!(
                 tx.sql().fetch_one("SHOW synchronous_commit").await.unwrap().get::<&str, _>(0),

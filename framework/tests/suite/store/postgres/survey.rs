@@ -8,25 +8,26 @@ use oncesink::store::pauses::PauseScope;
 use oncesink_test_support::eventually_within;
 use sqlx::Executor;
 
-use super::Bench;
+use super::StoreFixture;
 
 #[tokio::test]
 async fn a_missing_offsets_table_is_reported_with_the_command_that_creates_it() {
-    let bench = Bench::empty("survey_missing").await;
-    let failure = survey(&bench.store(), None).await.unwrap_err();
+    let fixture = StoreFixture::empty("survey_missing").await;
+    let failure = survey(&fixture.store(), None).await.unwrap_err();
     assert!(failure.message.ends_with("To create it, run: oncesink migrate"), "{failure}");
 }
 
 #[tokio::test]
 async fn a_row_that_is_paused_during_a_survey_comes_with_the_pause_of_its_topic() {
-    let bench = Bench::registered("survey_pause", 1).await;
-    let (reader, operator, topic) = (bench.store(), bench.store(), [PauseScope::Topic("t".into())]);
+    let fixture = StoreFixture::registered("survey_pause", 1).await;
+    let (reader, operator, topic) = (fixture.store(), fixture.store(), [PauseScope::Topic("t".into())]);
     // The lock holds the survey up just before it reads the rows.
-    let mut holder = bench.schema.connection().await;
+    let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN; LOCK TABLE oncesink_topics").await.unwrap();
     let pausing = async {
         let waiting = "pg_locks WHERE relation = 'oncesink_topics'::regclass AND NOT granted";
-        eventually_within(Duration::from_secs(60), || bench.schema.count(waiting), |count| *count > 0).await;
+        eventually_within(Duration::from_secs(60), || fixture.schema.count(waiting), |count| *count > 0)
+            .await;
         SqlOperatorControls(&operator).pause(&topic, &[], "migration").await.unwrap();
         holder.execute("COMMIT").await.unwrap();
     };
@@ -35,6 +36,6 @@ async fn a_row_that_is_paused_during_a_survey_comes_with_the_pause_of_its_topic(
     let found = tokio::join!(reading, pausing).0.unwrap();
 
     assert_eq!(found.rows[0].state.as_deref(), Some("paused"));
-    let reason = found.pauses.get(&bench.group).and_then(|pauses| pauses.reason(&topic[0]));
+    let reason = found.pauses.get(&fixture.group).and_then(|pauses| pauses.reason(&topic[0]));
     assert_eq!(reason, found.rows[0].state_reason.as_deref());
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use oncesink::store::Store;
 use oncesink::{BadRecord, Batch, Part, Reason, SliceBuilder, TopicPartition};
 
-use super::{Bench, Db, step};
+use super::{Db, StoreFixture, step};
 
 /// Offsets 10.. of a partition of topic `t`, all bad; key, value, timestamp and header of each.
 type Content<'c> = (Option<&'c [u8]>, Option<&'c [u8]>, Option<i64>, Option<(&'c [u8], Option<&'c [u8]>)>);
@@ -26,12 +26,12 @@ fn bad(partition: i32, reason: Reason, contents: &[Content<'_>]) -> Part {
 }
 
 /// One transaction that passes over these parts and keeps their dead letters.
-async fn pass(bench: &Bench, store: &Db, parts: Vec<Part>, commits: bool) {
+async fn pass(fixture: &StoreFixture, store: &Db, parts: Vec<Part>, commits: bool) {
     let batch = Batch::new(parts);
     let mut steps = Vec::new();
     for part in batch.parts() {
         let partition = part.topic_partition().partition;
-        let fence = bench.claim(store, partition).await.fence;
+        let fence = fixture.claim(store, partition).await.fence;
         steps.push(step(partition, fence, part.interval().from, part.interval().to));
     }
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
@@ -44,19 +44,19 @@ async fn pass(bench: &Bench, store: &Db, parts: Vec<Part>, commits: bool) {
     store.commit(tx).await.map_err(|_| "commit").unwrap();
 }
 
-async fn letters(bench: &Bench) -> Vec<String> {
+async fn letters(fixture: &StoreFixture) -> Vec<String> {
     let sql = "SELECT partition_id || ' ' || record_offset || ' ' || COALESCE(length(record_key) || '', '-') || ' '
                       || COALESCE(length(record_value) || '', '-') || ' ' || COALESCE(length(record_headers) || '', '-') || ' '
                       || class || ' ' || reason || ' ' || sql_state || ' ' || target_table || ' ' || target_column || ' ' || attempts || ' ' || status
                FROM oncesink_dead_letters ORDER BY partition_id, record_offset";
-    bench.schema.column(sql).await
+    fixture.schema.column(sql).await
 }
 
 #[tokio::test]
 async fn dead_letters_commit_with_their_offset_or_not_at_all() {
     const YEAR_9999: i64 = 253_402_207_199_999;
-    let bench = Bench::registered("letters_with", 2).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("letters_with", 2).await;
+    let store = fixture.store();
     let empty: &[u8] = b"";
     let first = [
         (Some(&b"key"[..]), Some(&b"\x00\xFF"[..]), Some(YEAR_9999), Some((&b"h"[..], Some(&b"v"[..])))),
@@ -65,16 +65,19 @@ async fn dead_letters_commit_with_their_offset_or_not_at_all() {
         (Some(empty), Some(empty), Some(i64::MAX), Some((empty, None))),
     ];
     let parts = || vec![bad(0, Reason::Check, &first), bad(1, Reason::Check, &first[..1])];
-    pass(&bench, &store, parts(), false).await;
-    assert_eq!((letters(&bench).await.len(), bench.offset(0).await, bench.offset(1).await), (0, 10, 10));
-    pass(&bench, &store, parts(), true).await;
+    pass(&fixture, &store, parts(), false).await;
+    assert_eq!(
+        (letters(&fixture).await.len(), fixture.offset(0).await, fixture.offset(1).await),
+        (0, 10, 10)
+    );
+    pass(&fixture, &store, parts(), true).await;
     let rest = "constraint check 23514 public.rows amount 1 new";
     let expected =
         ["0 10 3 2 5", "0 11 - - -", "0 12 0 0 3", "1 10 3 2 5"].map(|letter| format!("{letter} {rest}"));
-    assert_eq!(letters(&bench).await, expected);
-    assert_eq!((bench.offset(0).await, bench.offset(1).await), (13, 11));
+    assert_eq!(letters(&fixture).await, expected);
+    assert_eq!((fixture.offset(0).await, fixture.offset(1).await), (13, 11));
     let times = "SELECT count(*) FROM oncesink_dead_letters WHERE record_timestamp IS NULL";
-    assert_eq!(bench.schema.value::<i64>(times).await, 2);
+    assert_eq!(fixture.schema.value::<i64>(times).await, 2);
     let news: Vec<(i32, i64)> = store
         .status(None)
         .await
@@ -87,12 +90,12 @@ async fn dead_letters_commit_with_their_offset_or_not_at_all() {
 
 #[tokio::test]
 async fn a_second_time_raises_the_attempts_and_the_letter_is_new_again() {
-    let bench = Bench::registered("letters_again", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("letters_again", 1).await;
+    let store = fixture.store();
     let content = (None, Some(&b"value"[..]), None, None);
-    pass(&bench, &store, vec![bad(0, Reason::Check, &[content, content])], true).await;
-    let group = &bench.group;
-    bench
+    pass(&fixture, &store, vec![bad(0, Reason::Check, &[content, content])], true).await;
+    let group = &fixture.group;
+    fixture
         .schema
         .execute(&format!(
             "UPDATE oncesink_dead_letters SET status = 'discarded', first_seen = '2001-01-01T00:00:00Z', last_seen = '2001-01-01T00:00:00Z';
@@ -101,31 +104,31 @@ async fn a_second_time_raises_the_attempts_and_the_letter_is_new_again() {
              UPDATE kafka_offsets SET last_offset = 10"
         ))
         .await;
-    pass(&bench, &store, vec![bad(0, Reason::TooLong, &[content])], true).await;
+    pass(&fixture, &store, vec![bad(0, Reason::TooLong, &[content])], true).await;
     assert_eq!(
-        letters(&bench).await,
+        letters(&fixture).await,
         [
             "0 10 - 5 - value too_long 23514 public.rows amount 2 new",
             "0 11 - 5 - constraint check 23514 public.rows amount 1 discarded"
         ]
     );
     let seen = "SELECT count(*) FROM oncesink_dead_letters WHERE first_seen < '2002-01-01T00:00:00Z' AND last_seen > '2002-01-01T00:00:00Z'";
-    assert_eq!(bench.schema.value::<i64>(seen).await, 1);
+    assert_eq!(fixture.schema.value::<i64>(seen).await, 1);
     // Another group's are its own.
-    let other = Bench { schema: bench.schema.clone(), group: "another".into() };
+    let other = StoreFixture { schema: fixture.schema.clone(), group: "another".into() };
     let theirs = other.store();
     theirs.register(&other.identity("o"), &super::starts("t", 1, 10)).await.unwrap();
     pass(&other, &theirs, vec![bad(0, Reason::Check, &[content])], true).await;
-    assert_eq!(bench.schema.count("oncesink_dead_letters").await, 3);
+    assert_eq!(fixture.schema.count("oncesink_dead_letters").await, 3);
 }
 
 #[tokio::test]
 async fn thousands_at_once_are_all_kept() {
-    let bench = Bench::registered("letters_many", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("letters_many", 1).await;
+    let store = fixture.store();
     let value = vec![b'v'; 1_000];
     let content = (None, Some(&value[..]), None, None);
-    pass(&bench, &store, vec![bad(0, Reason::Check, &vec![content; 2_500])], true).await;
-    assert_eq!(bench.schema.count("oncesink_dead_letters").await, 2_500);
-    assert_eq!(bench.offset(0).await, 2_510);
+    pass(&fixture, &store, vec![bad(0, Reason::Check, &vec![content; 2_500])], true).await;
+    assert_eq!(fixture.schema.count("oncesink_dead_letters").await, 2_500);
+    assert_eq!(fixture.offset(0).await, 2_510);
 }

@@ -4,7 +4,7 @@ use oncesink::store::{Fence, Step, Store};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{Bench, Db, step};
+use super::{Db, StoreFixture, step};
 
 /// One whole transaction: advance, a row for each offset passed over, guard, commit. Answers whether the row was mine.
 async fn write(store: &Db, step: &Step) -> bool {
@@ -26,21 +26,21 @@ async fn write(store: &Db, step: &Step) -> bool {
     true
 }
 
-async fn bench(stem: &str) -> Bench {
-    let bench = Bench::registered(stem, 2).await;
-    bench.schema.execute("CREATE TABLE copies (n bigint)").await;
-    bench
+async fn fixture(stem: &str) -> StoreFixture {
+    let fixture = StoreFixture::registered(stem, 2).await;
+    fixture.schema.execute("CREATE TABLE copies (n bigint)").await;
+    fixture
 }
 
-async fn copies(bench: &Bench) -> (i64, i64) {
-    (bench.schema.count("copies").await, bench.schema.value("SELECT count(DISTINCT n) FROM copies").await)
+async fn copies(fixture: &StoreFixture) -> (i64, i64) {
+    (fixture.schema.count("copies").await, fixture.schema.value("SELECT count(DISTINCT n) FROM copies").await)
 }
 
 #[tokio::test]
 async fn c177_of_redelivered_batches_only_what_begins_at_the_stored_offset_is_applied() {
-    let bench = bench("fence_ranges").await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = fixture("fence_ranges").await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     // 10 and 11 are applied; then batches come again that overlap in every way. The writer cuts what it knows to be stored; the fence alone must do as well.
     for (from, to, applied) in [
         (10, 12, true),
@@ -56,68 +56,68 @@ async fn c177_of_redelivered_batches_only_what_begins_at_the_stored_offset_is_ap
     ] {
         assert_eq!(write(&store, &step(0, fence, from, to)).await, applied, "{from}..{to}");
     }
-    assert_eq!(copies(&bench).await, (11, 11));
-    assert_eq!(bench.offset(0).await, 21);
+    assert_eq!(copies(&fixture).await, (11, 11));
+    assert_eq!(fixture.offset(0).await, 21);
 }
 
 #[tokio::test]
 async fn a_stale_owner_matches_nothing() {
-    let bench = bench("fence_stale").await;
-    let store = bench.store();
-    let old = bench.claim(&store, 0).await;
-    let new = bench.claim(&store, 0).await;
+    let fixture = fixture("fence_stale").await;
+    let store = fixture.store();
+    let old = fixture.claim(&store, 0).await;
+    let new = fixture.claim(&store, 0).await;
     assert!(!write(&store, &step(0, old.fence, 10, 12)).await);
     assert!(write(&store, &step(0, new.fence, 10, 12)).await);
     assert!(!write(&store, &step(0, old.fence, 10, 12)).await);
-    assert_eq!(copies(&bench).await, (2, 2));
+    assert_eq!(copies(&fixture).await, (2, 2));
 }
 
 #[tokio::test]
 async fn without_the_epoch_an_earlier_claim_of_the_same_token_would_double() {
-    let bench = bench("fence_epoch").await;
-    let store = bench.store();
-    let claimed = bench.claim(&store, 0).await;
+    let fixture = fixture("fence_epoch").await;
+    let store = fixture.store();
+    let claimed = fixture.claim(&store, 0).await;
     let other = Fence { epoch: claimed.fence.epoch - 1, ..claimed.fence };
     assert!(!write(&store, &step(0, other, 10, 12)).await);
     assert!(write(&store, &step(0, claimed.fence, 10, 12)).await);
-    assert_eq!(copies(&bench).await, (2, 2));
+    assert_eq!(copies(&fixture).await, (2, 2));
 }
 
 #[tokio::test]
 async fn without_the_token_an_epoch_that_recurs_after_a_failover_would_double() {
-    let bench = bench("fence_token").await;
-    let store = bench.store();
+    let fixture = fixture("fence_token").await;
+    let store = fixture.store();
     // A failover loses the first claim; the second one then writes the same epoch.
-    let lost = bench.claim(&store, 0).await;
-    bench.schema.execute("UPDATE kafka_offsets SET owner_epoch = 0").await;
-    let owner = bench.claim(&store, 0).await;
+    let lost = fixture.claim(&store, 0).await;
+    fixture.schema.execute("UPDATE kafka_offsets SET owner_epoch = 0").await;
+    let owner = fixture.claim(&store, 0).await;
     assert_eq!(lost.fence.epoch, owner.fence.epoch);
     assert!(!write(&store, &step(0, lost.fence, 10, 12)).await);
     assert!(write(&store, &step(0, owner.fence, 10, 12)).await);
-    assert_eq!(copies(&bench).await, (2, 2));
+    assert_eq!(copies(&fixture).await, (2, 2));
 }
 
 #[tokio::test]
 async fn without_the_expected_offset_a_repeated_batch_would_double() {
-    let bench = bench("fence_offset").await;
-    let store = bench.store();
-    let claimed = bench.claim(&store, 0).await;
+    let fixture = fixture("fence_offset").await;
+    let store = fixture.store();
+    let claimed = fixture.claim(&store, 0).await;
     let batch = step(0, claimed.fence, 10, 12);
     assert!(write(&store, &batch).await);
     assert!(!write(&store, &batch).await);
     // Nor may a batch leave a gap.
     assert!(!write(&store, &step(0, claimed.fence, 13, 14)).await);
-    assert_eq!(copies(&bench).await, (2, 2));
+    assert_eq!(copies(&fixture).await, (2, 2));
 }
 
 #[tokio::test]
 async fn another_group_has_offsets_of_its_own() {
-    let bench = bench("fence_group").await;
-    let store = bench.store();
-    let claimed = bench.claim(&store, 0).await;
-    let other = Bench { schema: bench.schema.clone(), group: "another".into() };
+    let fixture = fixture("fence_group").await;
+    let store = fixture.store();
+    let claimed = fixture.claim(&store, 0).await;
+    let other = StoreFixture { schema: fixture.schema.clone(), group: "another".into() };
     other.store().register(&other.identity("o"), &super::starts("t", 2, 10)).await.unwrap();
-    bench
+    fixture
         .schema
         .execute(&format!(
             "UPDATE kafka_offsets SET owner_epoch = 1, owner_token = '{}'",
@@ -125,7 +125,7 @@ async fn another_group_has_offsets_of_its_own() {
         ))
         .await;
     assert!(write(&store, &step(0, claimed.fence, 10, 12)).await);
-    let theirs: i64 = bench
+    let theirs: i64 = fixture
         .schema
         .value("SELECT last_offset FROM kafka_offsets WHERE consumer_group = 'another' AND partition_id = 0")
         .await;
@@ -134,14 +134,14 @@ async fn another_group_has_offsets_of_its_own() {
 
 #[tokio::test]
 async fn one_statement_moves_what_is_mine_and_tells_the_rest() {
-    let bench = Bench::registered("fence_many", 50).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("fence_many", 50).await;
+    let store = fixture.store();
     let mut steps = Vec::new();
     for partition in 0..50 {
         let fence = if partition % 3 == 0 {
             Fence { epoch: 1, token: Uuid::new_v4() }
         } else {
-            bench.claim(&store, partition).await.fence
+            fixture.claim(&store, partition).await.fence
         };
         steps.push(step(partition, fence, 10, 20 + i64::from(partition)));
     }
@@ -151,19 +151,19 @@ async fn one_statement_moves_what_is_mine_and_tells_the_rest() {
     assert_eq!(matched, expected);
     store.guard(&mut tx).await.unwrap();
     store.commit(tx).await.map_err(|_| "commit").unwrap();
-    assert_eq!((bench.offset(0).await, bench.offset(49).await), (10, 69));
+    assert_eq!((fixture.offset(0).await, fixture.offset(49).await), (10, 69));
 }
 
 #[tokio::test]
 async fn what_stands_beside_the_offset_is_the_last_records() {
-    let bench = bench("fence_beside").await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = fixture("fence_beside").await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     let epoch = "SELECT COALESCE(leader_epoch || '', '-') FROM kafka_offsets WHERE partition_id = 0";
     let time = async || store.status(None).await.unwrap()[0].record_timestamp;
     assert!(write(&store, &step(0, fence, 10, 11)).await);
     assert_eq!(
-        (bench.schema.value::<String>(epoch).await.as_str(), time().await),
+        (fixture.schema.value::<String>(epoch).await.as_str(), time().await),
         ("7", Some(1_700_000_000_123))
     );
     // An end of partition: the epoch is not known, the last record stays the last record.
@@ -171,7 +171,7 @@ async fn what_stands_beside_the_offset_is_the_last_records() {
     end.end = oncesink::SliceEnd::default();
     assert!(write(&store, &end).await);
     assert_eq!(
-        (bench.schema.value::<String>(epoch).await.as_str(), time().await),
+        (fixture.schema.value::<String>(epoch).await.as_str(), time().await),
         ("-", Some(1_700_000_000_123))
     );
     // A time that no column holds must not stop the offset.

@@ -3,14 +3,14 @@
 use oncesink::store::operate::{ResetRequest, ResetTarget};
 use oncesink::store::{Claim, Store};
 
-use super::{Bench, claimed, names, starts, topic, wanted};
+use super::{StoreFixture, claimed, names, starts, topic, wanted};
 
 /// What `migrate` says that it did; everything is well afterwards.
-async fn mended(bench: &Bench, dropped: &[&str]) -> Vec<String> {
+async fn mended(fixture: &StoreFixture, dropped: &[&str]) -> Vec<String> {
     for table in dropped {
-        bench.schema.execute(&format!("DROP TABLE {table}")).await;
+        fixture.schema.execute(&format!("DROP TABLE {table}")).await;
     }
-    let store = bench.store();
+    let store = fixture.store();
     let problems = store.preflight().await.unwrap().problems;
     assert!(problems.iter().any(|problem| problem.contains("oncesink migrate")), "{dropped:?}: {problems:?}");
     let done = store.apply(None).await.unwrap();
@@ -21,14 +21,14 @@ async fn mended(bench: &Bench, dropped: &[&str]) -> Vec<String> {
 
 #[tokio::test]
 async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
-    let bench = Bench::registered("lost_offsets", 2).await;
-    let done = mended(&bench, &["kafka_offsets"]).await;
+    let fixture = StoreFixture::registered("lost_offsets", 2).await;
+    let done = mended(&fixture, &["kafka_offsets"]).await;
     assert_eq!(done.len(), 1, "{done:?}");
     for part in ["recreated ", "kafka_offsets, empty", "the stored offsets are lost", "oncesink reset"] {
         assert!(done[0].contains(part), "{part} in {done:?}");
     }
     // A start resolves the policy and registers, as ever: no row comes of it.
-    let (store, identity) = (bench.store(), bench.identity("a"));
+    let (store, identity) = (fixture.store(), fixture.identity("a"));
     store.register(&identity, &starts("t", 2, 100)).await.unwrap();
     let both = [wanted("t", 0), wanted("t", 1)];
     assert_eq!(store.claim(&identity, &both).await.unwrap(), [Claim::Missing, Claim::Missing]);
@@ -42,10 +42,10 @@ async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
 
 #[tokio::test]
 async fn a_dropped_record_of_topics_is_counted_from_the_offsets() {
-    let bench = Bench::registered("lost_topics", 2).await;
-    let done = mended(&bench, &["oncesink_topics"]).await;
+    let fixture = StoreFixture::registered("lost_topics", 2).await;
+    let done = mended(&fixture, &["oncesink_topics"]).await;
     assert!(done.len() == 1 && done[0].contains("rebuilt from the stored offsets"), "{done:?}");
-    let (store, identity) = (bench.store(), bench.identity("a"));
+    let (store, identity) = (fixture.store(), fixture.identity("a"));
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
     // A partition that came meanwhile begins at its beginning, not where the policy says now.
     store.register(&identity, &starts("t", 3, 100)).await.unwrap();
@@ -56,18 +56,18 @@ async fn a_dropped_record_of_topics_is_counted_from_the_offsets() {
 
 #[tokio::test]
 async fn whichever_is_dropped_is_made_again_and_said() {
-    let bench = Bench::registered("lost_any", 1).await;
+    let fixture = StoreFixture::registered("lost_any", 1).await;
     for (dropped, says) in [
         ("oncesink_events", "oncesink_events, empty: its previous contents are lost"),
         ("oncesink_dead_letters", "oncesink_dead_letters, empty: its previous contents are lost"),
         ("oncesink_migrations", "and recorded its version (2)"),
     ] {
-        let done = mended(&bench, &[dropped]).await;
+        let done = mended(&fixture, &[dropped]).await;
         assert!(done.len() == 1 && done[0].contains(says), "{dropped}: {done:?}");
-        assert_eq!(bench.offset(0).await, 10, "{dropped}");
+        assert_eq!(fixture.offset(0).await, 10, "{dropped}");
     }
     // With both of them nothing is left that could tell what was begun: said before the next start.
-    let done = mended(&bench, &["kafka_offsets", "oncesink_topics"]).await;
+    let done = mended(&fixture, &["kafka_offsets", "oncesink_topics"]).await;
     assert!(done.len() == 2 && done[0].contains("as on a first run"), "{done:?}");
-    assert_eq!(bench.store().recorded(&names(&["t"])).await.unwrap(), [None]);
+    assert_eq!(fixture.store().recorded(&names(&["t"])).await.unwrap(), [None]);
 }

@@ -3,26 +3,26 @@
 use oncesink::store::{Settled, Store};
 use uuid::Uuid;
 
-use super::{Bench, step};
+use super::{StoreFixture, step};
 
 #[tokio::test]
 async fn every_verdict_and_again() {
-    let bench = Bench::registered("settle_all", 4).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("settle_all", 4).await;
+    let store = fixture.store();
     let mut steps = Vec::new();
     for partition in 0..4 {
-        steps.push(step(partition, bench.claim(&store, partition).await.fence, 10, 15));
+        steps.push(step(partition, fixture.claim(&store, partition).await.fence, 10, 15));
     }
-    bench.schema.execute("UPDATE kafka_offsets SET last_offset = 15 WHERE partition_id = 0").await;
-    bench.claim(&bench.store(), 2).await;
-    bench.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 3").await;
+    fixture.schema.execute("UPDATE kafka_offsets SET last_offset = 15 WHERE partition_id = 0").await;
+    fixture.claim(&fixture.store(), 2).await;
+    fixture.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 3").await;
 
     let token = Uuid::new_v4();
     let verdicts = store.settle(&steps, token).await.unwrap();
     let mine = |offset| Settled::Mine { offset, fence: oncesink::store::Fence { epoch: 2, token } };
     assert_eq!(verdicts, [mine(15), mine(10), Settled::Fenced, Settled::Fenced]);
     assert_eq!(store.settle(&steps, token).await.unwrap(), verdicts);
-    assert_eq!(bench.stands(0).await, (2, 15));
+    assert_eq!(fixture.stands(0).await, (2, 15));
     // The old fence is worth nothing any more, the new one is.
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let fence = oncesink::store::Fence { epoch: 2, token };
@@ -32,10 +32,10 @@ async fn every_verdict_and_again() {
 
 #[tokio::test]
 async fn a_rewound_row_that_is_mine_is_told_as_it_stands() {
-    let bench = Bench::registered("settle_rewound", 1).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
-    bench
+    let fixture = StoreFixture::registered("settle_rewound", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
+    fixture
         .schema
         .execute(&format!(
             "BEGIN;
@@ -43,7 +43,7 @@ async fn a_rewound_row_that_is_mine_is_told_as_it_stands() {
              VALUES ('test', '{}', 't', 0, 'rewound', 4, 'as after a failover');
              UPDATE kafka_offsets SET last_offset = 4;
              COMMIT",
-            bench.group
+            fixture.group
         ))
         .await;
     let verdicts = store.settle(&[step(0, fence, 10, 15)], Uuid::new_v4()).await.unwrap();

@@ -7,20 +7,20 @@ use oncesink::store::{Claim, EventRow, Store};
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{Bench, claimed, names, starts, step, wanted};
+use super::{StoreFixture, claimed, names, starts, step, wanted};
 
 #[tokio::test]
 async fn while_the_file_is_held_claims_are_busy_writes_transient_and_looks_answer() {
-    let bench = Bench::registered("busy_held", 2).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
-    let mut holder = bench.schema.connection().await;
+    let fixture = StoreFixture::registered("busy_held", 2).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
+    let mut holder = fixture.schema.connection().await;
     holder.execute("BEGIN IMMEDIATE").await.unwrap();
 
     let began = Instant::now();
     let all = [wanted("t", 0), wanted("t", 1)];
-    assert_eq!(store.claim(&bench.identity("a"), &all).await.unwrap(), [Claim::Busy, Claim::Busy]);
-    let alone = store.claim_waiting(&bench.identity("a"), &all[1], true).await.unwrap();
+    assert_eq!(store.claim(&fixture.identity("a"), &all).await.unwrap(), [Claim::Busy, Claim::Busy]);
+    let alone = store.claim_waiting(&fixture.identity("a"), &all[1], true).await.unwrap();
     assert_eq!(alone, Claim::Busy);
     let event = EventRow {
         place: all[0].place.clone(),
@@ -35,7 +35,7 @@ async fn while_the_file_is_held_claims_are_busy_writes_transient_and_looks_answe
             .await
             .err()
             .expect("begin"),
-        store.register(&bench.identity("a"), &starts("t", 3, 0)).await.unwrap_err(),
+        store.register(&fixture.identity("a"), &starts("t", 3, 0)).await.unwrap_err(),
         store.settle(&[step(0, fence, 10, 11)], Uuid::new_v4()).await.unwrap_err(),
         store.forward(&all[0].place, fence, 10, 11, "test").await.unwrap_err(),
         store.record(&event).await.unwrap_err(),
@@ -56,19 +56,19 @@ async fn while_the_file_is_held_claims_are_busy_writes_transient_and_looks_answe
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 
     holder.execute("COMMIT").await.unwrap();
-    let claims = store.claim(&bench.identity("a"), &all).await.unwrap();
+    let claims = store.claim(&fixture.identity("a"), &all).await.unwrap();
     assert_eq!((claimed(&claims[0]).fence.epoch, claimed(&claims[1]).fence.epoch), (2, 1));
 }
 
 #[tokio::test]
 async fn a_claim_waits_for_the_transaction_under_way_and_finds_where_it_ended() {
-    let bench = Bench::registered("busy_waits", 1).await;
-    let (first, second) = (bench.store(), bench.patient_store());
-    let owner = bench.claim(&first, 0).await;
+    let fixture = StoreFixture::registered("busy_waits", 1).await;
+    let (first, second) = (fixture.store(), fixture.patient_store());
+    let owner = fixture.claim(&first, 0).await;
     let mut tx = first.begin(first.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     first.advance(&mut tx, &[step(0, owner.fence, 10, 15)]).await.unwrap();
     first.guard(&mut tx).await.unwrap();
-    let (identity, want) = (bench.identity("b"), [wanted("t", 0)]);
+    let (identity, want) = (fixture.identity("b"), [wanted("t", 0)]);
     let claiming = second.claim(&identity, &want);
     let committing = async {
         // The claim waits in this process's queue meanwhile; the lock itself shows only where the holder is outside of it, as above.
@@ -82,11 +82,11 @@ async fn a_claim_waits_for_the_transaction_under_way_and_finds_where_it_ended() 
 
 #[tokio::test]
 async fn many_writers_of_one_process_all_get_their_turn() {
-    let bench = Bench::registered("busy_turns", 8).await;
-    bench.schema.execute("CREATE TABLE copies (n bigint)").await;
+    let fixture = StoreFixture::registered("busy_turns", 8).await;
+    fixture.schema.execute("CREATE TABLE copies (n bigint)").await;
     let writers = (0..8).map(|partition| {
-        let store = bench.patient_store();
-        let (identity, want) = (bench.identity("w"), wanted("t", partition));
+        let store = fixture.patient_store();
+        let (identity, want) = (fixture.identity("w"), wanted("t", partition));
         tokio::spawn(async move {
             let claims = store.claim(&identity, &[want]).await.unwrap();
             let fence = claimed(&claims[0]).fence;
@@ -104,7 +104,7 @@ async fn many_writers_of_one_process_all_get_their_turn() {
     for writer in futures_util::future::join_all(writers).await {
         writer.unwrap();
     }
-    assert_eq!(bench.schema.count("copies").await, 80);
-    let offsets: Vec<i64> = bench.schema.column("SELECT DISTINCT last_offset FROM kafka_offsets").await;
+    assert_eq!(fixture.schema.count("copies").await, 80);
+    let offsets: Vec<i64> = fixture.schema.column("SELECT DISTINCT last_offset FROM kafka_offsets").await;
     assert_eq!(offsets, [20]);
 }

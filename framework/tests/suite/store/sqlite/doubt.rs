@@ -10,7 +10,7 @@ use oncesink_test_support::eventually;
 use sqlx::Executor;
 use uuid::Uuid;
 
-use super::{Bench, claimed, step, wanted};
+use super::{StoreFixture, claimed, step, wanted};
 
 /// How long a test waits for what takes at most a few seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -26,9 +26,9 @@ async fn begun(store: &Sqlite, fence: Fence, from: i64) -> Tx {
 
 #[tokio::test]
 async fn c025_a_cancelled_commit_is_settled_by_what_the_file_has() {
-    let bench = Bench::with_rows("doubt_cancelled", 1).await;
-    let store = bench.store();
-    let mut fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("doubt_cancelled", 1).await;
+    let store = fixture.store();
+    let mut fence = fixture.claim(&store, 0).await.fence;
     let mut from = 10;
     // What became of transactions whose COMMIT was given up before its answer was taken.
     let (mut applied, mut not) = (0, 0);
@@ -48,7 +48,7 @@ async fn c025_a_cancelled_commit_is_settled_by_what_the_file_has() {
         let token = Uuid::new_v4();
         let verdicts = eventually(DEADLINE, || async { store.settle(&steps, token).await.ok() }).await;
         let Settled::Mine { offset, fence: next } = verdicts[0] else { panic!("fenced: {verdicts:?}") };
-        assert_eq!(bench.schema.count("rows").await, offset - 10, "round {round}");
+        assert_eq!(fixture.schema.count("rows").await, offset - 10, "round {round}");
         match (answered, offset == from) {
             (true, lost) => assert!(!lost, "answered, and not applied"),
             (false, true) => not += 1,
@@ -61,9 +61,9 @@ async fn c025_a_cancelled_commit_is_settled_by_what_the_file_has() {
 
 #[tokio::test]
 async fn a_settle_waits_out_the_old_connection_and_judges_what_it_did() {
-    let bench = Bench::with_rows("doubt_waits", 1).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("doubt_waits", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     let steps = [step(0, fence, 10, 12)];
     let tx = begun(&store, fence, 10).await;
     let token = Uuid::new_v4();
@@ -85,21 +85,21 @@ async fn a_settle_waits_out_the_old_connection_and_judges_what_it_did() {
 
 #[tokio::test]
 async fn a_statement_whose_caller_has_gone_is_ended_and_frees_the_file() {
-    let bench = Bench::with_rows("doubt_gone", 1).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("doubt_gone", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     let mut tx = begun(&store, fence, 10).await;
     let forever = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
     let statement = tokio::time::timeout(Duration::from_millis(100), tx.sql().execute(forever)).await;
     assert!(statement.is_err());
     drop(tx);
     let claim = eventually(DEADLINE, || async {
-        let claim = store.claim_waiting(&bench.identity("next"), &wanted("t", 0), false).await.unwrap();
+        let claim = store.claim_waiting(&fixture.identity("next"), &wanted("t", 0), false).await.unwrap();
         (claim != Claim::Busy).then_some(claim)
     })
     .await;
     assert_eq!(claimed(&claim).offset, 10);
-    assert_eq!(bench.schema.count("rows").await, 0);
+    assert_eq!(fixture.schema.count("rows").await, 0);
 
     // The same by the session's identity.
     let session = store.connect().await.unwrap();
@@ -124,8 +124,8 @@ async fn a_statement_whose_caller_has_gone_is_ended_and_frees_the_file() {
 
 #[tokio::test]
 async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
-    let bench = Bench::registered("doubt_begin", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::registered("doubt_begin", 1).await;
+    let store = fixture.store();
     let mut cancelled = 0;
     for round in 0..60 {
         let mut begin = Box::pin(store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign));
@@ -140,7 +140,7 @@ async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
     }
     assert!(cancelled > 5, "only {cancelled} were cancelled");
     let free = eventually(DEADLINE, || async {
-        let claims = store.claim(&bench.identity("a"), &[wanted("t", 0)]).await.unwrap();
+        let claims = store.claim(&fixture.identity("a"), &[wanted("t", 0)]).await.unwrap();
         (claims[0] != Claim::Busy).then(|| claimed(&claims[0]))
     });
     assert_eq!(free.await.offset, 10);
@@ -148,10 +148,10 @@ async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
 
 #[tokio::test]
 async fn a_full_disk_is_waited_for_and_nothing_of_the_batch_stays() {
-    let bench = Bench::with_rows("doubt_full", 1).await;
-    bench.schema.execute("CREATE TABLE blobs (b blob)").await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
+    let fixture = StoreFixture::with_rows("doubt_full", 1).await;
+    fixture.schema.execute("CREATE TABLE blobs (b blob)").await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
     let mut tx = begun(&store, fence, 10).await;
     let pages: i64 = sqlx::query_scalar("PRAGMA page_count").fetch_one(tx.sql()).await.unwrap();
     tx.sql().execute(&*format!("PRAGMA max_page_count = {}", pages + 10)).await.unwrap();
@@ -162,5 +162,5 @@ async fn a_full_disk_is_waited_for_and_nothing_of_the_batch_stays() {
     // Whatever SQLite made of it, the rest of the batch cannot be committed alone.
     let _ = tx.sql().execute("INSERT INTO rows VALUES (99)").await;
     drop(store.rollback(tx).await);
-    assert_eq!((bench.offset(0).await, bench.schema.count("rows").await), (10, 0));
+    assert_eq!((fixture.offset(0).await, fixture.schema.count("rows").await), (10, 0));
 }

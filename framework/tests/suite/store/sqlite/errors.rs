@@ -4,7 +4,7 @@ use oncesink::store::Store;
 use oncesink::{Class, Failure, Reason};
 use sqlx::Executor;
 
-use super::{Bench, step};
+use super::{StoreFixture, step};
 
 const TABLES: &str = "
     CREATE TABLE parents (id integer PRIMARY KEY);
@@ -15,8 +15,8 @@ const TABLES: &str = "
     CREATE TRIGGER refuse BEFORE INSERT ON guarded BEGIN SELECT RAISE(ABORT, 'row 5550123 is not welcome'); END;
     INSERT INTO items VALUES (5550123, 1, 'a', 'x5550123', NULL)";
 
-async fn failure(bench: &Bench, sql: &str) -> Failure {
-    let store = bench.store();
+async fn failure(fixture: &StoreFixture, sql: &str) -> Failure {
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}");
@@ -26,8 +26,8 @@ async fn failure(bench: &Bench, sql: &str) -> Failure {
 
 #[tokio::test]
 async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
-    let bench = Bench::with_rows("errors_data", 1).await;
-    bench.schema.execute(TABLES).await;
+    let fixture = StoreFixture::with_rows("errors_data", 1).await;
+    fixture.schema.execute(TABLES).await;
     let insert = "INSERT INTO items (id, amount, name, code, parent) VALUES";
     let cases = [
         (
@@ -75,7 +75,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
         ),
     ];
     for (sql, state, reason, column, says) in cases {
-        let failure = failure(&bench, &sql).await;
+        let failure = failure(&fixture, &sql).await;
         let state = format!("SQLITE_CONSTRAINT_{state}");
         assert_eq!(
             (failure.class, failure.sql_state.as_deref()),
@@ -88,7 +88,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
         assert!(!format!("{failure:?}").contains("55501"), "the value is told: {failure:?}");
         assert!(failure.to_string().ends_with(&format!("({state})")), "{failure}");
     }
-    let mismatch = failure(&bench, "INSERT INTO parents VALUES ('x5550123')").await;
+    let mismatch = failure(&fixture, "INSERT INTO parents VALUES ('x5550123')").await;
     assert_eq!(
         (mismatch.class, mismatch.data.as_ref().map(|data| data.reason)),
         (Class::BadRecord, Some(Reason::WrongType))
@@ -98,7 +98,7 @@ async fn data_errors_name_their_place_and_keep_the_value_to_themselves() {
 
 #[tokio::test]
 async fn what_is_not_data_has_its_own_class() {
-    let bench = Bench::with_rows("errors_other", 1).await;
+    let fixture = StoreFixture::with_rows("errors_other", 1).await;
     for sql in [
         "INSERT INTO absent VALUES (1)",
         "INSERT INTO rows (absent) VALUES (1)",
@@ -106,18 +106,18 @@ async fn what_is_not_data_has_its_own_class() {
         "SELEC 1",
         "INSERT INTO rows VALUES (1) ON CONFLICT (absent) DO NOTHING",
     ] {
-        let failure = failure(&bench, sql).await;
+        let failure = failure(&fixture, sql).await;
         assert_eq!((failure.class, failure.data.is_none()), (Class::StaleCatalog, true), "{sql}: {failure}");
     }
-    let quoted = failure(&bench, "SELECT json('x5550123')").await;
+    let quoted = failure(&fixture, "SELECT json('x5550123')").await;
     assert_eq!(quoted.class, Class::BadRecord, "{quoted}");
     assert!(!format!("{quoted:?}").contains("5550123"), "{quoted:?}");
 }
 
 #[tokio::test]
 async fn a_file_that_cannot_be_written_any_more_is_left() {
-    let bench = Bench::with_rows("errors_read_only", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("errors_read_only", 1).await;
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     tx.sql().execute("PRAGMA query_only = ON").await.unwrap();
     let failure = Failure::from(tx.sql().execute("INSERT INTO rows VALUES (1)").await.unwrap_err());
@@ -132,8 +132,8 @@ async fn a_file_that_cannot_be_written_any_more_is_left() {
 
 #[tokio::test]
 async fn a_table_altered_under_us_is_a_stale_catalog_once_and_then_fits() {
-    let bench = Bench::with_rows("errors_altered", 1).await;
-    let store = bench.store();
+    let fixture = StoreFixture::with_rows("errors_altered", 1).await;
+    let store = fixture.store();
     let mut session = store.connect().await.unwrap();
     for round in 0..2 {
         let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
@@ -141,9 +141,9 @@ async fn a_table_altered_under_us_is_a_stale_catalog_once_and_then_fits() {
         store.guard(&mut tx).await.unwrap();
         session = store.commit(tx).await.map_err(|_| "commit").unwrap();
         // SQLite prepares the statement again by itself where it still fits.
-        bench.schema.execute(&format!("CREATE INDEX more_{round} ON rows (n)")).await;
+        fixture.schema.execute(&format!("CREATE INDEX more_{round} ON rows (n)")).await;
     }
-    bench.schema.execute("DROP TABLE rows").await;
+    fixture.schema.execute("DROP TABLE rows").await;
     let mut tx = store.begin(session, oncesink::Statements::Foreign).await.unwrap();
     let error = sqlx::query("INSERT INTO rows VALUES (?)").bind(9).execute(tx.sql()).await.unwrap_err();
     assert_eq!(Failure::from(error).class, Class::StaleCatalog);
@@ -151,10 +151,10 @@ async fn a_table_altered_under_us_is_a_stale_catalog_once_and_then_fits() {
 
 #[tokio::test]
 async fn a_trigger_on_the_offsets_is_no_records_fault() {
-    let bench = Bench::registered("errors_offsets", 1).await;
-    let store = bench.store();
-    let fence = bench.claim(&store, 0).await.fence;
-    bench
+    let fixture = StoreFixture::registered("errors_offsets", 1).await;
+    let store = fixture.store();
+    let fence = fixture.claim(&store, 0).await.fence;
+    fixture
         .schema
         .execute("CREATE TRIGGER stop BEFORE UPDATE OF last_offset ON kafka_offsets BEGIN SELECT RAISE(ABORT, 'no'); END")
         .await;

@@ -6,7 +6,7 @@ use oncesink::store::Store;
 use oncesink::store::operate::OffsetMeaning;
 use sqlx::Executor;
 
-use super::{Bench, starts, wanted};
+use super::{StoreFixture, starts, wanted};
 
 const RECIPE: &str = "
     CREATE TABLE kafka_offsets (topic varchar(249), partition_id int, last_offset bigint, PRIMARY KEY (topic, partition_id));
@@ -14,13 +14,13 @@ const RECIPE: &str = "
 
 #[tokio::test]
 async fn the_file_is_made_once_and_again_does_nothing() {
-    let bench = Bench::empty("migrate_again");
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_again");
+    let store = fixture.store();
     for failure in [store.preflight().await.unwrap_err(), store.connect().await.err().expect("no file")] {
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("there is no such file. Run: oncesink migrate"), "{failure}");
     }
-    assert!(!bench.schema.path().exists(), "only migrate makes the file");
+    assert!(!fixture.schema.path().exists(), "only migrate makes the file");
     assert_eq!(store.apply(None).await.unwrap(), ["created kafka_offsets (version 2)"]);
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.pending().await.unwrap(), Vec::<i32>::new());
@@ -32,9 +32,9 @@ async fn the_file_is_made_once_and_again_does_nothing() {
 
 #[tokio::test]
 async fn many_at_once_create_one() {
-    let bench = Bench::empty("migrate_race");
+    let fixture = StoreFixture::empty("migrate_race");
     let runs = (0..8).map(|_| {
-        let store = bench.store();
+        let store = fixture.store();
         tokio::spawn(async move { store.apply(None).await })
     });
     let mut created = 0;
@@ -46,61 +46,61 @@ async fn many_at_once_create_one() {
 
 #[tokio::test]
 async fn a_dba_can_apply_what_is_printed() {
-    let bench = Bench::empty("migrate_print");
-    let store = bench.store();
+    let fixture = StoreFixture::empty("migrate_print");
+    let store = fixture.store();
     let text = store.print();
     assert!(text.contains("CREATE TABLE IF NOT EXISTS \"main\".\"kafka_offsets\""), "{text}");
     assert!(!text.contains('@'), "a placeholder is left: {text}");
-    assert!(!bench.schema.path().exists(), "printing opens nothing");
-    bench.schema.execute(&text).await;
+    assert!(!fixture.schema.path().exists(), "printing opens nothing");
+    fixture.schema.execute(&text).await;
     assert_eq!(store.apply(None).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn two_tables_of_offsets_may_stand_in_one_file() {
-    let bench = Bench::new("migrate_two").await;
-    let config = SqliteConfig::new(bench.schema.url()).with_offsets("Other offsets");
-    let store = Sqlite::new(config, &bench.group).unwrap();
+    let fixture = StoreFixture::new("migrate_two").await;
+    let config = SqliteConfig::new(fixture.schema.url()).with_offsets("Other offsets");
+    let store = Sqlite::new(config, &fixture.group).unwrap();
     assert!(store.verify().await.unwrap_err().message.contains("Other offsets: no such table"));
     assert_eq!(store.apply(None).await.unwrap(), ["created Other offsets (version 2)"]);
     assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
-    store.register(&bench.identity("a"), &starts("t", 1, 5)).await.unwrap();
-    assert_eq!(bench.schema.count("kafka_offsets").await, 0);
-    assert_eq!(bench.schema.count("\"Other offsets\"").await, 1);
+    store.register(&fixture.identity("a"), &starts("t", 1, 5)).await.unwrap();
+    assert_eq!(fixture.schema.count("kafka_offsets").await, 0);
+    assert_eq!(fixture.schema.count("\"Other offsets\"").await, 1);
     // SQLite takes names that differ in case for the same table.
-    let config = SqliteConfig::new(bench.schema.url()).with_offsets("KAFKA_offsets");
+    let config = SqliteConfig::new(fixture.schema.url()).with_offsets("KAFKA_offsets");
     assert_eq!(Sqlite::new(config, "g").unwrap().apply(None).await.unwrap(), Vec::<String>::new());
 }
 
 #[tokio::test]
 async fn the_old_recipes_table_is_asked_about_and_taken_over() {
     for (meaning, expected) in [(OffsetMeaning::Next, [41, 0]), (OffsetMeaning::Processed, [42, 1])] {
-        let bench = Bench::empty("migrate_adopt");
-        bench.schema.execute(RECIPE).await;
-        let store = bench.store();
+        let fixture = StoreFixture::empty("migrate_adopt");
+        fixture.schema.execute(RECIPE).await;
+        let store = fixture.store();
         let failure = store.apply(None).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("--adopt next|processed --group G"), "{failure}");
         assert!(store.preflight().await.unwrap().problems[0].contains("--adopt"));
-        assert_eq!(bench.schema.count("kafka_offsets").await, 2);
+        assert_eq!(fixture.schema.count("kafka_offsets").await, 2);
 
         let done = store.apply(Some(meaning)).await.unwrap();
         assert_eq!(done.len(), 3, "{done:?}");
         let offsets: Vec<i64> =
-            bench.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
+            fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
         assert_eq!(offsets, expected);
-        let old: Vec<i64> = bench
+        let old: Vec<i64> = fixture
             .schema
             .column("SELECT last_offset FROM kafka_offsets_before_oncesink ORDER BY partition_id")
             .await;
         assert_eq!(old, [41, 0]);
-        assert_eq!(bench.events().await, ["adopted", "adopted"]);
+        assert_eq!(fixture.events().await, ["adopted", "adopted"]);
         assert_eq!(store.preflight().await.unwrap().problems, Vec::<String>::new());
         assert_eq!(store.apply(Some(meaning)).await.unwrap_err().class, Class::Fatal, "adopted twice");
-        store.register(&bench.identity("a"), &starts("t", 3, 100)).await.unwrap();
+        store.register(&fixture.identity("a"), &starts("t", 3, 100)).await.unwrap();
         let claims = store
-            .claim(&bench.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
+            .claim(&fixture.identity("a"), &[wanted("t", 0), wanted("t", 1), wanted("t", 2)])
             .await
             .unwrap();
         let offsets: Vec<i64> = claims.iter().map(|claim| super::claimed(claim).offset).collect();
@@ -110,13 +110,13 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 
 #[tokio::test]
 async fn a_table_of_the_old_recipe_is_taken_over_whatever_its_name_holds() {
-    let bench = Bench::empty("migrate_adopt_name");
-    bench.schema.execute(&RECIPE.replace("kafka_offsets", "\"the@old$1\"")).await;
-    let config = SqliteConfig::new(bench.schema.url()).with_offsets("the@old$1");
-    let done = Sqlite::new(config, &bench.group).unwrap().apply(Some(OffsetMeaning::Next)).await.unwrap();
+    let fixture = StoreFixture::empty("migrate_adopt_name");
+    fixture.schema.execute(&RECIPE.replace("kafka_offsets", "\"the@old$1\"")).await;
+    let config = SqliteConfig::new(fixture.schema.url()).with_offsets("the@old$1");
+    let done = Sqlite::new(config, &fixture.group).unwrap().apply(Some(OffsetMeaning::Next)).await.unwrap();
     assert_eq!(done.len(), 3, "{done:?}");
     let offsets: Vec<i64> =
-        bench.schema.column("SELECT last_offset FROM \"the@old$1\" ORDER BY partition_id").await;
+        fixture.schema.column("SELECT last_offset FROM \"the@old$1\" ORDER BY partition_id").await;
     assert_eq!(offsets, [41, 0]);
 }
 
@@ -124,58 +124,58 @@ async fn a_table_of_the_old_recipe_is_taken_over_whatever_its_name_holds() {
 async fn a_failed_adoption_leaves_everything_as_it_was() {
     // An offset that cannot be, and text where SQLite lets a column of numbers hold it.
     for odd in ["('t', 2, -1)", "('t', 2, 'abc')"] {
-        let bench = Bench::empty("migrate_failed");
-        bench.schema.execute(RECIPE).await;
-        bench.schema.execute(&format!("INSERT INTO kafka_offsets VALUES {odd}")).await;
-        bench.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
-        assert_eq!(bench.schema.count("kafka_offsets").await, 3);
-        assert_eq!(bench.schema.count("sqlite_schema WHERE type = 'table'").await, 1);
+        let fixture = StoreFixture::empty("migrate_failed");
+        fixture.schema.execute(RECIPE).await;
+        fixture.schema.execute(&format!("INSERT INTO kafka_offsets VALUES {odd}")).await;
+        fixture.store().apply(Some(OffsetMeaning::Next)).await.unwrap_err();
+        assert_eq!(fixture.schema.count("kafka_offsets").await, 3);
+        assert_eq!(fixture.schema.count("sqlite_schema WHERE type = 'table'").await, 1);
     }
 }
 
 #[tokio::test]
 async fn a_strangers_table_is_not_ours() {
-    let bench = Bench::empty("migrate_stranger");
-    bench.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
+    let fixture = StoreFixture::empty("migrate_stranger");
+    fixture.schema.execute("CREATE TABLE kafka_offsets (id int)").await;
     for adopt in [None, Some(OffsetMeaning::Next)] {
-        let failure = bench.store().apply(adopt).await.unwrap_err();
+        let failure = fixture.store().apply(adopt).await.unwrap_err();
         assert_eq!(failure.class, Class::Fatal);
         assert!(failure.message.contains("choose another name with offsets = \"table\""), "{failure}");
     }
-    assert!(bench.store().preflight().await.unwrap().problems[0].contains("choose another name"));
+    assert!(fixture.store().preflight().await.unwrap().problems[0].contains("choose another name"));
 }
 
 #[tokio::test]
 async fn each_problem_names_the_object_and_what_helps() {
-    let bench = Bench::new("migrate_problems").await;
-    bench.schema.execute("DROP TABLE oncesink_topics; DROP TABLE oncesink_dead_letters").await;
-    let problems = bench.store().preflight().await.unwrap().problems;
+    let fixture = StoreFixture::new("migrate_problems").await;
+    fixture.schema.execute("DROP TABLE oncesink_topics; DROP TABLE oncesink_dead_letters").await;
+    let problems = fixture.store().preflight().await.unwrap().problems;
     assert_eq!(problems.len(), 2, "{problems:?}");
     assert!(problems[0].starts_with("oncesink_topics: no such table. Run: oncesink migrate"), "{problems:?}");
     assert!(problems[1].starts_with("oncesink_dead_letters: no such table"), "{problems:?}");
 
-    let bench = Bench::new("migrate_newer").await;
-    bench
+    let fixture = StoreFixture::new("migrate_newer").await;
+    fixture
         .schema
         .execute("INSERT INTO oncesink_migrations (offsets_table, version) VALUES ('kafka_offsets', 99)")
         .await;
-    let problems = bench.store().preflight().await.unwrap().problems;
+    let problems = fixture.store().preflight().await.unwrap().problems;
     assert!(problems[0].contains("at version 99, written by a newer release"), "{problems:?}");
 }
 
 #[tokio::test]
 async fn a_place_or_a_file_that_cannot_be_is_refused_with_the_remedy() {
-    let bench = Bench::empty("migrate_place");
+    let fixture = StoreFixture::empty("migrate_place");
     let at = |name: &str| {
-        let path = bench.schema.folder().join(name);
+        let path = fixture.schema.folder().join(name);
         Sqlite::new(SqliteConfig::new(format!("sqlite://{}", path.display())), "g").unwrap()
     };
     std::fs::write(
-        bench.schema.folder().join("text.db"),
+        fixture.schema.folder().join("text.db"),
         "this is not a database, and long enough to tell".repeat(50),
     )
     .unwrap();
-    std::fs::create_dir(bench.schema.folder().join("folder.db")).unwrap();
+    std::fs::create_dir(fixture.schema.folder().join("folder.db")).unwrap();
     for (name, says) in [
         ("absent/rows.db", "Check that its directory exists"),
         ("text.db", "Name another file, or check that this one is a SQLite database"),
@@ -198,8 +198,8 @@ async fn a_place_or_a_file_that_cannot_be_is_refused_with_the_remedy() {
 
 #[tokio::test]
 async fn targets_that_are_no_table_of_the_file_are_known() {
-    let bench = Bench::new("migrate_unfit").await;
-    bench
+    let fixture = StoreFixture::new("migrate_unfit").await;
+    fixture
         .schema
         .execute(
             "CREATE TABLE good (n int); CREATE TABLE hidden (n int);
@@ -207,7 +207,7 @@ async fn targets_that_are_no_table_of_the_file_are_known() {
              CREATE VIRTUAL TABLE found USING fts5 (words)",
         )
         .await;
-    let store = bench.store();
+    let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     tx.sql().execute("CREATE TEMPORARY TABLE hidden (n int)").await.unwrap();
     for (table, expected) in [

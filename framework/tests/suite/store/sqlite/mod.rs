@@ -1,19 +1,27 @@
 //! The store on SQLite files.
 
+#[path = "../shared/admin.rs"]
 mod admin;
 mod busy;
+#[path = "../shared/claim.rs"]
 mod claim;
+#[path = "../shared/completeness.rs"]
 mod completeness;
+#[path = "../shared/dead_letters.rs"]
 mod dead_letters;
 mod doubt;
 mod durable;
 mod errors;
+#[path = "../shared/fence.rs"]
 mod fence;
 mod guard;
+#[path = "../shared/lost.rs"]
 mod lost;
 mod migrate;
 mod processes;
+#[path = "../shared/register.rs"]
 mod register;
+#[path = "../shared/settle.rs"]
 mod settle;
 
 use std::time::Duration;
@@ -28,12 +36,12 @@ use super::{claimed, names, starts, step, topic, wanted};
 type Db = Sqlite;
 
 /// A file with our tables, and the trigger that refuses an offset that goes back in silence.
-struct Bench {
+struct StoreFixture {
     schema: File,
     group: String,
 }
 
-impl Bench {
+impl StoreFixture {
     /// No file yet.
     fn empty(stem: &str) -> Self {
         Self { schema: File::new(stem), group: format!("group of {stem}") }
@@ -41,24 +49,24 @@ impl Bench {
 
     /// With tables.
     async fn new(stem: &str) -> Self {
-        let bench = Self::empty(stem);
-        bench.store().apply(None).await.unwrap();
-        bench.schema.guard_offsets().await;
-        bench
+        let fixture = Self::empty(stem);
+        fixture.store().apply(None).await.unwrap();
+        fixture.schema.guard_offsets().await;
+        fixture
     }
 
     /// With tables, and topic `t` registered with `count` partitions that begin at 10.
     async fn registered(stem: &str, count: i32) -> Self {
-        let bench = Self::new(stem).await;
-        bench.store().register(&bench.identity("setup"), &starts("t", count, 10)).await.unwrap();
-        bench
+        let fixture = Self::new(stem).await;
+        fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
+        fixture
     }
 
     /// The same with a table for rows: `rows (n bigint)`.
     async fn with_rows(stem: &str, count: i32) -> Self {
-        let bench = Self::registered(stem, count).await;
-        bench.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
-        bench
+        let fixture = Self::registered(stem, count).await;
+        fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
+        fixture
     }
 
     fn store(&self) -> Sqlite {

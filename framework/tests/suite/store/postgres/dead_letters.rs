@@ -1,1 +1,0 @@
-../shared/dead_letters.rs

@@ -1,0 +1,59 @@
+//! A broker that answers, and sends its clients to an address at which nobody is: its own setting is named, not ours.
+
+use std::net::TcpListener as Listener;
+
+use oncesink::kafka::MockCluster;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::commands::ended;
+use crate::harness::PATIENCE;
+
+/// Hands everything on to a broker, and changes the addresses that it tells its clients: another port of the same host.
+async fn relay(broker: String, told: u16) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let address = listener.local_addr().expect("an address").to_string();
+    let host = broker.rsplit_once(':').expect("a port").0.to_owned();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let server = TcpStream::connect(&broker).await.expect("the broker");
+            let host = host.clone();
+            let (mut from_client, mut to_client) = client.into_split();
+            let (mut from_server, mut to_server) = server.into_split();
+            tokio::spawn(async move { copy(&mut from_client, &mut to_server).await });
+            tokio::spawn(async move {
+                // Answers are whole in one read, since they are small.
+                let mut answer = vec![0; 1 << 20];
+                while let Ok(length @ 1..) = from_server.read(&mut answer).await {
+                    for port in host.len()..length.saturating_sub(4) {
+                        if answer[..port].ends_with(host.as_bytes()) {
+                            answer[port..port + 4].copy_from_slice(&u32::from(told).to_be_bytes());
+                        }
+                    }
+                    if to_client.write_all(&answer[..length]).await.is_err() {
+                        return;
+                    }
+                }
+            });
+        }
+    });
+    address
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_brokers_own_setting_is_named() {
+    let cluster = MockCluster::start().expect("a cluster");
+    let closed = Listener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address").port();
+    let broker = cluster.brokers().split(',').next().expect("a broker").to_owned();
+    let address = relay(broker, closed).await;
+    let file = format!(
+        "[kafka]\nbrokers = \"{address}\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = {{ kind = \"sqlite\", url = \"sqlite:x.db\" }}\n"
+    );
+    let said = ended(super::advice::launch(&file, &["check"]).run(PATIENCE).await);
+    said.failed(
+        3,
+        &format!(
+            "{address} answers, but advertises the address 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"
+        ),
+    );
+}

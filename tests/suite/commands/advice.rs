@@ -1,0 +1,264 @@
+//! Each command that a message proposes is carried out as it stands, and the rows are counted.
+
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::process::{Launch, Line, Process};
+use oncesink_test_support::{eventually, eventually_within};
+
+use crate::commands::{Ended, ended};
+use crate::harness::Room;
+use crate::harness::{Home, PATIENCE, Place, Rig, on_both};
+
+on_both!(
+    after_a_rename_the_log_leads_on_from_the_stored_offsets,
+    a_reset_does_not_double_rows_without_a_word,
+    offsets_of_another_log_are_not_kept,
+);
+
+/// The command with this file.
+pub(super) fn launch(config: &str, args: &[&str]) -> Launch {
+    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", config).args(args.iter().copied())
+}
+
+/// Carries out a command as a person pastes it.
+pub(super) async fn carry_out(config: &str, command: &str) -> Ended {
+    let script = format!("oncesink() {{ $binary \"$@\"; }}; {command}");
+    let shell = Launch::new("/bin/sh")
+        .file("oncesink.toml", config)
+        .env("binary", env!("CARGO_BIN_EXE_oncesink"))
+        .args(["-c", &script]);
+    ended(shell.run(PATIENCE).await)
+}
+
+/// The commands that a line of the log proposes, as a person copies them.
+fn proposed(line: &Line) -> Vec<String> {
+    let line: serde_json::Value = serde_json::from_str(&line.text).expect("a log in JSON");
+    let text = line["message"].as_str().expect("a message");
+    let command = |rest: &str| {
+        // Behind the reason, or the last word, it is over.
+        let end =
+            rest.find("\"...\"").map(|at| at + 5).or_else(|| rest.find(['\n', ';'])).unwrap_or(rest.len());
+        format!("oncesink {}", rest[..end].trim_end_matches('.'))
+    };
+    text.split("oncesink ").skip(1).map(command).collect()
+}
+
+async fn refused(process: &Process) -> Line {
+    process.wait_for_line(|line| line.text.contains("refused: sink differs"), PATIENCE).await
+}
+
+async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: Place>() {
+    let mut rig = Rig::<P>::of("renamed_table", 2).await;
+    rig.produce(50).await;
+    rig.run_until_end().await;
+    let table = format!("{}_v2", rig.topic);
+    rig.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{table}\"", rig.topic)).await;
+    let by_table =
+        rig.config().replace("[sinks.ledger]", &format!("[sinks.ledger]\ntable.table = \"{table}\""));
+    let by_both = by_table.replace("[sinks.ledger]", "[sinks.other]");
+    for (round, (sink, config)) in (1..).zip([("ledger", &by_table), ("other", &by_both)]) {
+        rig.produce(10).await;
+        let process = launch(config, &["run"]).start();
+        let line = refused(&process).await;
+        let commands = proposed(&line);
+        let [go_on, start_over] = commands.as_slice() else { panic!("{line:?}") };
+        assert_eq!(*go_on, format!("oncesink reset {sink} {} --to stored --reason \"...\"", rig.topic));
+        let (code, said) = launch(config, &["check"]).run(PATIENCE).await;
+        assert!(code == 3 && said.iter().any(|line| line.text.contains(go_on.as_str())), "{said:#?}");
+        // Meant for an empty table, which this is not.
+        let stands = 100 + 20 * (round - 1);
+        carry_out(config, start_over).await.failed(1, &format!("up to {stands} records a second time"));
+        carry_out(config, go_on).await.done();
+        let distinct = format!("(SELECT DISTINCT partition_id, seq FROM \"{table}\") AS d");
+        eventually_within(PATIENCE, || rig.schema.count(&distinct), |count| *count == rig.expected()).await;
+        assert_eq!(rig.schema.count(&format!("\"{table}\"")).await, rig.expected(), "none is there twice");
+        process.terminate();
+        assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    }
+}
+
+async fn a_reset_does_not_double_rows_without_a_word<P: Place>() {
+    let mut rig = Rig::<P>::of("reset_again", 2).await;
+    rig.produce(20).await;
+    rig.run_until_end().await;
+    let (config, topic) = (rig.config(), rig.topic.clone());
+    let reset =
+        async |line: &str| ended(launch(&config, &line.split(' ').collect::<Vec<_>>()).run(PATIENCE).await);
+    for (place, again) in [(topic.clone(), 40), (format!("{topic}/1"), 20)] {
+        let refused = reset(&format!("reset {place} --to earliest --reason x")).await;
+        assert!(refused.err.contains("--write-again"), "{}", refused.err);
+        refused.failed(1, &format!("up to {again} records a second time"));
+    }
+    reset(&format!("reset {topic}/1 --to 15 --reason x")).await.failed(1, "up to 5 records");
+    assert_eq!((rig.stored(0).await, rig.stored(1).await), (20, 20), "nothing was changed");
+    // Forwards, or where it stands, nothing comes again.
+    reset(&format!("reset {topic} --to latest --reason x")).await.done();
+
+    reset(&format!("reset {topic}/1 --to 15 --write-again --reason x")).await.done();
+    rig.run_until_end().await;
+    assert_eq!(rig.schema.count(&format!("\"{topic}\"")).await, 45);
+    // Where the rows were removed, the verb does not ask.
+    rig.schema.execute(&format!("DELETE FROM \"{topic}\"")).await;
+    reset(&format!("reset {topic} --to earliest --reason x")).await.done();
+    rig.run_until_end().await;
+    rig.each_once().await;
+}
+
+/// A number that the database gives is another one each time, so nothing is ignored.
+async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: Home>() {
+    let mut rig = Rig::<P>::of("ignores_nothing", 1).await;
+    let topic = rig.topic.clone();
+    let serial = if P::KIND == "sqlite" { "integer" } else { "serial" };
+    let table = |seq: &str| {
+        format!(
+            "DROP TABLE {topic}; CREATE TABLE {topic} (id {serial} PRIMARY KEY, partition_id integer, seq bigint {seq}, note text, amount numeric(12,2));
+             INSERT INTO {topic} (seq) VALUES (-1)"
+        )
+    };
+    rig.schema.execute(&table("")).await;
+    rig.sink_lines = "table.mode = \"insert-ignore\"".to_owned();
+    rig.produce(5).await;
+    // A row from elsewhere is no reason to refuse.
+    rig.run_until_end().await;
+    let reset = ["reset", &topic, "--to", "earliest", "--reason", "x"];
+    ended(rig.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records a second time");
+    let renamed = rig.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
+    ended(launch(&renamed, &["run", "--until-end"]).run(PATIENCE).await).failed(3, "holds rows already");
+    assert_eq!(rig.schema.count(&topic).await, 6);
+
+    rig.schema.execute(&table("NOT NULL UNIQUE")).await;
+    for _ in 0..2 {
+        ended(rig.command(&reset).run(PATIENCE).await).done();
+        rig.run_until_end().await;
+        assert_eq!(rig.schema.count(&topic).await, 6);
+    }
+}
+
+mod keyless {
+    use super::insert_ignore_is_no_cover_where_no_index_knows_a_record;
+
+    crate::harness::on_all!(insert_ignore_is_no_cover_where_no_index_knows_a_record);
+}
+
+/// The offsets say something about the log that they were stored for, and nothing about another one.
+async fn offsets_of_another_log_are_not_kept<P: Place>() {
+    let mut rig = Rig::<P>::of("kept_elsewhere", 2).await;
+    rig.produce(5).await;
+    rig.run_until_end().await;
+    let keep = format!("reset {} --to stored --reason x", rig.topic);
+    let keep: Vec<&str> = keep.split(' ').collect();
+    for other in ["topic_id", "cluster_id"] {
+        rig.schema.execute(&format!("CREATE TABLE kept AS SELECT {other} AS id FROM kafka_offsets")).await;
+        rig.schema
+            .execute(&format!("UPDATE kafka_offsets SET {other} = 'other' WHERE partition_id = 1"))
+            .await;
+        let refused = ended(launch(&rig.config(), &keep).run(PATIENCE).await);
+        refused.failed(1, "belong to another cluster, or to a deleted topic of the same name");
+        let stands = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
+        assert_eq!(rig.schema.count(&stands).await, 1, "nothing was changed");
+        rig.schema.execute(&format!("UPDATE kafka_offsets SET {other} = (SELECT max(id) FROM kept)")).await;
+        rig.schema.execute("DROP TABLE kept").await;
+    }
+    ended(launch(&rig.config(), &keep).run(PATIENCE).await).done();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
+    let room = Room::new("renamed", 50).await;
+    room.verb("run --until-end").await.done();
+    room.file.execute("ALTER TABLE orders RENAME TO orders_v2").await;
+    room.produce(50..60);
+    let config = room.config().replace("[sinks.s]\n", "[sinks.s]\ntable.table = \"orders_v2\"\n");
+    let process = launch(&config, &["run"]).start();
+    let commands = proposed(&refused(&process).await);
+    let status = async || ended(launch(&config, &["status"]).run(PATIENCE).await).done();
+    let told = async || status().await.contains(&commands[0]).then_some(());
+    eventually(PATIENCE, told).await;
+    carry_out(&config, &commands[1]).await.failed(1, "up to 50 records a second time");
+    carry_out(&config, &commands[0]).await.done();
+    eventually_within(
+        PATIENCE,
+        || room.file.count("(SELECT DISTINCT seq FROM orders_v2)"),
+        |rows| *rows == 60,
+    )
+    .await;
+    assert_eq!(room.file.count("orders_v2").await, 60);
+    let clean = async || (!status().await.contains("sink differs")).then_some(());
+    eventually(PATIENCE, clean).await;
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}
+
+/// Before a bad record, without a row, and behind what has expired.
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
+    let mut rig = Rig::new("proposed", 3).await;
+    let topic = rig.topic.clone();
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rig.kafka.produce(&topic, [Record::to(0).value("no object")]).await;
+    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    let expired = rig.records(2, 5);
+    rig.kafka.produce(&topic, expired).await;
+    rig.kafka.delete_records(&topic, 2, 15).await;
+    rig.produce(5).await;
+
+    let process = rig.run();
+    let mut commands = Vec::new();
+    for partition in 0..3 {
+        let place = format!("{topic}/{partition}");
+        let stops = move |line: &Line| line.text.contains(&place) && line.text.contains(" stopped: ");
+        commands.push(proposed(&process.wait_for_line(stops, PATIENCE).await));
+    }
+    let [bad, missing, gone] = commands.as_slice() else { unreachable!() };
+    let config = rig.config();
+    // Nothing was fixed: it stops at the same record again.
+    carry_out(&config, &bad[0]).await.done();
+    let skipped = async || (carry_out(&config, &bad[1]).await.code == 0).then_some(());
+    eventually(PATIENCE, skipped).await;
+    // Who is asked for an offset looks how far the rows go.
+    carry_out(&config, &missing[0].replace("OFFSET", "10")).await.done();
+    carry_out(&config, &gone[0]).await.done();
+
+    let table = format!("\"{topic}\"");
+    let distinct = format!("(SELECT DISTINCT partition_id, seq FROM {table}) AS d");
+    eventually_within(PATIENCE, || rig.schema.count(&distinct), |rows| *rows == 45).await;
+    assert_eq!(rig.schema.count(&table).await, 45);
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_topic_that_was_created_again_is_read_from_its_beginning_by_the_command_of_the_log() {
+    let mut rig = Rig::new("made_anew", 1).await;
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rig.kafka.delete_topic(&rig.topic).await;
+    rig.kafka.create_topic(&rig.topic, 1, &[]).await;
+    rig.produce(5).await;
+    let process = rig.run();
+    let line = process.wait_for_line(|line| line.text.contains("refused: topic id differs"), PATIENCE).await;
+    let commands = proposed(&line);
+    assert_eq!(commands.len(), 1, "{commands:?}");
+    carry_out(&rig.config(), &commands[0]).await.done();
+    rig.all_once().await;
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubles_nothing() {
+    let mut rig = Rig::new("row_deleted", 2).await;
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    let config = rig.config();
+    let told = carry_out(&config, "oncesink status").await.done();
+    let line = told.lines().find(|line| line.contains(&format!("{}/1", rig.topic))).expect(&told);
+    assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{told}");
+    let reset = &line[line.find("oncesink ").expect(line)..];
+    carry_out(&config, &reset.replace("OFFSET", "10")).await.done();
+    rig.produce(10).await;
+    rig.run_until_end().await;
+    rig.all_once().await;
+    assert!(!carry_out(&config, "oncesink status").await.done().contains("stopped"));
+}

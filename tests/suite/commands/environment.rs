@@ -1,0 +1,108 @@
+//! Files as people save them, shells as they are set, and the small words of the verbs.
+
+use std::net::TcpListener;
+
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::process::Launch;
+
+use crate::commands::ended;
+use crate::harness::PATIENCE;
+use crate::harness::Room;
+
+const FILE: &str = "[kafka]\nbrokers = \"127.0.0.1:1\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = { kind = \"postgres\", url = \"postgres://app@db\" }\n";
+
+/// The command on a file with these bytes.
+fn on(bytes: &[u8], args: &[&str]) -> Launch {
+    let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink"));
+    std::fs::write(launch.path("oncesink.toml"), bytes).expect("writing the file");
+    launch.args(args.iter().copied())
+}
+
+#[tokio::test]
+async fn a_file_that_is_no_utf_8_or_only_looks_right_is_named_as_such() {
+    let wide: Vec<u8> =
+        "\u{feff}".encode_utf16().chain(FILE.encode_utf16()).flat_map(u16::to_le_bytes).collect();
+    let western = FILE.replace("[sinks.o]", "# caf?\n[sinks.o]").into_bytes();
+    let western = western.into_iter().map(|b| if b == b'?' { 0xe9 } else { b });
+    for (bytes, said) in [
+        (wide, "oncesink.toml: the file is UTF-16, which PowerShell writes"),
+        (
+            western.collect(),
+            "oncesink.toml:3: the byte 0xE9 is not valid UTF-8: the file was probably saved as Windows-1252",
+        ),
+        (
+            FILE.replace("\"t\"", "\u{201c}t\u{201d}").into(),
+            "oncesink.toml:4: invalid TOML: a curly quote \u{201c} at column 11",
+        ),
+        (
+            FILE.replace("topics =", "topics\u{a0}=").into(),
+            "oncesink.toml:4: invalid TOML: a no-break space or a similar character at column 7",
+        ),
+    ] {
+        ended(on(&bytes, &["config", "--resolved"]).run(PATIENCE).await).failed(2, said);
+    }
+    let marked = format!("\u{feff}{}", FILE.replace('\n', "\r\n"));
+    ended(on(marked.as_bytes(), &["config", "--resolved"]).run(PATIENCE).await).done();
+}
+
+#[tokio::test]
+async fn what_the_shell_decides_about_the_database_is_shown() {
+    let resolved =
+        |database: &str| on(FILE.as_bytes(), &["config", "--resolved"]).env("PGDATABASE", database);
+    let shown = ended(resolved("elsewhere").run(PATIENCE).await).done();
+    assert!(
+        shown.contains("url = \"postgres://app@db\"                # database \"elsewhere\" from PGDATABASE"),
+        "{shown}"
+    );
+    let shown = ended(on(FILE.as_bytes(), &["config", "--resolved", "--json"]).run(PATIENCE).await).done();
+    assert!(shown.contains("names no database: the one with the user's name is used"), "{shown}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_run_to_the_end_beside_a_running_sink_takes_a_free_port() {
+    let room = Room::new("free_port", 10).await;
+    // Whoever has the port, it is taken.
+    let _taken = TcpListener::bind("127.0.0.1:9719");
+    let config = room.config().replace("[http]\nlisten = \"127.0.0.1:0\"\n", "");
+    let run = |config: &str| on(config.as_bytes(), &["run", "--until-end"]).run(PATIENCE);
+    ended(run(&config).await).done();
+    room.rows_reach(10).await;
+    let named = format!("http.listen = \"127.0.0.1:9719\"\n{config}");
+    ended(run(&named).await).failed(3, "http.listen: cannot listen on 127.0.0.1:9719");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sighup_ends_nothing() {
+    let room = Room::new("sighup", 10).await;
+    let process = room.shell("exec $oncesink run").start();
+    room.rows_reach(10).await;
+    process.hang_up();
+    process.wait_for_line(|line| line.text.contains("SIGHUP: reloading certificates"), PATIENCE).await;
+    process.hang_up();
+    room.produce(10..20);
+    room.rows_reach(20).await;
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn resume_takes_several_places_or_a_whole_sink_and_says_what_is_true() {
+    let room = Room::new("resume_all", 3).await;
+    room.verb("run --until-end").await.done();
+    room.verb("resume s").await.failed(1, "s: no partition is stopped");
+    room.verb("resume").await.failed(1, "s: no partition is stopped");
+    room.verb("resume orders").await.failed(1, "s: no partition of orders is stopped");
+    let stop = "UPDATE kafka_offsets SET state = 'stopped'";
+    for line in
+        ["resume s", "resume", "resume orders/0", "resume orders orders/0", "resume s orders/0 orders"]
+    {
+        room.file.execute(stop).await;
+        assert_eq!(room.verb(line).await.done(), "s: orders/0 resumes at offset 3", "{line}");
+    }
+    room.file.execute(stop).await;
+    room.verb("resume orders/0 orders/1").await.failed(1, "orders/1 has no stored offset");
+    let state = || room.file.value::<String>("SELECT state FROM kafka_offsets");
+    assert_eq!(state().await, "stopped", "a verb that is refused has changed nothing");
+    room.verb("resume s").await.done();
+    eventually_within(PATIENCE, state, |state| state == "waiting").await;
+}

@@ -1,0 +1,196 @@
+//! `init`: what it writes takes the records whole, and it harms nothing that is there.
+
+use oncesink::kafka::MockCluster;
+use oncesink_test_support::Servers;
+use oncesink_test_support::kafka::Record;
+use oncesink_test_support::postgres::Schema;
+
+use crate::harness::Folder;
+use crate::harness::{Home, Place, on_all};
+
+on_all!(
+    odd_names_and_values_arrive_whole,
+    change_events_keep_their_keys_apart,
+    a_record_of_many_fields_has_a_table
+);
+
+/// From records to rows; gives the table.
+async fn landed(home: &impl Home, records: impl IntoIterator<Item = Record>) -> String {
+    let (kafka, folder) = (Servers::shared().await.kafka(), Folder::with_password_of(home.url()));
+    let topic = kafka.topic("init", 1).await;
+    kafka.produce(&topic, records).await;
+    folder
+        .says(
+            &format!(
+                "oncesink init {topic} --brokers {} --target '{}' --create",
+                kafka.bootstrap(),
+                home.url()
+            ),
+            0,
+            "oncesink run",
+        )
+        .await;
+    assert!(!kafka.has_group(&format!("oncesink-{topic}")).await);
+    let checked = folder.says("oncesink check", 0, "sampled").await;
+    assert!(!checked.contains("WARN"), "{checked}");
+    folder.says("oncesink run --until-end", 0, "").await;
+    topic
+}
+
+async fn odd_names_and_values_arrive_whole<H: Home>() {
+    let long = "l".repeat(70);
+    // A field as JSON has it, its value, its column, and what that holds.
+    let fields = [
+        ("zip", "\"007\"", "zip", "007"),
+        ("Zip", "9007199254740993", "Zip_2", "9007199254740993"),
+        ("select", "0.123456789012345678901234567891", "select", "0.123456789012345678901234567891"),
+        ("at", "\"2026-11-30T12:00:00.123456789Z\"", "at", "2026-11-30T12:00:00.123456789Z"),
+        ("a\\\"`); --", "\"é😀\"", "a\"\"`); --", "é😀"),
+        ("two\\nlines", "1", "two_lines", "1"),
+        ("c", "{\"${env:HOME}\":2,\"a.b\":{\"id\":3}}", "c_env_HOME", "2"),
+        ("c_a_b_id", "4", "c_a_b_id_2", "3"),
+        ("l.ist", "[13.404954000000043]", "l.ist", "[13.404954000000043]"),
+        ("mixed", "\"1\"", "mixed", "\"1\""),
+        (&long, "5", &long[..58], "5"),
+        ("\\\"\\t", "6", "other_fields", "{\"\\\"\\t\":6}"),
+        ("xmin", "7", "kafka_key", "k"),
+    ];
+    let members: Vec<String> = fields.iter().map(|(name, value, ..)| format!("\"{name}\":{value}")).collect();
+    // Only the newest record has them.
+    let old = (0..1_200).map(|_| Record::to(0).value(r#"{"mixed":1,"c":null}"#));
+    let home = H::make("init").await;
+    let table =
+        landed(&home, old.chain([Record::to(0).key("k").value(format!("{{{}}}", members.join(",")))])).await;
+    assert_eq!(home.count(&table).await, 1_201);
+    for (_, _, column, held) in fields {
+        let found =
+            home.texts(&format!("SELECT concat(\"{column}\") FROM {table} WHERE zip IS NOT NULL")).await;
+        assert_eq!(found.concat().replace(": ", ":"), held, "{column}");
+    }
+}
+
+async fn change_events_keep_their_keys_apart<H: Home>() {
+    let event = |(op, id, n): (&str, &str, i32)| {
+        let row = format!(r#"{{"id":"{id}","n":{n}}}"#);
+        Record::to(0)
+            .key(format!(r#"{{"id":"{id}"}}"#))
+            .value(format!(r#"{{"op":"{op}","before":{row},"after":{row}}}"#))
+    };
+    let home = H::make("init").await;
+    let table = landed(
+        &home,
+        [("c", "a", 1), ("c", "A", 2), ("c", "a ", 3), ("c", "b", 4), ("u", "a", 5), ("d", "b", 4)]
+            .map(event),
+    )
+    .await;
+    assert_eq!(
+        home.texts(&format!("SELECT concat(id, n) FROM {table} ORDER BY n")).await,
+        ["A2", "a 3", "a5"]
+    );
+}
+
+async fn a_record_of_many_fields_has_a_table<H: Home>() {
+    // The longest text that MySQL keeps within the row.
+    let members: Vec<String> = (0..2_100).map(|n| format!(r#""f{n}":"{n:040}""#)).collect();
+    let home = H::make("init").await;
+    let table = landed(&home, [Record::to(0).value(format!("{{{}}}", members.join(",")))]).await;
+    let rest = home.texts(&format!("SELECT concat(other_fields) FROM {table} WHERE f179 LIKE '%179'")).await;
+    assert_eq!(rest.concat().matches("\"f").count(), 2_100 - 180);
+}
+
+/// A cluster with these topics, and the command that looks at it.
+fn cluster(topics: &[(&str, &[&str])]) -> (MockCluster, String) {
+    let cluster = MockCluster::start().unwrap();
+    for (topic, values) in topics {
+        cluster.create_topic(topic, 1).unwrap();
+        values
+            .iter()
+            .for_each(|value| cluster.produce(topic, 0, Some(b"{\"n\":1}"), Some(value.as_bytes())).unwrap());
+    }
+    cluster.flush().unwrap();
+    let init = format!("oncesink init --brokers {}", cluster.brokers());
+    (cluster, init)
+}
+
+const ONE: &str = r#"{"n":1}"#;
+
+#[tokio::test]
+async fn without_names_every_topic_is_taken_or_told() {
+    let (_cluster, init) = cluster(&[
+        ("1.A-b", &[ONE]),
+        ("1-a.b", &[ONE, "x"]),
+        ("kafka_offsets", &[ONE]),
+        ("empty", &[]),
+        ("_own", &[ONE]),
+    ]);
+    let said = Folder::new()
+        .says(
+            &format!("{init} --create"),
+            0,
+            "created topic_1_a_b\ncreated topic_1_a_b_2\ncreated topic_kafka_offsets\nnext",
+        )
+        .await;
+    assert!(
+        said.contains("empty was skipped: it has no record")
+            && said.contains("1 of 2; the first: bad record 1-a.b/0@1"),
+        "{said}"
+    );
+}
+
+#[tokio::test]
+async fn events_of_several_tables_are_not_merged_by_key() {
+    let [one, other] =
+        ["a", "b"].map(|table| format!(r#"{{"op":"c","after":{ONE},"source":{{"table":"{table}"}}}}"#));
+    let ((_cluster, init), folder) = (cluster(&[("all", &[&one, &other])]), Folder::new());
+    folder.says(&init, 0, "since they come from several tables").await;
+    assert!(!folder.read("oncesink.sql").contains("PRIMARY KEY"));
+}
+
+#[tokio::test]
+async fn no_file_and_no_table_is_overwritten() {
+    let (_cluster, init) = cluster(&[("orders", &[ONE])]);
+    for name in ["oncesink.toml", "oncesink.sql"] {
+        let folder = Folder::new();
+        folder.write(name, "mine").says(&init, 1, &format!("{name} already exists")).await;
+        assert_eq!((folder.read(name).as_str(), folder.files()), ("mine", 1));
+    }
+    let (home, folder) = (Schema::make("init").await, Folder::new());
+    home.execute("CREATE TABLE orders AS SELECT 1 AS mine").await;
+    folder.says(&format!("{init} --target '{}' --create", home.url()), 3, "already exists").await;
+    assert_eq!((home.count("orders").await, folder.files()), (1, 0));
+}
+
+#[tokio::test]
+async fn no_password_is_written_or_said() {
+    let ((_cluster, init), folder, home) =
+        (cluster(&[("orders", &[ONE])]), Folder::new(), Schema::make("init").await);
+    let url = home.account("hunter2").await;
+    home.execute(&format!("GRANT CREATE ON SCHEMA {0} TO s_{0}", home.name())).await;
+    let mut said =
+        folder.says(&format!("{init} --target '{}'", url.replace("hunter2", "1/hunter2")), 2, "%2F").await;
+    said += &folder.says(&format!("{init} --target '{url}' --create"), 0, "created orders").await;
+    said += &folder.read("oncesink.toml");
+    assert!(!said.contains("hunter2") && said.contains("export DATABASE_PASSWORD"), "{said}");
+    folder.says("DATABASE_PASSWORD=hunter2 oncesink migrate", 0, "nothing to do").await;
+}
+
+#[tokio::test]
+async fn bad_input_is_named_and_leaves_no_file() {
+    let ((_cluster, init), folder) =
+        (cluster(&[("orders", &[ONE]), ("empty", &[]), ("avro", &["\0\0\0\0\x07x"])]), Folder::new());
+    for (words, code, says) in [
+        ("orders empty", 3, "topic empty: it has no record"),
+        ("avro", 3, "add --registry URL"),
+        ("orders '^x'", 3, "no topic matches ^x"),
+        ("'a b'", 2, "a b"),
+        ("--target shop.db", 2, "--target: write a URL like postgres://"),
+        ("orders --config no/a.toml", 3, "no/a.toml: cannot be written"),
+    ] {
+        folder.says(&format!("{init} {words}"), code, says).await;
+    }
+    let brokers = Servers::shared().await.kafka().bootstrap();
+    folder
+        .says(&format!("oncesink init never-made --brokers {brokers}"), 3, "never-made does not exist")
+        .await;
+    assert_eq!(folder.files(), 0);
+}

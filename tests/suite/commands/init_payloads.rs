@@ -1,0 +1,110 @@
+//! `init` and `test` over the cases of `tests/payloads`, whose outcome on real databases is known.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use oncesink_test_support::{Servers, unique};
+use serde_json::{Value, json};
+
+use super::proposed_tables::statements;
+use super::test::configuration;
+use crate::harness::Folder;
+use crate::harness::{Home, on_all};
+use crate::mapping::payloads::case::{self, Case, Sent};
+
+on_all!(init_has_a_table_for_every_format, test_calls_bad_what_the_database_does);
+
+async fn init_has_a_table_for_every_format<H: Home>() {
+    let (kafka, home) = (Servers::shared().await.kafka(), H::make("init").await);
+    let (folder, stem) = (Folder::with_password_of(home.url()), unique("p"));
+    let (mut topics, mut records) = (BTreeMap::new(), Vec::new());
+    // Only a file can say that values are text or CSV.
+    let is_text =
+        |case: &Case| ["csv", "plain-text", "plain-bytes"].iter().any(|name| case.name.starts_with(name));
+    for case in case::chosen().iter().filter(|case| case.schemas.is_empty() && !is_text(case)) {
+        for (sent, record) in case.records.iter().zip(case.produced().await) {
+            let topic = format!("{stem}-{}-{}", case.name, sent.topic.replace('.', "-"));
+            let partitions = topics.entry(topic.clone()).or_insert(1);
+            *partitions = (sent.partition + 1).max(*partitions);
+            records.push((topic, record));
+        }
+    }
+    kafka.create_topics(&topics, &[("retention.ms", "-1")]).await;
+    kafka.produce_to_each(&records).await;
+    let said = folder
+        .says(
+            &format!(
+                "oncesink init '^{stem}-.*' --brokers {} --target '{}' --create",
+                kafka.bootstrap(),
+                home.url()
+            ),
+            0,
+            "",
+        )
+        .await;
+    assert!(said.matches("-> table").count() > 35, "{said}");
+    folder.write("oncesink.toml", folder.read("oncesink.toml").replace("= \"stop\"", "= \"dead-letter\""));
+    for line in said.lines().filter(|line| line.contains("-> table")) {
+        assert_eq!(line.contains("-debezium-"), line.contains(": change events"), "{line}");
+    }
+    let previewed = statements(&folder.says("oncesink preview --ddl", 0, "").await);
+    assert_eq!(previewed.len(), said.matches("-> table").count());
+    let differing: Vec<_> = statements(&folder.read("oncesink.sql"))
+        .into_iter()
+        .zip(previewed)
+        .filter(|(one, other)| one != other)
+        .collect();
+    assert_eq!(differing, [], "init and preview --ddl differ");
+    folder.says("oncesink check", 0, "").await;
+    folder.says("oncesink run --until-end", 0, "").await;
+    // What no table could take: broken JSON, truncates, and updates that lack a value and their row.
+    let others = "SELECT concat(topic, '@', record_offset, ': ', reason) FROM oncesink_dead_letters WHERE reason NOT IN ('invalid_json', 'missing_row') AND topic NOT LIKE '%truncate%'";
+    assert_eq!(home.texts(others).await, [""; 0], "{said}");
+}
+
+async fn test_calls_bad_what_the_database_does<H: Home>() {
+    let mut differences = Vec::new();
+    for case in case::chosen().iter().filter(|case| case.ddl.contains_key(H::KIND) && case.schemas.is_empty())
+    {
+        let bad: Vec<Value> = case.bad.as_ref().map(|bad| bad.on(H::KIND)).unwrap_or_default();
+        // These depend on the rows and the partitions that are there.
+        let bad = bad
+            .iter()
+            .filter(|bad| bad["reason"] != "missing_row" && !case.name.ends_with("of-two-partitions"));
+        let expected: BTreeSet<_> = bad.map(|bad| format!("{} {}", bad["offset"], bad["reason"])).collect();
+        let found = called_bad(case, H::KIND).await;
+        if found.as_ref() != Ok(&expected) {
+            differences.push(format!("{}: {found:?}, not {expected:?}", case.name));
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
+
+/// Offsets with their reasons.
+async fn called_bad(case: &Case, kind: &str) -> Result<BTreeSet<String>, String> {
+    let keys: toml::Table = case.keys.on(kind);
+    let keys: String = keys.iter().map(|(key, value)| format!("{key} = {value}\n")).collect();
+    let folder = Folder::new();
+    folder
+        .write("oncesink.toml", configuration(kind, "['^.*']", &keys))
+        .write("oncesink.sql", case.ddl[kind].join(";\n"));
+    folder.write("records.jsonl", case.records.iter().map(line).collect::<String>());
+    let (code, said) = folder.run("oncesink test --records records.jsonl --whole --print > rows.jsonl").await;
+    if code != 0 {
+        return Err(said);
+    }
+    let (rows, mut offsets) = (folder.read("rows.jsonl"), BTreeMap::new());
+    let bad = rows.lines().zip(&case.records).filter_map(|(row, sent)| {
+        let offset =
+            offsets.entry((&sent.topic, sent.partition)).and_modify(|offset| *offset += 1).or_insert(0);
+        Some(format!("{offset} {}", serde_json::from_str::<Value>(row).expect(row).get("bad")?))
+    });
+    Ok(bad.collect())
+}
+
+fn line(sent: &Sent) -> String {
+    let key =
+        sent.key.as_ref().map(|key| key.bytes().iter().map(|byte| format!("{byte:02x}")).collect::<String>());
+    let value = sent.value.as_ref().map(|value| String::from_utf8_lossy(&value.bytes()).into_owned());
+    let headers: BTreeMap<_, _> = sent.headers.iter().cloned().collect();
+    json!({ "topic": sent.topic, "key_hex": key, "value": value, "headers": headers }).to_string() + "\n"
+}

@@ -1,0 +1,29 @@
+//! The command as a child process, on real servers: what it prints, what it changes, how it ends.
+
+mod adopt;
+mod advertised_listeners;
+mod advice;
+mod bench;
+mod configuration;
+mod demo;
+mod demo_records;
+mod environment;
+mod init;
+mod init_payloads;
+mod installing;
+mod kafka_properties;
+mod next_records;
+mod operator;
+mod preview;
+mod printed_grants;
+pub(crate) mod proposed_tables;
+mod rebuild;
+mod sections;
+mod start;
+mod startup;
+mod terminal;
+mod test;
+mod verbs;
+mod verify;
+
+pub(crate) use bench::{Ended, ended};

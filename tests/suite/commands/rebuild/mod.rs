@@ -1,0 +1,24 @@
+//! Rebuilding a table beside the live one, and undoing what a sink has written.
+
+mod swap;
+mod undo;
+mod undo_loss;
+
+use oncesink_test_support::process::Launch;
+
+use crate::commands::{Ended, ended};
+use crate::harness::{Home, PATIENCE, Rig};
+
+/// Runs the command with a configuration file.
+fn launch(file: &str, line: &str) -> Launch {
+    Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(line.split(' '))
+}
+
+async fn run(file: &str, line: &str) -> Ended {
+    ended(launch(file, line).run(PATIENCE).await)
+}
+
+/// Runs the command with the rig's configuration. `%` stands for the topic.
+async fn run_in<P: Home>(rig: &Rig<P>, line: &str) -> Ended {
+    run(&rig.config(), &line.replace('%', &rig.topic)).await
+}

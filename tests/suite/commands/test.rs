@@ -1,0 +1,110 @@
+//! `test`: without servers and without secrets, it fails for what a wrong mapping would do.
+
+use oncesink_test_support::documents::Page;
+
+use crate::harness::Folder;
+
+const PAGE: &str = "docs/guides/testing-a-mapping.md";
+const TEST: &str = "oncesink test --records records.jsonl --rows rows.jsonl";
+
+/// A file whose connections are all in the environment of another machine.
+pub(super) fn configuration(kind: &str, topics: &str, keys: &str) -> String {
+    format!(
+        "[kafka]\nbrokers = '${{env:NO_BROKERS}}'\nsasl.password = '${{file:/no/secret}}'\nssl.ca.location = '/no/ca.pem'\n[sinks.shop]\ntopics = {topics}\n\
+         target = {{ kind = '{kind}', url = '${{env:NO_URL}}' }}\n{keys}"
+    )
+}
+
+/// The files of the page, with one change.
+fn documented(file: &str, from: &str, to: &str) -> Folder {
+    let (page, folder) = (Page::read(PAGE), Folder::new());
+    folder.write("oncesink.toml", configuration("postgres", "['payments']", page.blocks("toml")[0]));
+    folder.write("oncesink.sql", page.blocks("sql")[0]);
+    folder.write("records.jsonl", page.blocks("json")[0]).write("rows.jsonl", page.blocks("json")[1]);
+    assert!(folder.read(file).contains(from), "{from}");
+    folder.write(file, folder.read(file).replacen(from, to, 1));
+    folder
+}
+
+#[tokio::test]
+async fn the_page_works_as_written() {
+    let (page, folder) = (Page::read(PAGE), documented("rows.jsonl", "", ""));
+    let expected = folder.read("rows.jsonl");
+    for step in page.blocks("console")[0].split("$ ").skip(1) {
+        let (command, says) = step.split_once('\n').unwrap();
+        assert_eq!(folder.run(command).await, (0, says.to_owned()));
+    }
+    assert_eq!(folder.read("rows.jsonl"), expected);
+}
+
+#[tokio::test]
+async fn every_difference_fails_and_no_spelling_does() {
+    for (file, from, to, code, says) in [
+        ("rows.jsonl", "19.90", " 1.99e1", 0, "ok: 2 records"),
+        (
+            "rows.jsonl",
+            "19.90",
+            "19.900000000000000001",
+            1,
+            "records.jsonl:1 differs from rows.jsonl:1 in add.balance",
+        ),
+        ("rows.jsonl", "\"id\":7,", "", 1, "in upsert.id"),
+        ("rows.jsonl", "\n", "\n[]\n", 1, "has results for 3 records, but --records has 2"),
+        ("oncesink.toml", "epoch-s", "epoch-ms", 1, "in upsert.paid_at"),
+        ("oncesink.toml", "value.paid", "value.payed", 1, "value.payed is in none of 2"),
+        ("oncesink.sql", "12,2", "3,2", 1, "because   field \"balance\""),
+    ] {
+        documented(file, from, to).says(TEST, code, says).await;
+    }
+}
+
+#[tokio::test]
+async fn bad_input_is_named() {
+    for (file, from, to, says) in [
+        ("oncesink.sql", "accounts", "acounts", "no CREATE TABLE declares \"accounts\" (declared: acounts)"),
+        ("oncesink.sql", ");", ";", "oncesink.sql:1: a quote, a comment or a parenthesis is not closed"),
+        (
+            "oncesink.sql",
+            ";",
+            ";\nALTER TABLE accounts DROP paid_at;",
+            "oncesink.sql:2: the effect of this statement on table",
+        ),
+        ("oncesink.sql", "PRIMARY KEY", "", "has no primary key"),
+        ("oncesink.toml", "table =", "tabel =", "oncesink.toml:9"),
+        ("oncesink.toml", "'payments'", "'a', 'b'", "--topic; it reads a, b"),
+        ("records.jsonl", "\n", ",\n", "records.jsonl:1: invalid JSON"),
+    ] {
+        documented(file, from, to).says(TEST, 2, says).await;
+    }
+    documented("rows.jsonl", "", "")
+        .says(&format!("{TEST} --whole"), 2, "with --whole, each line must be")
+        .await;
+}
+
+#[tokio::test]
+async fn dumps_are_read_and_each_database_judges_by_its_own_types() {
+    let postgres = "\\restrict a\nCREATE DOMAIN public.code AS character varying(2);\nCREATE FUNCTION f() RETURNS int AS $$ SELECT (1; $$;
+        CREATE TABLE public.T (id integer NOT NULL, n bigint NOT NULL, key public.code, at timestamp(3) with time zone DEFAULT now() NOT NULL);
+        ALTER TABLE public.t OWNER TO app; ALTER TABLE ONLY public.t ALTER COLUMN n SET DEFAULT nextval('s'::regclass);
+        ALTER TABLE ONLY public.t ADD CONSTRAINT t_pkey PRIMARY KEY (id);";
+    let mysql = "DROP TABLE IF EXISTS `t`; /*!40101 SET x = 1 */; CREATE TABLE `t` (`id` int(10) unsigned NOT NULL,
+        `key` varchar(2) CHARACTER SET utf8mb4 COMMENT 'it\\'s NOT NULL', PRIMARY KEY (`id`), KEY `k` (`key`)) ENGINE=InnoDB;";
+    let sqlite = "CREATE TABLE IF NOT EXISTS [t] (id INT4, n INT AS (1) NOT NULL, PRIMARY KEY (ID)); ALTER TABLE t ADD key VARCHAR(2)";
+    let too_large = r#"{"bad":"out_of_range","column":"id"}"#;
+    for (kind, sql, last) in [
+        ("postgres", postgres, too_large),
+        ("mysql", mysql, r#"{"table":"t","delete":{"id":3e9}}"#),
+        ("sqlite", sqlite, too_large),
+    ] {
+        let folder = Folder::new();
+        let keys = "table = { mode = 'upsert', delete = 'tombstone', columns.key = 'header.h' }";
+        folder.write("oncesink.toml", configuration(kind, "['t']", keys)).write("oncesink.sql", sql);
+        folder.write("records.jsonl", r#"{"key":1,"value":{},"headers":{"h":"ab"}} {"key":"1","value":"{}","headers":{"h":"abc"}} {"key":3000000000}"#);
+        folder.write(
+            "rows.jsonl",
+            [r#"{"upsert":{"key":"ab","id":1},"table":"t"} {"bad":"too_long","column":"key"}"#, last]
+                .concat(),
+        );
+        folder.says(&format!("{TEST} --whole"), 0, "ok: 3 records").await;
+    }
+}

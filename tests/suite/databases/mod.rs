@@ -1,0 +1,7 @@
+//! Behaviour that is specific to one database, or to one way of hosting it.
+
+mod hosted;
+mod mysql;
+mod poolers;
+mod redis;
+mod sqlite;

@@ -1,0 +1,173 @@
+//! PgBouncer in transaction mode: what only a pool shows that others share. The faults of `faults` and `rebalance` run by way of it too, as `pooler::*` there.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use oncesink::sqlx::postgres::PgConnectOptions;
+use oncesink::sqlx::{ConnectOptions, Executor, PgConnection, Row};
+use oncesink_test_support::Servers;
+use oncesink_test_support::postgres::Pooler;
+
+use crate::commands::ended;
+use crate::harness::{Home, PATIENCE, Place, Pooled, Rig};
+
+/// Few enough that each of them is used by everybody.
+const SESSIONS: u32 = 4;
+
+/// A rig with a pooler of its own.
+async fn rig(stem: &str, sessions: u32) -> (Rig<Pooled>, Pooler) {
+    let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
+    let mut rig = Rig::<Pooled>::of(stem, 2).await;
+    rig.url = pooler.url(rig.schema.schema.url());
+    rig.target_keys = ", pooler = true".into();
+    (rig, pooler)
+}
+
+/// Another client of the same pool: same account, same database, nothing said about itself.
+async fn other(pooler: &Pooler) -> PgConnection {
+    let options: PgConnectOptions =
+        pooler.url(Servers::shared().await.postgres().url()).parse().expect("a URL");
+    options.extra_float_digits(None).connect().await.expect("connecting by way of the pooler")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
+    const IGNORE: &str = "ignore_startup_parameters = extra_float_digits, options";
+    let postgres = Servers::shared().await.postgres();
+    let mut rig = Rig::new("pooler_detected", 1).await;
+    for settings in [
+        String::new(),
+        IGNORE.to_owned(),
+        format!("{IGNORE}\nserver_reset_query_always = 1\nserver_round_robin = 1"),
+        format!("{IGNORE}\npool_mode = session"),
+    ] {
+        let pooler = Pooler::start_with(postgres, 10, &settings, &[]).await;
+        rig.url = pooler.url(rig.schema.url());
+        rig.produce(10).await;
+        let checked = ended(rig.command(&["check"]).run(PATIENCE).await).done();
+        assert!(checked.contains("through a pooler"), "{settings}: {checked}");
+        rig.run_until_end().await;
+        rig.each_once().await;
+    }
+    let pooler = Pooler::start_with(postgres, 10, "pool_mode = statement", &[]).await;
+    rig.url = pooler.url(rig.schema.url());
+    ended(rig.command(&["run"]).run(PATIENCE).await).failed(3, "set the pooler's pool_mode to transaction");
+}
+
+/// What a session of the pool looks like to whoever gets it next, and which one it is.
+const SESSION: &str = "
+    SELECT concat_ws(' ', current_setting('search_path'), current_setting('lock_timeout'), current_setting('statement_timeout'),
+                     current_setting('idle_in_transaction_session_timeout'), current_setting('synchronous_commit'), current_setting('role'),
+                     'name:', current_setting('application_name'),
+                     'statements:', (SELECT count(*) FROM pg_prepared_statements),
+                     'tables:', (SELECT count(*) FROM pg_class WHERE relnamespace = pg_my_temp_schema()),
+                     'locks:', (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid())),
+           pg_backend_pid()";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
+    let (mut rig, pooler) = rig("pooler_leaves", SESSIONS).await;
+    // Without a pooler many rows by key go by way of a temporary table.
+    rig.sink_lines = "writers = 1\ntable = { mode = \"upsert\", key = [\"partition_id\", \"seq\"], key_from = \"value\", delete = \"none\" }".into();
+    let topic = &rig.topic;
+    let backends = "INSERT INTO backends VALUES (pg_backend_pid());";
+    let trigger = Pooled::after_insert("note", topic, "NEW.seq % 500 = 0", backends);
+    rig.schema
+        .execute(&format!(
+            "CREATE TABLE backends (pid integer); {trigger};
+             CREATE UNIQUE INDEX ON \"{topic}\" (partition_id, seq)"
+        ))
+        .await;
+    let untouched: String = other(&pooler).await.fetch_one(SESSION).await.expect("a look").get(0);
+    assert!(untouched.ends_with("name:  statements: 0 tables: 0 locks: 0"), "{untouched}");
+
+    let stop = Arc::new(AtomicBool::new(false));
+    let mut others = Vec::new();
+    for _ in 0..2 {
+        let (mut connection, stop) = (other(&pooler).await, Arc::clone(&stop));
+        others.push(tokio::spawn(async move {
+            let mut seen = BTreeSet::new();
+            while !stop.load(Ordering::Relaxed) {
+                let row = connection.fetch_one(SESSION).await.expect("a look");
+                seen.insert((row.get::<String, _>(0), row.get::<i32, _>(1)));
+            }
+            seen
+        }));
+    }
+    let process = rig.run();
+    for _ in 0..5 {
+        rig.produce(3_000).await;
+        rig.all_once().await;
+    }
+    process.kill9();
+    let process = rig.run();
+    rig.produce(1_000).await;
+    rig.all_once().await;
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    stop.store(true, Ordering::Relaxed);
+    let mut shared = 0;
+    let ours: BTreeSet<i32> =
+        rig.schema.schema.column("SELECT DISTINCT pid FROM backends").await.into_iter().collect();
+    for other in others {
+        for (session, pid) in other.await.expect("the other client") {
+            assert_eq!(session, untouched, "session {pid}");
+            shared += i32::from(ours.contains(&pid));
+        }
+    }
+    assert!(shared > 0, "no session was used by both");
+}
+
+/// What careless clients leave behind in the sessions of a pool.
+const CARELESS: [&str; 6] = [
+    "SET search_path = nowhere",
+    "SET synchronous_commit = off",
+    "SET default_transaction_read_only = on",
+    "SET lock_timeout = 1",
+    "SET TimeZone = 'Asia/Tokyo'",
+    "PREPARE sqlx_s_1 AS SELECT 1",
+];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_other_clients_leave_in_the_pool_changes_nothing() {
+    let (mut rig, pooler) = rig("pooler_finds", SESSIONS).await;
+    // All sessions at once, so that each of them is met.
+    let mut others = Vec::new();
+    for _ in 0..SESSIONS {
+        let mut connection = other(&pooler).await;
+        connection.execute("BEGIN").await.expect("a session of the pool");
+        others.push(connection);
+    }
+    for connection in &mut others {
+        for left in CARELESS {
+            connection.execute(left).await.expect("a careless client");
+        }
+        connection.execute("COMMIT").await.expect("a careless client");
+    }
+    rig.produce(500).await;
+    let process = rig.run();
+    rig.all_once().await;
+    rig.produce(3_000).await;
+    rig.all_once().await;
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+    assert!(!process.text().contains("rolled back"), "{}", process.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pooler_killed_under_load_costs_no_row() {
+    let (mut rig, pooler) = rig("pooler_killed", 20).await;
+    rig.sink_lines = "batch = { rows = 100 }".into();
+    rig.produce(500).await;
+    let process = rig.run();
+    for _ in 0..4 {
+        rig.produce(1_500).await;
+        rig.rows_reach(rig.expected() - 2_000).await;
+        pooler.kill9();
+        pooler.restart().await;
+    }
+    rig.all_once().await;
+    process.terminate();
+    assert_eq!(process.wait_exit(PATIENCE).await, 0);
+}

@@ -1,0 +1,9 @@
+//! Every record is written exactly once, through failures, rebalances and changes to the log.
+
+mod basics;
+mod brokers;
+mod dead_letters;
+pub(crate) mod faults;
+pub(crate) mod handover;
+mod positions;
+pub(crate) mod rebalance;

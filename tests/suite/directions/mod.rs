@@ -1,0 +1,5 @@
+//! The outbox relay, Kafka to Kafka and the inbox.
+
+mod inbox;
+mod kafka;
+mod relay;

@@ -1,0 +1,59 @@
+//! Runs shell commands in a working folder, as a new user does.
+
+use std::fs;
+use std::path::Path;
+
+use crate::harness::PATIENCE;
+
+/// A working folder that outlives its commands, and the password that they find in their environment.
+pub(crate) struct Folder(tempfile::TempDir, String);
+
+impl Folder {
+    pub(crate) fn new() -> Self {
+        Self(tempfile::tempdir().expect("a folder"), String::new())
+    }
+
+    /// With the password of a URL, if it has one.
+    pub(crate) fn with_password_of(url: &str) -> Self {
+        let password = url.split_once('@').and_then(|(user, _)| user.splitn(3, ':').nth(2));
+        Self(Self::new().0, password.unwrap_or_default().to_owned())
+    }
+
+    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> &Self {
+        fs::write(self.0.path().join(name), content).expect(name);
+        self
+    }
+
+    pub(crate) fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.path().join(name)).expect(name)
+    }
+
+    pub(crate) fn files(&self) -> usize {
+        fs::read_dir(&self.0).expect("the folder").count()
+    }
+
+    /// Runs a line in a shell; gives its exit code and all that it said.
+    pub(crate) async fn run(&self, line: &str) -> (i32, String) {
+        let programs = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("its folder");
+        let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
+        let mut shell = tokio::process::Command::new("bash");
+        shell
+            .args(["-c", line])
+            .current_dir(&self.0)
+            .env("PATH", path)
+            .env("DATABASE_PASSWORD", &self.1)
+            .kill_on_drop(true);
+        let ended = tokio::time::timeout(PATIENCE, shell.output()).await.expect(line).expect("a shell");
+        (
+            ended.status.code().expect(line),
+            String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned(),
+        )
+    }
+
+    /// The same, where it must end so and say this.
+    pub(crate) async fn says(&self, line: &str, code: i32, words: &str) -> String {
+        let (ended, said) = self.run(line).await;
+        assert!(ended == code && said.contains(words), "{line}: {ended}, not {code} with {words:?}:\n{said}");
+        said
+    }
+}

@@ -1,0 +1,127 @@
+//! Modes and keys of the file: each is asked for as the table says that it goes, and as it says that it does not.
+
+use oncesink::plan::Mode;
+use oncesink::plan::capability::{self, OptionRule, OptionalFeature, Support, Target};
+
+use super::trial::{Outcome, attempt};
+use crate::mapping::behaviour::World;
+
+const TABLE: &str =
+    "CREATE TABLE t (id integer PRIMARY KEY, v integer, extra json); INSERT INTO t (id, v) VALUES (1, 0)";
+
+/// What a mode needs, and nothing else.
+fn least(mode: Mode) -> String {
+    let rules = capability::rules(mode);
+    let mut keys = format!(r#""mode":"{}""#, mode.name());
+    if rules.key == OptionRule::Must {
+        keys.push_str(r#","key":["id"]"#);
+    }
+    if rules.delete == OptionRule::Must {
+        keys.push_str(r#","delete":"none""#);
+    }
+    keys
+}
+
+fn agrees(outcome: &Outcome, goes: OptionRule, context: &str) {
+    match goes {
+        OptionRule::Must | OptionRule::May => assert_eq!(*outcome, Ok(()), "{context}"),
+        OptionRule::Not => assert!(outcome.is_err(), "{context}: taken"),
+    }
+}
+
+pub(super) async fn modes<W: World>(target: Target) {
+    for mode in Mode::ALL {
+        let rules = capability::rules(*mode);
+        let world = W::new("mode", &[TABLE]).await;
+        // Of the row that is there, or beside it where rows are only added.
+        let id = if *mode == Mode::Insert { 2 } else { 1 };
+        let record = format!(r#"{{"id":{id},"v":5}}"#);
+        let outcome = attempt(&world, &least(*mode), Some((&id.to_string(), &record))).await;
+        match capability::mode(*mode).on(target) {
+            Support::Yes | Support::With(_) => assert_eq!(outcome, Ok(()), "{mode:?}"),
+            Support::No(why) | Support::Absent(why) => {
+                let told = outcome.expect_err(mode.name());
+                assert!(told.contains(why), "{mode:?}: {told}");
+                continue;
+            }
+        }
+        let expected = match mode {
+            Mode::Insert => ["1|0", "2|5"].as_slice(),
+            Mode::Upsert | Mode::Update => &["1|5"],
+            Mode::InsertIgnore => &["1|0"],
+        };
+        assert_eq!(world.rows("SELECT id, v FROM t ORDER BY id").await, expected, "{mode:?}");
+
+        let bare = format!(r#""mode":"{}""#, mode.name());
+        if rules.key == OptionRule::Must {
+            assert!(
+                attempt(&world, &format!(r#"{bare},"delete":"none""#), None).await.is_err(),
+                "{mode:?} without key"
+            );
+        }
+        if rules.delete == OptionRule::Must {
+            assert!(
+                attempt(&world, &format!(r#"{bare},"key":["id"]"#), None).await.is_err(),
+                "{mode:?} without delete"
+            );
+        }
+        let with = |key: &str| {
+            let delete = if rules.delete == OptionRule::Must { r#","delete":"none""# } else { "" };
+            format!(r#"{bare},"key":["id"]{delete}{key}"#)
+        };
+        agrees(&attempt(&world, &with(""), None).await, rules.key, &format!("{mode:?} with key"));
+        let keyed =
+            if rules.key == OptionRule::Not { bare.clone() } else { format!(r#"{bare},"key":["id"]"#) };
+        let tombstone = format!(r#"{keyed},"delete":"tombstone""#);
+        agrees(&attempt(&world, &tombstone, None).await, rules.tombstone, &tombstone);
+    }
+}
+
+/// The keys of the section that show a choice; none for those that the section does not hold.
+fn shown(choice: OptionalFeature, world_name: &str) -> Option<String> {
+    let upsert = r#""mode":"upsert","key":["id"]"#;
+    Some(match choice {
+        OptionalFeature::Tombstone => format!(r#"{upsert},"delete":"tombstone""#),
+        OptionalFeature::AcceptUniqueIndexes => {
+            format!(r#"{upsert},"delete":"none","accept_unique_indexes":["other"]"#)
+        }
+        OptionalFeature::ExtraColumn => r#""unknown_fields":"column:extra""#.to_owned(),
+        OptionalFeature::Zone => r#""zone":"Europe/Berlin""#.to_owned(),
+        OptionalFeature::Schema => format!(r#""table":"{world_name}.t""#),
+        // Shown by the command: `dead_letters`, `faults`, `sqlite`, `secured`, `startup`, and by the stores' own suites.
+        OptionalFeature::DeadLetters
+        | OptionalFeature::ForeignKeyWait
+        | OptionalFeature::Writers
+        | OptionalFeature::Processes
+        | OptionalFeature::Password
+        | OptionalFeature::Tls
+        | OptionalFeature::AsynchronousCommit
+        | OptionalFeature::Pooler
+        | OptionalFeature::Hosts
+        | OptionalFeature::OwnStatements => return None,
+    })
+}
+
+pub(super) async fn choices<W: World>(target: Target) {
+    let mut seen = 0;
+    for choice in OptionalFeature::ALL {
+        let world = W::new("choice", &[TABLE, "CREATE UNIQUE INDEX other ON t (v)"]).await;
+        // A schema that every database would find if it had any.
+        let schema = world.named("{schema}");
+        let Some(keys) = shown(*choice, &schema) else { continue };
+        // Else the other index is refused first, whatever is asked for.
+        if target == Target::Mysql && *choice != OptionalFeature::AcceptUniqueIndexes {
+            world.execute("DROP INDEX other ON t").await;
+        }
+        let outcome = attempt(&world, &keys, None).await;
+        match capability::option(*choice).on(target) {
+            Support::Yes | Support::With(_) => assert_eq!(outcome, Ok(()), "{choice:?}"),
+            Support::No(why) | Support::Absent(why) => {
+                let told = outcome.expect_err(choice.name());
+                assert!(told.contains(why), "{choice:?}: {told}");
+            }
+        }
+        seen += 1;
+    }
+    assert_eq!(seen, 5, "choices of the section");
+}

@@ -1,0 +1,40 @@
+//! The table of what holds on which database, tried cell by cell on the databases themselves, and the manual that is written from it.
+
+mod keys;
+pub(crate) mod manual;
+mod sample;
+mod trial;
+mod types;
+
+/// One module for each database, with every part of the table.
+macro_rules! on {
+    ($($module:ident $world:ident $target:ident),+ $(,)?) => { $(
+        mod $module {
+            use oncesink::plan::capability::Target;
+
+            use crate::mapping::behaviour::$module::$world as World;
+
+            #[tokio::test]
+            async fn a_mode_holds_where_the_table_says_so() {
+                super::keys::modes::<World>(Target::$target).await;
+            }
+
+            #[tokio::test]
+            async fn a_key_of_the_file_holds_where_the_table_says_so() {
+                super::keys::choices::<World>(Target::$target).await;
+            }
+
+            #[tokio::test]
+            async fn a_type_is_written_where_the_table_says_so() {
+                super::types::written::<World>(Target::$target).await;
+            }
+
+            #[tokio::test]
+            async fn a_type_is_a_key_where_the_table_says_so() {
+                super::types::as_key::<World>(Target::$target).await;
+            }
+        }
+    )+ };
+}
+
+on!(postgres Postgres Postgres, mysql Mysql Mysql, sqlite Sqlite Sqlite);

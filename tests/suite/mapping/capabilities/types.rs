@@ -1,0 +1,84 @@
+//! The classes of column types: a value of each type, in a row and as a key.
+
+use oncesink::plan::capability::{self, Class, Support, Target};
+
+use super::sample::Sample;
+use super::trial::attempt;
+use crate::mapping::behaviour::World;
+
+/// Every type that a database has.
+fn each(target: Target) -> impl Iterator<Item = (Class, &'static str)> {
+    Class::ALL.iter().flat_map(move |class| class.types(target).iter().map(|name| (*class, *name)))
+}
+
+fn columns(sample: &Sample) -> String {
+    let reading = sample.reading.map(|reading| format!(r#""columns":{{"c":{{"as":"{reading}"}}}}"#));
+    reading.unwrap_or_default()
+}
+
+async fn table<W: World>(target: Target, sample: &Sample, constraint: &str) -> W {
+    let create =
+        format!("CREATE TABLE t (id integer, c {}{constraint}) {}", sample.column, sample.table_options);
+    let statements: Vec<&str> =
+        [sample.before.as_str(), create.as_str()].into_iter().filter(|sql| !sql.is_empty()).collect();
+    W::new(&format!("cell_{}", target.kind()), &statements).await
+}
+
+pub(super) async fn written<W: World>(target: Target) {
+    for (class, name) in each(target) {
+        if !W::has_type(name).await {
+            continue;
+        }
+        let sample = Sample::of(target, class, name);
+        let world: W = table(target, &sample, "").await;
+        let record = format!(r#"{{"id":1,"c":{}}}"#, sample.value);
+        let outcome = attempt(&world, &columns(&sample), Some(("k", &record))).await;
+        match capability::written(class).on(target) {
+            Support::Yes | Support::With(_) => {
+                assert_eq!(outcome, Ok(()), "{name}");
+                assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
+            }
+            Support::No(why) | Support::Absent(why) => {
+                let told = outcome.expect_err(name);
+                assert!(told.contains("bad record") && told.contains(why), "{name}: {told}");
+                // As long as no record brings a value, the column is in nobody's way.
+                assert_eq!(attempt(&world, "", Some(("k", r#"{"id":2,"c":null}"#))).await, Ok(()), "{name}");
+            }
+        }
+    }
+}
+
+pub(super) async fn as_key<W: World>(target: Target) {
+    for (class, name) in each(target) {
+        if !W::has_type(name).await {
+            continue;
+        }
+        let holds = capability::as_key(class).on(target);
+        // A column that an index stands on with a length only is no key on its own account.
+        if holds.holds() && target == Target::Mysql && indexed_in_part(name) {
+            continue;
+        }
+        let sample = Sample::of(target, class, name);
+        // What is refused is refused by its class, before anybody looks for an index; some of it can have none.
+        let world: W = table(target, &sample, if holds.holds() { ", UNIQUE (c)" } else { "" }).await;
+        let keys =
+            format!(r#""mode":"upsert","key":["c"],"key_from":"value","delete":"none",{}"#, columns(&sample));
+        let record = format!(r#"{{"id":1,"c":{}}}"#, sample.value);
+        let outcome = attempt(&world, keys.trim_end_matches(','), Some(("k", &record))).await;
+        match holds {
+            Support::Yes | Support::With(_) => {
+                assert_eq!(outcome, Ok(()), "{name}");
+                assert_eq!(world.rows("SELECT count(*) FROM t WHERE c IS NOT NULL").await, ["1"], "{name}");
+            }
+            Support::No(why) | Support::Absent(why) => {
+                let told = outcome.expect_err(name);
+                assert!(told.contains("key column") && told.contains(why), "{name}: {told}");
+            }
+        }
+    }
+}
+
+/// Types of MySQL on which a unique index stands only with a length, which makes it no key.
+fn indexed_in_part(name: &str) -> bool {
+    name.ends_with("text") || name.ends_with("blob")
+}

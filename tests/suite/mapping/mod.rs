@@ -1,0 +1,11 @@
+//! How records of each format become rows, and how tables are created for them.
+
+pub(crate) mod behaviour;
+pub(crate) mod capabilities;
+mod debezium_types;
+mod expressions;
+pub(crate) mod payloads;
+mod registry;
+mod schema_files;
+mod tables;
+mod unused_fields;

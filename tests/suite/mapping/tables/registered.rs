@@ -1,0 +1,58 @@
+//! All payloads in a registry's formats, into tables that nobody wrote.
+
+use std::collections::BTreeMap;
+
+use oncesink_test_support::registry::{Front, Registry};
+use oncesink_test_support::{Servers, unique};
+
+use crate::commands::proposed_tables::statements;
+use crate::harness::Folder;
+use crate::harness::{Home, on_all};
+use crate::mapping::payloads::case;
+
+on_all!(init_and_create_have_a_table_for_every_schema);
+
+async fn init_and_create_have_a_table_for_every_schema<H: Home>() {
+    let (kafka, home) = (Servers::shared().await.kafka(), H::make("registered").await);
+    let (folder, stem) = (Folder::with_password_of(home.url()), unique("r"));
+    let (mut topics, mut records, mut sections) = (BTreeMap::new(), Vec::new(), String::new());
+    for case in case::chosen().iter().filter(|case| !case.schemas.is_empty() && case.bad.is_none()) {
+        let topic = format!("{stem}.{}", case.name);
+        topics.insert(topic.clone(), 1);
+        records.extend(case.produced().await.into_iter().map(|record| (topic.clone(), record)));
+        let keys = if case.name.contains("debezium") { "format = 'debezium'" } else { "delete = 'none'" };
+        // With fields that are ignored, only the missing table keeps a record from becoming a row.
+        let unknown = if case.name == "create-table" { "ignore" } else { "add" };
+        sections += &format!(
+            "tables.'{topic}' = {{ table = '${{topic[1]}}', create = true, unknown_fields = '{unknown}', {keys} }}\n"
+        );
+    }
+    kafka.create_topics(&topics, &[("retention.ms", "-1")]).await;
+    kafka.produce_to_each(&records).await;
+
+    let init = format!(
+        "oncesink init '^{stem}[.].*' --brokers {} --target '{}' --create",
+        kafka.bootstrap(),
+        home.url()
+    );
+    folder.says(&init, 3, "add --registry URL").await;
+    let said =
+        folder.says(&format!("{init} --registry {}", Front::of(Registry::shared().await).url()), 0, "").await;
+    assert_eq!(said.matches("-> table").count(), topics.len(), "{said}");
+    let previewed = folder.says("oncesink preview --ddl", 0, "").await;
+    assert_eq!(statements(&previewed), statements(&folder.read("oncesink.sql")));
+    folder.says("oncesink run --until-end", 0, "").await;
+
+    let file = folder.read("oncesink.toml");
+    folder.write(
+        "oncesink.toml",
+        format!("{}group = '{stem}'\n{sections}", file.split("group = ").next().unwrap()),
+    );
+    assert_eq!(
+        folder.says("oncesink preview --ddl", 0, "").await.matches("CREATE TABLE").count(),
+        topics.len()
+    );
+    let said = folder.says("oncesink run --until-end", 0, "").await;
+    assert_eq!(said.matches("ran CREATE TABLE").count(), topics.len(), "{said}");
+    assert_eq!(home.count("\"create-table\"").await, 1);
+}

@@ -1,0 +1,12 @@
+//! What an operator sees of a running process, and how the process logs in to its servers.
+
+mod deploy;
+mod log_output;
+mod logins;
+mod logs;
+mod metrics;
+mod monitor;
+mod secrets;
+mod secured;
+mod stalls;
+mod url_passwords;

@@ -1,0 +1,98 @@
+//! `status --url` reads the status page, and says what `status` says.
+
+use oncesink_test_support::kafka::Record;
+use serde_json::json;
+
+use super::*;
+use crate::commands::{Ended, ended};
+
+/// Runs `status --url` in a directory without a configuration file.
+async fn remote(url: &str, flags: &[&str]) -> Ended {
+    let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).args(["status", "--url", url]);
+    ended(launch.args(flags.iter().copied()).run(PATIENCE).await)
+}
+
+/// Returns the members of a JSON status that do not depend on when it was read.
+fn diagnoses(status: Ended) -> Vec<Value> {
+    let members = [
+        "sink",
+        "partition",
+        "stored_offset",
+        "lag_records",
+        "effective_state",
+        "effective_reason",
+        "alternatives",
+    ];
+    let elements: Vec<Value> = serde_json::from_str(&status.done()).unwrap();
+    let diagnosis =
+        |element: &Value| json!([members.map(|name| &element[name]), element["advice"]["command"]]);
+    elements.iter().map(diagnosis).collect()
+}
+
+/// Waits until the page has this headline and agrees with `status`. Returns the JSON of the page.
+async fn agrees(rig: &Rig, http: &Http, summary: &str) -> Value {
+    let found = status(http, |status| status["summary"] == summary).await;
+    let both = async || {
+        let local = ended(rig.command(&["status", "--json"]).run(PATIENCE).await);
+        (diagnoses(local), diagnoses(remote(&http.url(), &["--json"]).await))
+    };
+    eventually_within(PATIENCE, both, |(local, remote)| local == remote).await;
+    found
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
+    let mut rig = Rig::new("remote_status", 2).await;
+    rig.produce(2).await;
+    rig.run_until_end().await;
+    let topic = rig.topic.clone();
+    let succeeds = async |words: &[&str]| ended(rig.command(words).run(PATIENCE).await).done();
+    let monitor = rig.command(&["monitor", "--listen", "127.0.0.1:0", "--interval", "1"]);
+    let monitor = monitor.env("RUST_LOG", "info").start();
+    let http = Http::of(&monitor).await;
+
+    succeeds(&["pause", &topic, "--reason", "migration"]).await;
+    let found = agrees(&rig, &http, "2 partitions are paused").await;
+    let resume = format!("oncesink resume {topic}");
+    assert_eq!(found["problems"][0]["fixes"], json!([{ "purpose": "To continue", "command": resume }]));
+    let paused =
+        Vec::from_iter(found["events"].as_array().unwrap().iter().filter(|event| event["kind"] == "paused"));
+    assert!(paused.len() == 1 && paused[0]["place"] == topic, "{paused:?}");
+    remote(&http.url(), &["--check"]).await.failed(1, "check failed: 2 of 2 partitions not running");
+
+    succeeds(&["resume", &topic]).await;
+    rig.kafka.produce(&topic, [0, 1].map(|partition| Record::to(partition).value("no JSON"))).await;
+    let process = rig.run();
+    let found = agrees(&rig, &http, "2 partitions are stopped").await;
+    let fix = found["problems"][0]["fixes"][1]["command"].as_str().unwrap();
+    assert_eq!(fix, format!("oncesink resume ledger {topic}/0 {topic}/1 --dead-letter"));
+    succeeds(&Vec::from_iter(fix.split(' ').skip(1))).await;
+    status(&http, |status| status["dead_letters"][0]["count"] == 2).await;
+    agrees(&rig, &http, "Everything is flowing").await;
+    assert!(http.get("/").await.1.contains("dead letter range"));
+    remote(&Http::of(&process).await.url(), &["--check"]).await.done();
+
+    process.kill9();
+    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    let found = status(&http, |status| status["summary"] == "1 partition is stopped").await;
+    let reset = found["problems"][0]["fixes"][0]["command"].as_str().unwrap();
+    assert!(reset.contains("--to OFFSET") && succeeds(&["status"]).await.contains(reset), "{found}");
+
+    remote(&format!("{}/elsewhere", http.url()), &[]).await.failed(3, "the server answers with HTTP 404");
+    monitor.terminate();
+    assert_eq!(monitor.wait_exit(PATIENCE).await, 0);
+    remote(&http.url(), &[]).await.failed(3, "no answer");
+    remote(&http.url(), &["--check"]).await.failed(1, "no answer");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pause_and_the_lag_are_shown_before_the_first_run() {
+    let mut rig = Rig::new("remote_first", 1).await;
+    rig.sink_lines = "start = '2001-01-01T00:00:00Z'".to_owned();
+    rig.produce(3).await;
+    ended(rig.command(&["pause", "--reason", "not yet"]).run(PATIENCE).await).done();
+    let monitor = rig.command(&["monitor", "--listen", "127.0.0.1:0"]).env("RUST_LOG", "info").start();
+    let found = agrees(&rig, &Http::of(&monitor).await, "1 partition is paused").await;
+    assert_eq!(found["flow"]["lag_records"], 3);
+    assert_eq!(found["problems"][0]["fixes"][0]["command"], "oncesink resume");
+}
