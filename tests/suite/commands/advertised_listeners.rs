@@ -6,8 +6,7 @@ use oncesink::kafka::MockCluster;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::commands::ended;
-use crate::harness::PATIENCE;
+use crate::harness::{PATIENCE, ended};
 
 /// Hands everything on to a broker, and changes the addresses that it tells its clients: another port of the same host.
 async fn relay(broker: String, told: u16) -> String {

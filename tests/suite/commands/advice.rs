@@ -4,9 +4,10 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Launch, Line, Process};
 use oncesink_test_support::{eventually, eventually_within};
 
-use crate::commands::{Ended, ended};
-use crate::harness::Room;
-use crate::harness::{Home, PATIENCE, Place, Rig, on_both};
+use crate::harness::{
+    CommandOutput, MockPipeline, PATIENCE, Sqlite, TestDatabase, TestDatabaseServer, TestPipeline, ended,
+    on_both,
+};
 
 on_both!(
     after_a_rename_the_log_leads_on_from_the_stored_offsets,
@@ -20,7 +21,7 @@ pub(super) fn launch(config: &str, args: &[&str]) -> Launch {
 }
 
 /// Carries out a command as a person pastes it.
-pub(super) async fn carry_out(config: &str, command: &str) -> Ended {
+pub(super) async fn carry_out(config: &str, command: &str) -> CommandOutput {
     let script = format!("oncesink() {{ $binary \"$@\"; }}; {command}");
     let shell = Launch::new("/bin/sh")
         .file("oncesink.toml", config)
@@ -46,22 +47,22 @@ async fn refused(process: &Process) -> Line {
     process.wait_for_line(|line| line.text.contains("refused: sink differs"), PATIENCE).await
 }
 
-async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: Place>() {
-    let mut rig = Rig::<P>::of("renamed_table", 2).await;
-    rig.produce(50).await;
-    rig.run_until_end().await;
-    let table = format!("{}_v2", rig.topic);
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{table}\"", rig.topic)).await;
+async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("renamed_table", 2).await;
+    pipeline.produce(50).await;
+    pipeline.run_until_end().await;
+    let table = format!("{}_v2", pipeline.topic);
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{table}\"", pipeline.topic)).await;
     let by_table =
-        rig.config().replace("[sinks.ledger]", &format!("[sinks.ledger]\ntable.table = \"{table}\""));
+        pipeline.config().replace("[sinks.ledger]", &format!("[sinks.ledger]\ntable.table = \"{table}\""));
     let by_both = by_table.replace("[sinks.ledger]", "[sinks.other]");
     for (round, (sink, config)) in (1..).zip([("ledger", &by_table), ("other", &by_both)]) {
-        rig.produce(10).await;
+        pipeline.produce(10).await;
         let process = launch(config, &["run"]).start();
         let line = refused(&process).await;
         let commands = proposed(&line);
         let [go_on, start_over] = commands.as_slice() else { panic!("{line:?}") };
-        assert_eq!(*go_on, format!("oncesink reset {sink} {} --to stored --reason \"...\"", rig.topic));
+        assert_eq!(*go_on, format!("oncesink reset {sink} {} --to stored --reason \"...\"", pipeline.topic));
         let (code, said) = launch(config, &["check"]).run(PATIENCE).await;
         assert!(code == 3 && said.iter().any(|line| line.text.contains(go_on.as_str())), "{said:#?}");
         // Meant for an empty table, which this is not.
@@ -69,18 +70,27 @@ async fn after_a_rename_the_log_leads_on_from_the_stored_offsets<P: Place>() {
         carry_out(config, start_over).await.failed(1, &format!("up to {stands} records a second time"));
         carry_out(config, go_on).await.done();
         let distinct = format!("(SELECT DISTINCT partition_id, seq FROM \"{table}\") AS d");
-        eventually_within(PATIENCE, || rig.schema.count(&distinct), |count| *count == rig.expected()).await;
-        assert_eq!(rig.schema.count(&format!("\"{table}\"")).await, rig.expected(), "none is there twice");
+        eventually_within(
+            PATIENCE,
+            || pipeline.schema.count(&distinct),
+            |count| *count == pipeline.expected(),
+        )
+        .await;
+        assert_eq!(
+            pipeline.schema.count(&format!("\"{table}\"")).await,
+            pipeline.expected(),
+            "none is there twice"
+        );
         process.terminate();
         assert_eq!(process.wait_exit(PATIENCE).await, 0);
     }
 }
 
-async fn a_reset_does_not_double_rows_without_a_word<P: Place>() {
-    let mut rig = Rig::<P>::of("reset_again", 2).await;
-    rig.produce(20).await;
-    rig.run_until_end().await;
-    let (config, topic) = (rig.config(), rig.topic.clone());
+async fn a_reset_does_not_double_rows_without_a_word<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("reset_again", 2).await;
+    pipeline.produce(20).await;
+    pipeline.run_until_end().await;
+    let (config, topic) = (pipeline.config(), pipeline.topic.clone());
     let reset =
         async |line: &str| ended(launch(&config, &line.split(' ').collect::<Vec<_>>()).run(PATIENCE).await);
     for (place, again) in [(topic.clone(), 40), (format!("{topic}/1"), 20)] {
@@ -89,24 +99,24 @@ async fn a_reset_does_not_double_rows_without_a_word<P: Place>() {
         refused.failed(1, &format!("up to {again} records a second time"));
     }
     reset(&format!("reset {topic}/1 --to 15 --reason x")).await.failed(1, "up to 5 records");
-    assert_eq!((rig.stored(0).await, rig.stored(1).await), (20, 20), "nothing was changed");
+    assert_eq!((pipeline.stored(0).await, pipeline.stored(1).await), (20, 20), "nothing was changed");
     // Forwards, or where it stands, nothing comes again.
     reset(&format!("reset {topic} --to latest --reason x")).await.done();
 
     reset(&format!("reset {topic}/1 --to 15 --write-again --reason x")).await.done();
-    rig.run_until_end().await;
-    assert_eq!(rig.schema.count(&format!("\"{topic}\"")).await, 45);
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count(&format!("\"{topic}\"")).await, 45);
     // Where the rows were removed, the verb does not ask.
-    rig.schema.execute(&format!("DELETE FROM \"{topic}\"")).await;
+    pipeline.schema.execute(&format!("DELETE FROM \"{topic}\"")).await;
     reset(&format!("reset {topic} --to earliest --reason x")).await.done();
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
 /// A number that the database gives is another one each time, so nothing is ignored.
-async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: Home>() {
-    let mut rig = Rig::<P>::of("ignores_nothing", 1).await;
-    let topic = rig.topic.clone();
+async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("ignores_nothing", 1).await;
+    let topic = pipeline.topic.clone();
     let serial = if P::KIND == "sqlite" { "integer" } else { "serial" };
     let table = |seq: &str| {
         format!(
@@ -114,22 +124,23 @@ async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: Home>() {
              INSERT INTO {topic} (seq) VALUES (-1)"
         )
     };
-    rig.schema.execute(&table("")).await;
-    rig.sink_lines = "table.mode = \"insert-ignore\"".to_owned();
-    rig.produce(5).await;
+    pipeline.schema.execute(&table("")).await;
+    pipeline.sink_lines = "table.mode = \"insert-ignore\"".to_owned();
+    pipeline.produce(5).await;
     // A row from elsewhere is no reason to refuse.
-    rig.run_until_end().await;
+    pipeline.run_until_end().await;
     let reset = ["reset", &topic, "--to", "earliest", "--reason", "x"];
-    ended(rig.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records a second time");
-    let renamed = rig.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
+    ended(pipeline.command(&reset).run(PATIENCE).await).failed(1, "up to 5 records a second time");
+    let renamed =
+        pipeline.config().replace(&format!("group = \"{topic}\""), &format!("group = \"{topic}-new\""));
     ended(launch(&renamed, &["run", "--until-end"]).run(PATIENCE).await).failed(3, "holds rows already");
-    assert_eq!(rig.schema.count(&topic).await, 6);
+    assert_eq!(pipeline.schema.count(&topic).await, 6);
 
-    rig.schema.execute(&table("NOT NULL UNIQUE")).await;
+    pipeline.schema.execute(&table("NOT NULL UNIQUE")).await;
     for _ in 0..2 {
-        ended(rig.command(&reset).run(PATIENCE).await).done();
-        rig.run_until_end().await;
-        assert_eq!(rig.schema.count(&topic).await, 6);
+        ended(pipeline.command(&reset).run(PATIENCE).await).done();
+        pipeline.run_until_end().await;
+        assert_eq!(pipeline.schema.count(&topic).await, 6);
     }
 }
 
@@ -140,34 +151,41 @@ mod keyless {
 }
 
 /// The offsets say something about the log that they were stored for, and nothing about another one.
-async fn offsets_of_another_log_are_not_kept<P: Place>() {
-    let mut rig = Rig::<P>::of("kept_elsewhere", 2).await;
-    rig.produce(5).await;
-    rig.run_until_end().await;
-    let keep = format!("reset {} --to stored --reason x", rig.topic);
+async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("kept_elsewhere", 2).await;
+    pipeline.produce(5).await;
+    pipeline.run_until_end().await;
+    let keep = format!("reset {} --to stored --reason x", pipeline.topic);
     let keep: Vec<&str> = keep.split(' ').collect();
     for other in ["topic_id", "cluster_id"] {
-        rig.schema.execute(&format!("CREATE TABLE kept AS SELECT {other} AS id FROM kafka_offsets")).await;
-        rig.schema
+        pipeline
+            .schema
+            .execute(&format!("CREATE TABLE kept AS SELECT {other} AS id FROM kafka_offsets"))
+            .await;
+        pipeline
+            .schema
             .execute(&format!("UPDATE kafka_offsets SET {other} = 'other' WHERE partition_id = 1"))
             .await;
-        let refused = ended(launch(&rig.config(), &keep).run(PATIENCE).await);
+        let refused = ended(launch(&pipeline.config(), &keep).run(PATIENCE).await);
         refused.failed(1, "belong to another cluster, or to a deleted topic of the same name");
         let stands = format!("kafka_offsets WHERE {other} = 'other' AND state = 'ended'");
-        assert_eq!(rig.schema.count(&stands).await, 1, "nothing was changed");
-        rig.schema.execute(&format!("UPDATE kafka_offsets SET {other} = (SELECT max(id) FROM kept)")).await;
-        rig.schema.execute("DROP TABLE kept").await;
+        assert_eq!(pipeline.schema.count(&stands).await, 1, "nothing was changed");
+        pipeline
+            .schema
+            .execute(&format!("UPDATE kafka_offsets SET {other} = (SELECT max(id) FROM kept)"))
+            .await;
+        pipeline.schema.execute("DROP TABLE kept").await;
     }
-    ended(launch(&rig.config(), &keep).run(PATIENCE).await).done();
+    ended(launch(&pipeline.config(), &keep).run(PATIENCE).await).done();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
-    let room = Room::new("renamed", 50).await;
-    room.verb("run --until-end").await.done();
-    room.file.execute("ALTER TABLE orders RENAME TO orders_v2").await;
-    room.produce(50..60);
-    let config = room.config().replace("[sinks.s]\n", "[sinks.s]\ntable.table = \"orders_v2\"\n");
+    let pipeline = MockPipeline::<Sqlite>::new("renamed", 50).await;
+    pipeline.cli("run --until-end").await.done();
+    pipeline.schema.file.execute("ALTER TABLE orders RENAME TO orders_v2").await;
+    pipeline.produce(50..60);
+    let config = pipeline.config().replace("[sinks.s]\n", "[sinks.s]\ntable.table = \"orders_v2\"\n");
     let process = launch(&config, &["run"]).start();
     let commands = proposed(&refused(&process).await);
     let status = async || ended(launch(&config, &["status"]).run(PATIENCE).await).done();
@@ -177,11 +195,11 @@ async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
     carry_out(&config, &commands[0]).await.done();
     eventually_within(
         PATIENCE,
-        || room.file.count("(SELECT DISTINCT seq FROM orders_v2)"),
+        || pipeline.schema.file.count("(SELECT DISTINCT seq FROM orders_v2)"),
         |rows| *rows == 60,
     )
     .await;
-    assert_eq!(room.file.count("orders_v2").await, 60);
+    assert_eq!(pipeline.schema.file.count("orders_v2").await, 60);
     let clean = async || (!status().await.contains("sink differs")).then_some(());
     eventually(PATIENCE, clean).await;
     process.terminate();
@@ -191,18 +209,18 @@ async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
 /// Before a bad record, without a row, and behind what has expired.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
-    let mut rig = Rig::new("proposed", 3).await;
-    let topic = rig.topic.clone();
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rig.kafka.produce(&topic, [Record::to(0).value("no object")]).await;
-    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
-    let expired = rig.records(2, 5);
-    rig.kafka.produce(&topic, expired).await;
-    rig.kafka.delete_records(&topic, 2, 15).await;
-    rig.produce(5).await;
+    let mut pipeline = TestPipeline::new("proposed", 3).await;
+    let topic = pipeline.topic.clone();
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.kafka.produce(&topic, [Record::to(0).value("no object")]).await;
+    pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    let expired = pipeline.records(2, 5);
+    pipeline.kafka.produce(&topic, expired).await;
+    pipeline.kafka.delete_records(&topic, 2, 15).await;
+    pipeline.produce(5).await;
 
-    let process = rig.run();
+    let process = pipeline.run();
     let mut commands = Vec::new();
     for partition in 0..3 {
         let place = format!("{topic}/{partition}");
@@ -210,7 +228,7 @@ async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
         commands.push(proposed(&process.wait_for_line(stops, PATIENCE).await));
     }
     let [bad, missing, gone] = commands.as_slice() else { unreachable!() };
-    let config = rig.config();
+    let config = pipeline.config();
     // Nothing was fixed: it stops at the same record again.
     carry_out(&config, &bad[0]).await.done();
     let skipped = async || (carry_out(&config, &bad[1]).await.code == 0).then_some(());
@@ -221,44 +239,44 @@ async fn what_a_stopped_partition_is_told_to_do_loses_and_doubles_nothing() {
 
     let table = format!("\"{topic}\"");
     let distinct = format!("(SELECT DISTINCT partition_id, seq FROM {table}) AS d");
-    eventually_within(PATIENCE, || rig.schema.count(&distinct), |rows| *rows == 45).await;
-    assert_eq!(rig.schema.count(&table).await, 45);
+    eventually_within(PATIENCE, || pipeline.schema.count(&distinct), |rows| *rows == 45).await;
+    assert_eq!(pipeline.schema.count(&table).await, 45);
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_topic_that_was_created_again_is_read_from_its_beginning_by_the_command_of_the_log() {
-    let mut rig = Rig::new("made_anew", 1).await;
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rig.kafka.delete_topic(&rig.topic).await;
-    rig.kafka.create_topic(&rig.topic, 1, &[]).await;
-    rig.produce(5).await;
-    let process = rig.run();
+    let mut pipeline = TestPipeline::new("made_anew", 1).await;
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.kafka.delete_topic(&pipeline.topic).await;
+    pipeline.kafka.create_topic(&pipeline.topic, 1, &[]).await;
+    pipeline.produce(5).await;
+    let process = pipeline.run();
     let line = process.wait_for_line(|line| line.text.contains("refused: topic id differs"), PATIENCE).await;
     let commands = proposed(&line);
     assert_eq!(commands.len(), 1, "{commands:?}");
-    carry_out(&rig.config(), &commands[0]).await.done();
-    rig.all_once().await;
+    carry_out(&pipeline.config(), &commands[0]).await.done();
+    pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn status_tells_of_a_partition_whose_row_was_deleted_and_its_command_doubles_nothing() {
-    let mut rig = Rig::new("row_deleted", 2).await;
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
-    let config = rig.config();
+    let mut pipeline = TestPipeline::new("row_deleted", 2).await;
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    let config = pipeline.config();
     let told = carry_out(&config, "oncesink status").await.done();
-    let line = told.lines().find(|line| line.contains(&format!("{}/1", rig.topic))).expect(&told);
+    let line = told.lines().find(|line| line.contains(&format!("{}/1", pipeline.topic))).expect(&told);
     assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{told}");
     let reset = &line[line.find("oncesink ").expect(line)..];
     carry_out(&config, &reset.replace("OFFSET", "10")).await.done();
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rig.all_once().await;
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.all_once().await;
     assert!(!carry_out(&config, "oncesink status").await.done().contains("stopped"));
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use oncesink_test_support::process::Launch;
 
-use super::bench::{Bench, ended, run};
+use super::fixture::{CommandPipeline, run};
+use crate::harness::ended;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -114,19 +115,19 @@ async fn variables_that_are_wrong_name_the_nearest_key() {
 
 #[tokio::test]
 async fn commands_that_help_bear_the_file_that_was_named() {
-    let bench = Bench::new("remedy").await;
+    let fixture = CommandPipeline::new("remedy").await;
     let launch = |args: &[&str]| {
         Launch::new(env!("CARGO_BIN_EXE_oncesink"))
-            .file("my shop.toml", &bench.file())
+            .file("my shop.toml", &fixture.file())
             .args(args.iter().copied())
     };
     let named = ["--config", "my shop.toml", "check"];
     let said = ended(launch(&named).run(PATIENCE).await);
     said.failed(3, "Run: oncesink migrate --config 'my shop.toml' (for your DBA: oncesink migrate --print --config 'my shop.toml')");
     ended(launch(&["migrate", "--config", "my shop.toml"]).run(PATIENCE).await).done();
-    bench.stopped_at(0, 3).await;
+    fixture.stopped_at(0, 3).await;
     let status = ended(launch(&["--config", "my shop.toml", "status"]).run(PATIENCE).await).done();
-    let place = format!("o {}/0", bench.topic);
+    let place = format!("o {}/0", fixture.topic);
     for command in [
         format!("oncesink resume {place} --config 'my shop.toml'"),
         format!("oncesink skip {place} --expect 3 --reason \"...\" --config 'my shop.toml'"),
@@ -134,7 +135,7 @@ async fn commands_that_help_bear_the_file_that_was_named() {
         assert!(status.contains(&command), "{command}: {status}");
     }
     // The default file goes without saying.
-    bench
+    fixture
         .run("--config oncesink.toml status")
         .await
         .done()

@@ -5,9 +5,7 @@ use std::net::TcpListener;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Launch;
 
-use crate::commands::ended;
-use crate::harness::PATIENCE;
-use crate::harness::Room;
+use crate::harness::{MockPipeline, PATIENCE, Sqlite, ended};
 
 const FILE: &str = "[kafka]\nbrokers = \"127.0.0.1:1\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = { kind = \"postgres\", url = \"postgres://app@db\" }\n";
 
@@ -60,49 +58,49 @@ async fn what_the_shell_decides_about_the_database_is_shown() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_to_the_end_beside_a_running_sink_takes_a_free_port() {
-    let room = Room::new("free_port", 10).await;
+    let pipeline = MockPipeline::<Sqlite>::new("free_port", 10).await;
     // Whoever has the port, it is taken.
     let _taken = TcpListener::bind("127.0.0.1:9719");
-    let config = room.config().replace("[http]\nlisten = \"127.0.0.1:0\"\n", "");
+    let config = pipeline.config().replace("[http]\nlisten = \"127.0.0.1:0\"\n", "");
     let run = |config: &str| on(config.as_bytes(), &["run", "--until-end"]).run(PATIENCE);
     ended(run(&config).await).done();
-    room.rows_reach(10).await;
+    pipeline.rows_reach(10).await;
     let named = format!("http.listen = \"127.0.0.1:9719\"\n{config}");
     ended(run(&named).await).failed(3, "http.listen: cannot listen on 127.0.0.1:9719");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sighup_ends_nothing() {
-    let room = Room::new("sighup", 10).await;
-    let process = room.shell("exec $oncesink run").start();
-    room.rows_reach(10).await;
+    let pipeline = MockPipeline::<Sqlite>::new("sighup", 10).await;
+    let process = pipeline.shell("exec $oncesink run").start();
+    pipeline.rows_reach(10).await;
     process.hang_up();
     process.wait_for_line(|line| line.text.contains("SIGHUP: reloading certificates"), PATIENCE).await;
     process.hang_up();
-    room.produce(10..20);
-    room.rows_reach(20).await;
+    pipeline.produce(10..20);
+    pipeline.rows_reach(20).await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn resume_takes_several_places_or_a_whole_sink_and_says_what_is_true() {
-    let room = Room::new("resume_all", 3).await;
-    room.verb("run --until-end").await.done();
-    room.verb("resume s").await.failed(1, "s: no partition is stopped");
-    room.verb("resume").await.failed(1, "s: no partition is stopped");
-    room.verb("resume orders").await.failed(1, "s: no partition of orders is stopped");
+    let pipeline = MockPipeline::<Sqlite>::new("resume_all", 3).await;
+    pipeline.cli("run --until-end").await.done();
+    pipeline.cli("resume s").await.failed(1, "s: no partition is stopped");
+    pipeline.cli("resume").await.failed(1, "s: no partition is stopped");
+    pipeline.cli("resume orders").await.failed(1, "s: no partition of orders is stopped");
     let stop = "UPDATE kafka_offsets SET state = 'stopped'";
     for line in
         ["resume s", "resume", "resume orders/0", "resume orders orders/0", "resume s orders/0 orders"]
     {
-        room.file.execute(stop).await;
-        assert_eq!(room.verb(line).await.done(), "s: orders/0 resumes at offset 3", "{line}");
+        pipeline.schema.file.execute(stop).await;
+        assert_eq!(pipeline.cli(line).await.done(), "s: orders/0 resumes at offset 3", "{line}");
     }
-    room.file.execute(stop).await;
-    room.verb("resume orders/0 orders/1").await.failed(1, "orders/1 has no stored offset");
-    let state = || room.file.value::<String>("SELECT state FROM kafka_offsets");
+    pipeline.schema.file.execute(stop).await;
+    pipeline.cli("resume orders/0 orders/1").await.failed(1, "orders/1 has no stored offset");
+    let state = || pipeline.schema.file.value::<String>("SELECT state FROM kafka_offsets");
     assert_eq!(state().await, "stopped", "a verb that is refused has changed nothing");
-    room.verb("resume s").await.done();
+    pipeline.cli("resume s").await.done();
     eventually_within(PATIENCE, state, |state| state == "waiting").await;
 }

@@ -5,8 +5,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
-use crate::harness::Folder;
-use crate::harness::{Home, Place, on_all};
+use crate::harness::{Folder, TestDatabase, TestDatabaseServer, on_all};
 
 on_all!(
     odd_names_and_values_arrive_whole,
@@ -15,7 +14,7 @@ on_all!(
 );
 
 /// From records to rows; gives the table.
-async fn landed(home: &impl Home, records: impl IntoIterator<Item = Record>) -> String {
+async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Record>) -> String {
     let (kafka, folder) = (Servers::shared().await.kafka(), Folder::with_password_of(home.url()));
     let topic = kafka.topic("init", 1).await;
     kafka.produce(&topic, records).await;
@@ -37,7 +36,7 @@ async fn landed(home: &impl Home, records: impl IntoIterator<Item = Record>) -> 
     topic
 }
 
-async fn odd_names_and_values_arrive_whole<H: Home>() {
+async fn odd_names_and_values_arrive_whole<H: TestDatabase>() {
     let long = "l".repeat(70);
     // A field as JSON has it, its value, its column, and what that holds.
     let fields = [
@@ -69,7 +68,7 @@ async fn odd_names_and_values_arrive_whole<H: Home>() {
     }
 }
 
-async fn change_events_keep_their_keys_apart<H: Home>() {
+async fn change_events_keep_their_keys_apart<H: TestDatabase>() {
     let event = |(op, id, n): (&str, &str, i32)| {
         let row = format!(r#"{{"id":"{id}","n":{n}}}"#);
         Record::to(0)
@@ -89,7 +88,7 @@ async fn change_events_keep_their_keys_apart<H: Home>() {
     );
 }
 
-async fn a_record_of_many_fields_has_a_table<H: Home>() {
+async fn a_record_of_many_fields_has_a_table<H: TestDatabase>() {
     // The longest text that MySQL keeps within the row.
     let members: Vec<String> = (0..2_100).map(|n| format!(r#""f{n}":"{n:040}""#)).collect();
     let home = H::make("init").await;

@@ -7,13 +7,12 @@ use serde_json::{Value, json};
 
 use super::proposed_tables::statements;
 use super::test::configuration;
-use crate::harness::Folder;
-use crate::harness::{Home, on_all};
+use crate::harness::{Folder, TestDatabase, on_all};
 use crate::mapping::payloads::case::{self, Case, Sent};
 
 on_all!(init_has_a_table_for_every_format, test_calls_bad_what_the_database_does);
 
-async fn init_has_a_table_for_every_format<H: Home>() {
+async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     let (kafka, home) = (Servers::shared().await.kafka(), H::make("init").await);
     let (folder, stem) = (Folder::with_password_of(home.url()), unique("p"));
     let (mut topics, mut records) = (BTreeMap::new(), Vec::new());
@@ -61,7 +60,7 @@ async fn init_has_a_table_for_every_format<H: Home>() {
     assert_eq!(home.texts(others).await, [""; 0], "{said}");
 }
 
-async fn test_calls_bad_what_the_database_does<H: Home>() {
+async fn test_calls_bad_what_the_database_does<H: TestDatabase>() {
     let mut differences = Vec::new();
     for case in case::chosen().iter().filter(|case| case.ddl.contains_key(H::KIND) && case.schemas.is_empty())
     {

@@ -3,11 +3,11 @@
 mod adopt;
 mod advertised_listeners;
 mod advice;
-mod bench;
 mod configuration;
 mod demo;
 mod demo_records;
 mod environment;
+mod fixture;
 mod init;
 mod init_payloads;
 mod installing;
@@ -25,5 +25,3 @@ mod terminal;
 mod test;
 mod verbs;
 mod verify;
-
-pub(crate) use bench::{Ended, ended};

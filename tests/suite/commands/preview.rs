@@ -6,36 +6,36 @@ use oncesink::sqlx::sqlite::SqliteConnectOptions;
 use oncesink::sqlx::{ConnectOptions, Executor};
 use oncesink_test_support::kafka::Record;
 
-use super::bench::{Bench, PARTITIONS, RECORDS, run};
+use super::fixture::{CommandPipeline, PARTITIONS, RECORDS, run};
 
 #[tokio::test]
 async fn rows_are_shown_on_postgres_and_nothing_is_written() {
-    let bench = Bench::new("preview").await;
-    let (topic, table) = (&bench.topic, format!("{}.{}", bench.schema.name(), bench.topic));
-    let shown = bench.run("preview --limit 3").await.done();
+    let fixture = CommandPipeline::new("preview").await;
+    let (topic, table) = (&fixture.topic, format!("{}.{}", fixture.schema.name(), fixture.topic));
+    let shown = fixture.run("preview --limit 3").await.done();
     let record = |place: &str, n: i64| {
         format!("{topic}/{place}  key none\n  {{\"n\":{n}}}\n  -> {table}\n       n = {n}")
     };
     assert_eq!(shown, [record("0@0", 0), record("0@1", 1), record("1@0", 0)].join("\n"));
 
     let all: serde_json::Value =
-        serde_json::from_str(&bench.run("preview o --limit 1000 --json").await.done()).unwrap();
+        serde_json::from_str(&fixture.run("preview o --limit 1000 --json").await.done()).unwrap();
     let records = all["records"].as_array().unwrap();
     assert_eq!(records.len() as i64, RECORDS * i64::from(PARTITIONS));
     assert_eq!(records[7]["becomes"]["row"]["n"], 2);
     assert_eq!((&records[7]["offset"], &records[7]["timestamp"]), (&2.into(), &1_002_000.into()));
 
-    assert_eq!(bench.schema.count(&bench.topic).await, 0);
-    let made: bool = bench.schema.value("SELECT to_regclass('kafka_offsets') IS NOT NULL").await;
+    assert_eq!(fixture.schema.count(&fixture.topic).await, 0);
+    let made: bool = fixture.schema.value("SELECT to_regclass('kafka_offsets') IS NOT NULL").await;
     assert!(!made, "preview needs no table of ours, and makes none");
-    assert!(!bench.kafka.has_group(&bench.group()).await, "a group was joined");
-    bench.run("preview x").await.failed(1, "there is no sink \"x\"");
+    assert!(!fixture.kafka.has_group(&fixture.group()).await, "a group was joined");
+    fixture.run("preview x").await.failed(1, "there is no sink \"x\"");
 }
 
 #[tokio::test]
 async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
-    let bench = Bench::new("becomes").await;
-    bench.schema.execute(&format!("ALTER TABLE {} ADD PRIMARY KEY (n)", bench.topic)).await;
+    let fixture = CommandPipeline::new("becomes").await;
+    fixture.schema.execute(&format!("ALTER TABLE {} ADD PRIMARY KEY (n)", fixture.topic)).await;
     let secret = "hunter2";
     let records = [
         Record::to(1).key("7").value("{}").header("h", Some(b"x")),
@@ -43,17 +43,17 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
         Record::to(1).key("9").value(format!(r#"{{"n":9,"x":"{secret}"}}"#)),
         Record::to(1).key("10").value(b"\xff".to_vec()),
     ];
-    bench.kafka.produce(&bench.topic, records).await;
-    let file = bench.file().replace(
+    fixture.kafka.produce(&fixture.topic, records).await;
+    let file = fixture.file().replace(
         "[sinks.o]\n",
         "[sinks.o]\ntable = { mode = \"upsert\", key = [\"n\"], delete = \"tombstone\" }\n",
     );
     let ended = run(&file, "preview --limit 100").await;
     assert!(!ended.err.contains(secret), "a value reached the log: {}", ended.err);
     let shown = ended.done();
-    let table = format!("{}.{}", bench.schema.name(), bench.topic);
+    let table = format!("{}.{}", fixture.schema.name(), fixture.topic);
     for expected in [
-        format!("{}/0@0  key none\n  {{\"n\":0}}\n  -> bad record (no_key): key column", bench.topic),
+        format!("{}/0@0  key none\n  {{\"n\":0}}\n  -> bad record (no_key): key column", fixture.topic),
         format!("/1@5  key 7  header h x\n  {{}}\n  -> {table}\n       n = 7\n"),
         format!("/1@6  key 8\n  no value\n  -> {table}: deletes the rows with\n       n = 8\n"),
         format!(
@@ -69,17 +69,18 @@ async fn each_record_shows_its_row_its_delete_or_why_it_is_bad() {
 
 #[tokio::test]
 async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
-    let bench = Bench::new("sums").await;
-    bench
+    let fixture = CommandPipeline::new("sums").await;
+    fixture
         .schema
-        .execute(&format!("ALTER TABLE {} ADD PRIMARY KEY (n), ADD total integer", bench.topic))
+        .execute(&format!("ALTER TABLE {} ADD PRIMARY KEY (n), ADD total integer", fixture.topic))
         .await;
     let section = |add| {
         format!(
             "{{ mode = 'upsert', delete = 'none', key_from = 'value', columns.total = {{ constant = 2, add = {add} }} }}"
         )
     };
-    let file = |table: String| bench.file().replace("[sinks.o]\n", &format!("[sinks.o]\ntable = {table}\n"));
+    let file =
+        |table: String| fixture.file().replace("[sinks.o]\n", &format!("[sinks.o]\ntable = {table}\n"));
     let shown =
         run(&file(format!("[{}, {}]", section(false), section(true))), "preview --limit 1").await.done();
     assert!(
@@ -92,24 +93,24 @@ async fn a_sum_is_shown_as_one_in_the_section_that_adds() {
 
 #[tokio::test]
 async fn rows_are_shown_on_sqlite() {
-    let bench = Bench::new("previewfile").await;
-    let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.db", bench.topic));
+    let fixture = CommandPipeline::new("previewfile").await;
+    let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.db", fixture.topic));
     let mut file =
         SqliteConnectOptions::new().filename(&path).create_if_missing(true).connect().await.unwrap();
-    file.execute(format!("CREATE TABLE {} (n integer)", bench.topic).as_str()).await.unwrap();
+    file.execute(format!("CREATE TABLE {} (n integer)", fixture.topic).as_str()).await.unwrap();
     let target = format!("kind = \"sqlite\", url = \"sqlite://{}\"", path.display());
-    let config = bench.file();
+    let config = fixture.file();
     let (before, _) = config.split_once("kind = ").unwrap();
     let shown = run(&format!("{before}{target} }}\n"), "preview --limit 1").await.done();
-    assert!(shown.ends_with(&format!("  -> {}\n       n = 0", bench.topic)), "{shown}");
+    assert!(shown.ends_with(&format!("  -> {}\n       n = 0", fixture.topic)), "{shown}");
     let _ = std::fs::remove_file(path);
 }
 
 #[tokio::test]
 async fn check_tells_how_records_fit_their_table() {
-    let bench = Bench::migrated("mapping").await;
-    let (topic, schema) = (&bench.topic, bench.schema.name());
-    let well = bench.run("check").await.done();
+    let fixture = CommandPipeline::migrated("mapping").await;
+    let (topic, schema) = (&fixture.topic, fixture.schema.name());
+    let well = fixture.run("check").await.done();
     let line = well.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping");
     let words: Vec<&str> = line.split_whitespace().collect();
     assert_eq!(words[1..5].join(" "), format!("{topic} -> {schema}.{topic} ok"));
@@ -117,17 +118,17 @@ async fn check_tells_how_records_fit_their_table() {
         line.ends_with("10 records sampled; 1 of 1 fields have a column; mode insert, no key needed"),
         "{line}"
     );
-    assert!(!bench.kafka.has_group(&bench.group()).await, "a group was joined");
+    assert!(!fixture.kafka.has_group(&fixture.group()).await, "a group was joined");
 
     // Some are bad: told, and no reason against a start. All are: the table is not the one that was meant.
-    bench.kafka.produce(topic, [Record::to(0).value("{\"m\":1}")]).await;
-    let well = bench.run("check").await.done();
+    fixture.kafka.produce(topic, [Record::to(0).value("{\"m\":1}")]).await;
+    let well = fixture.run("check").await.done();
     assert!(
         well.contains("WARN  11 records sampled, 1 of them bad (oncesink preview shows them); first "),
         "{well}"
     );
-    bench.schema.execute(&format!("ALTER TABLE {topic} RENAME n TO k")).await;
-    let bad = bench.run("check").await;
+    fixture.schema.execute(&format!("ALTER TABLE {topic} RENAME n TO k")).await;
+    let bad = fixture.run("check").await;
     let line =
         bad.out.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping").to_owned();
     assert!(line.contains(" FIX "), "{line}");
@@ -136,16 +137,16 @@ async fn check_tells_how_records_fit_their_table() {
 
 #[tokio::test]
 async fn a_change_event_is_shown_without_its_schema() {
-    let bench = Bench::new("envelope").await;
+    let fixture = CommandPipeline::new("envelope").await;
     let (key, event) = (r#"{"n":7}"#, r#"{"op":"c","before":null,"after":{"n":7}}"#);
     let envelope = |payload| {
         format!(r#"{{"schema":{{"type":"struct","name":"Outer","fields":[]}},"payload":{payload}}}"#)
     };
-    bench.kafka.produce(&bench.topic, [Record::to(1).key(envelope(key)).value(envelope(event))]).await;
-    let shown = bench.run("preview --limit 100").await.done();
+    fixture.kafka.produce(&fixture.topic, [Record::to(1).key(envelope(key)).value(envelope(event))]).await;
+    let shown = fixture.run("preview --limit 100").await.done();
     assert!(shown.contains(&format!("/1@5  key {key}\n  {event}\n")) && !shown.contains("Outer"), "{shown}");
 
-    let json = bench.run("preview --limit 100 --json").await.done();
+    let json = fixture.run("preview --limit 100 --json").await.done();
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     let (plain, last) = (&json["records"][0], &json["records"][10]);
     assert_eq!([&last["value"], &last["decoded_value"]], [envelope(event).as_str(), event]);
@@ -154,12 +155,12 @@ async fn a_change_event_is_shown_without_its_schema() {
 
 #[tokio::test]
 async fn decimals_and_dates_are_shown_as_their_schema_defines_them() {
-    let bench = Bench::new("logical").await;
+    let fixture = CommandPipeline::new("logical").await;
     let value = r#"{"schema":{"type":"struct","fields":[
         {"field":"price","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}},
         {"field":"day","type":"int32","name":"org.apache.kafka.connect.data.Date"}]},
         "payload":{"price":"EJo=","day":20787}}"#;
-    bench.kafka.produce(&bench.topic, [Record::to(1).value(value)]).await;
-    let shown = bench.run("preview --limit 100").await.done();
+    fixture.kafka.produce(&fixture.topic, [Record::to(1).value(value)]).await;
+    let shown = fixture.run("preview --limit 100").await.done();
     assert!(shown.contains(r#"{"price":42.50,"day":"2026-11-30"}"#), "{shown}");
 }

@@ -3,59 +3,59 @@
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 
-use crate::commands::ended;
-use crate::harness::{Home, Mysql, PATIENCE, Rig};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline, ended};
 
 /// The tables are there already: only the grants of what is printed.
-async fn grants<P: Home>(rig: &Rig<P>) -> String {
-    let printed = ended(rig.command(&["migrate", "--print"]).run(PATIENCE).await).done();
+async fn grants<P: TestDatabase>(pipeline: &TestPipeline<P>) -> String {
+    let printed = ended(pipeline.command(&["migrate", "--print"]).run(PATIENCE).await).done();
     printed.lines().filter(|line| line.starts_with("GRANT ")).collect()
 }
 
 /// Lacking privileges of our tables would be named by `check`, and the dead letter could not be kept.
-async fn nothing_more_is_asked_for<P: Home>(mut rig: Rig<P>) {
-    rig.sink_lines = "on_bad_record = \"dead-letter\"".into();
-    rig.produce(5).await;
-    ended(rig.command(&["check"]).run(PATIENCE).await).done();
-    rig.kafka.produce(&rig.topic, [Record::to(0).value("no JSON")]).await;
-    rig.run_until_end().await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 5);
-    assert_eq!(rig.schema.count("oncesink_dead_letters").await, 1);
+async fn nothing_more_is_asked_for<P: TestDatabase>(mut pipeline: TestPipeline<P>) {
+    pipeline.sink_lines = "on_bad_record = \"dead-letter\"".into();
+    pipeline.produce(5).await;
+    ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no JSON")]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
+    assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_grants_are_enough_on_postgres() {
-    let mut rig = Rig::new("printed_grants", 1).await;
-    let (role, table) = (format!("g_{}", rig.schema.name()), rig.topic.clone());
-    rig.schema
+    let mut pipeline = TestPipeline::new("printed_grants", 1).await;
+    let (role, table) = (format!("g_{}", pipeline.schema.name()), pipeline.topic.clone());
+    pipeline
+        .schema
         .execute(&format!("CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT ON \"{table}\" TO {role}"))
         .await;
-    rig.url = rig.url.replacen("postgres@", &format!("{role}@"), 1);
-    rig.target_keys = format!(", offsets = \"{}.kafka_offsets\"", rig.schema.name());
-    rig.schema.execute(&grants(&rig).await).await;
-    nothing_more_is_asked_for(rig).await;
+    pipeline.url = pipeline.url.replacen("postgres@", &format!("{role}@"), 1);
+    pipeline.target_keys = format!(", offsets = \"{}.kafka_offsets\"", pipeline.schema.name());
+    pipeline.schema.execute(&grants(&pipeline).await).await;
+    nothing_more_is_asked_for(pipeline).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_grants_in_the_manual_are_enough_on_postgres() {
-    let mut rig = Rig::new("manual_grants", 1).await;
-    let role = format!("g_{}", rig.schema.name());
+    let mut pipeline = TestPipeline::new("manual_grants", 1).await;
+    let role = format!("g_{}", pipeline.schema.name());
     let grants = Page::read("docs/operations/permissions.md").blocks("sql")[0]
-        .replace("SCHEMA public", &format!("SCHEMA {}", rig.schema.name()))
-        .replace("ON orders", &format!("ON \"{}\"", rig.topic))
+        .replace("SCHEMA public", &format!("SCHEMA {}", pipeline.schema.name()))
+        .replace("ON orders", &format!("ON \"{}\"", pipeline.topic))
         .replace("TO app", &format!("TO {role}"));
-    rig.schema.execute(&format!("CREATE ROLE {role} LOGIN; {grants}")).await;
-    rig.url = rig.url.replacen("postgres@", &format!("{role}@"), 1);
-    nothing_more_is_asked_for(rig).await;
+    pipeline.schema.execute(&format!("CREATE ROLE {role} LOGIN; {grants}")).await;
+    pipeline.url = pipeline.url.replacen("postgres@", &format!("{role}@"), 1);
+    nothing_more_is_asked_for(pipeline).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_grants_are_enough_on_mysql() {
-    let mut rig = Rig::<Mysql>::of("printed_grants", 1).await;
-    let (url, account) = rig.schema.database.stranger().await;
-    let own = format!("GRANT SELECT, INSERT ON `{}` TO {account}", rig.topic);
-    rig.schema.database.execute_as_root(&own).await;
-    rig.url = url;
-    rig.schema.database.execute_as_root(&grants(&rig).await).await;
-    nothing_more_is_asked_for(rig).await;
+    let mut pipeline = TestPipeline::<Mysql>::of("printed_grants", 1).await;
+    let (url, account) = pipeline.schema.database.stranger().await;
+    let own = format!("GRANT SELECT, INSERT ON `{}` TO {account}", pipeline.topic);
+    pipeline.schema.database.execute_as_root(&own).await;
+    pipeline.url = url;
+    pipeline.schema.database.execute_as_root(&grants(&pipeline).await).await;
+    nothing_more_is_asked_for(pipeline).await;
 }

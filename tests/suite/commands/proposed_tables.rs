@@ -4,8 +4,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use serde_json::{Value, json};
 
-use crate::harness::Folder;
-use crate::harness::{Home, on_all};
+use crate::harness::{Folder, TestDatabase, on_all};
 
 on_all!(a_schema_gives_the_same_table_everywhere, snake_case_and_offsets_are_offered);
 
@@ -19,7 +18,7 @@ pub(crate) fn statements(sql: &str) -> Vec<String> {
 }
 
 /// Produces the values to a new topic, and returns the topic and the `init` command for it.
-async fn topic_with(home: &impl Home, values: &[Value]) -> (String, String) {
+async fn topic_with(home: &impl TestDatabase, values: &[Value]) -> (String, String) {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("same", 1).await;
     kafka.produce(&topic, values.iter().map(|value| Record::to(0).value(value.to_string()))).await;
@@ -27,7 +26,7 @@ async fn topic_with(home: &impl Home, values: &[Value]) -> (String, String) {
     (topic, init)
 }
 
-async fn a_schema_gives_the_same_table_everywhere<H: Home>() {
+async fn a_schema_gives_the_same_table_everywhere<H: TestDatabase>() {
     let decimal = json!({ "scale": "2", "connect.decimal.precision": "12" });
     let fields = json!([
         { "field": "id", "type": "string", "name": "io.debezium.data.Uuid" },
@@ -66,7 +65,7 @@ async fn a_schema_gives_the_same_table_everywhere<H: Home>() {
     );
 }
 
-async fn snake_case_and_offsets_are_offered<H: Home>() {
+async fn snake_case_and_offsets_are_offered<H: TestDatabase>() {
     let value = json!({
         "orderId": 1, "createdAt": 1_798_313_881_936_i64, "customer": { "firstName": "Oda" }, "aB": 2, "a_b": 3,
     });

@@ -2,35 +2,38 @@
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{Home, Mysql, PATIENCE, Rig, on_all};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline, on_all};
 
 on_all!(what_only_the_database_shows_is_refused_at_the_start_with_its_line);
 
-async fn rig<P: Home>(stem: &str, lines: &str, values: &[&str]) -> Rig<P> {
-    let mut rig = Rig::<P>::of(stem, 1).await;
-    rig.sink_lines = lines.to_owned();
-    rig.schema.execute("CREATE TABLE a (id bigint PRIMARY KEY, n bigint, s varchar(9))").await;
-    rig.kafka.produce(&rig.topic, values.iter().map(|value| Record::to(0).key("1").value(*value))).await;
-    rig
+async fn pipeline<P: TestDatabase>(stem: &str, lines: &str, values: &[&str]) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of(stem, 1).await;
+    pipeline.sink_lines = lines.to_owned();
+    pipeline.schema.execute("CREATE TABLE a (id bigint PRIMARY KEY, n bigint, s varchar(9))").await;
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, values.iter().map(|value| Record::to(0).key("1").value(*value)))
+        .await;
+    pipeline
 }
 
 /// The exit code and all that is printed.
-async fn said<P: Home>(rig: &Rig<P>, line: &str) -> (i32, String) {
-    let process = rig.command(&line.split(' ').collect::<Vec<_>>()).start();
+async fn said<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> (i32, String) {
+    let process = pipeline.command(&line.split(' ').collect::<Vec<_>>()).start();
     (process.wait_exit(PATIENCE).await, process.text())
 }
 
-async fn what_only_the_database_shows_is_refused_at_the_start_with_its_line<P: Home>() {
-    let mut rig = rig::<P>("refused", "", &[]).await;
+async fn what_only_the_database_shows_is_refused_at_the_start_with_its_line<P: TestDatabase>() {
+    let mut pipeline = pipeline::<P>("refused", "", &[]).await;
     for (before, wrong, words) in [
         ("table = 'a'", "columns.s = { add = true }", "add needs a numeric column"),
         ("table = 'a'", "newer = 'header.v'", "set columns.<column> = "),
         ("by_name = true", "sql = 'UPDATE a SET nowhere = :n'", "nowhere"),
         ("columns.id = 'key'", "sql = 'UPDATE a SET n = :n WHERE id = :id'", "parameter :n is not mapped"),
     ] {
-        rig.sink_lines = format!("table.{before}\ntable.{wrong}");
-        let line = rig.config().lines().position(|line| line.ends_with(wrong)).unwrap() + 1;
-        let (code, text) = said(&rig, "run").await;
+        pipeline.sink_lines = format!("table.{before}\ntable.{wrong}");
+        let line = pipeline.config().lines().position(|line| line.ends_with(wrong)).unwrap() + 1;
+        let (code, text) = said(&pipeline, "run").await;
         assert!(
             code != 0 && text.contains(&format!("oncesink.toml:{line}: ")) && text.contains(words),
             "{code}: {text}"
@@ -40,24 +43,25 @@ async fn what_only_the_database_shows_is_refused_at_the_start_with_its_line<P: H
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_row_of_a_record_is_shown_and_rows_that_no_record_has_are_a_fix() {
-    let mut rig: Rig = rig(
+    let mut pipeline: TestPipeline = pipeline(
         "shown",
         "table = [{ table = 'a', rows = 'value.lines' }]",
         &[r#"{"lines":[{"id":1},{"id":2}]}"#],
     )
     .await;
-    let (_, text) = said(&rig, "preview").await;
+    let (_, text) = said(&pipeline, "preview").await;
     assert!(text.contains(".a\n       id = 1") && text.contains(".a\n       id = 2"), "{text}");
-    rig.sink_lines = rig.sink_lines.replace("lines", "line");
-    let (code, text) = said(&rig, "check").await;
+    pipeline.sink_lines = pipeline.sink_lines.replace("lines", "line");
+    let (code, text) = said(&pipeline, "check").await;
     assert!(
         code != 0
             && text.contains("rows: value.line is in none of 1 record")
             && text.contains("did you mean lines?"),
         "{text}"
     );
-    rig.sink_lines = "table = [{ table = 'a', when = { 'value.tipe' = 'x' } }, { mode = 'skip' }]".to_owned();
-    let (code, text) = said(&rig, "check").await;
+    pipeline.sink_lines =
+        "table = [{ table = 'a', when = { 'value.tipe' = 'x' } }, { mode = 'skip' }]".to_owned();
+    let (code, text) = said(&pipeline, "check").await;
     assert!(code != 0 && text.contains("when: no sampled record matches section 1"), "{text}");
 }
 
@@ -67,31 +71,36 @@ async fn another_group_does_not_add_the_same_amounts_again_unasked() {
         "table = 'a', columns.n = { add = true }",
         "sql = 'INSERT INTO a VALUES (1, :n) ON CONFLICT (id) DO UPDATE SET n = a.n + :n'",
     ] {
-        let mut rig: Rig = rig("again", &format!("table = {{ {keys} }}"), &[r#"{"n":5}"#]).await;
-        rig.run_until_end().await;
-        let renamed = rig
+        let mut pipeline: TestPipeline =
+            pipeline("again", &format!("table = {{ {keys} }}"), &[r#"{"n":5}"#]).await;
+        pipeline.run_until_end().await;
+        let renamed = pipeline
             .command(&["run", "--until-end"])
-            .env("ONCESINK_SINKS__LEDGER__GROUP", &format!("other-{}", rig.topic))
+            .env("ONCESINK_SINKS__LEDGER__GROUP", &format!("other-{}", pipeline.topic))
             .start();
         assert!(
             renamed.wait_exit(PATIENCE).await != 0 && renamed.text().contains("into_rows"),
             "{}",
             renamed.text()
         );
-        rig.sink_lines.push_str("\ninto_rows = 'accept'");
-        let (code, text) = said(&rig, &format!("reset {}/0 --to earliest --reason again", rig.topic)).await;
+        pipeline.sink_lines.push_str("\ninto_rows = 'accept'");
+        let (code, text) =
+            said(&pipeline, &format!("reset {}/0 --to earliest --reason again", pipeline.topic)).await;
         assert!(code != 0 && text.contains("--write-again"), "{text}");
-        assert_eq!(rig.schema.number("SELECT n FROM a").await, 5);
+        assert_eq!(pipeline.schema.number("SELECT n FROM a").await, 5);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_procedure_that_commits_commits_nothing_on_mysql() {
-    let rig = rig::<Mysql>("commits", "table.sql = 'CALL book(:n)'", &[r#"{"n":5}"#]).await;
-    rig.schema.execute("CREATE PROCEDURE book(n int) BEGIN INSERT INTO a (id) VALUES (n); COMMIT; END").await;
-    let (code, text) = said(&rig, "run --until-end").await;
+    let pipeline = pipeline::<Mysql>("commits", "table.sql = 'CALL book(:n)'", &[r#"{"n":5}"#]).await;
+    pipeline
+        .schema
+        .execute("CREATE PROCEDURE book(n int) BEGIN INSERT INTO a (id) VALUES (n); COMMIT; END")
+        .await;
+    let (code, text) = said(&pipeline, "run --until-end").await;
     assert_ne!(code, 0, "{text}");
-    assert_eq!((rig.schema.count("a").await, rig.stored(0).await), (0, 0), "{text}");
+    assert_eq!((pipeline.schema.count("a").await, pipeline.stored(0).await), (0, 0), "{text}");
 }
 
 /// As many rows as records, and yet the n-th row is not the n-th record's.
@@ -104,33 +113,35 @@ async fn a_refused_row_is_laid_to_its_own_record() {
         id => format!(r#"{{"id":{id}}}"#),
     };
     let values: Vec<String> = (0..1000).map(value).collect();
-    let rig: Rig = rig(
+    let pipeline: TestPipeline = pipeline(
         "blamed",
         "on_bad_record = 'dead-letter'\ntable.table = 'a'",
         &values.iter().map(String::as_str).collect::<Vec<_>>(),
     )
     .await;
-    rig.run_until_end().await;
-    assert_eq!(rig.schema.texts("SELECT record_offset::text FROM oncesink_dead_letters").await, ["5"]);
-    assert_eq!(rig.schema.count("a").await, 999);
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT record_offset::text FROM oncesink_dead_letters").await, ["5"]);
+    assert_eq!(pipeline.schema.count("a").await, 999);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_amount_is_replayed_behind_other_amounts_of_its_key() {
     let lines = "on_bad_record = 'dead-letter'\ntable = { table = 'a', columns.n = { add = true } }";
-    let mut rig: Rig = rig("amount", lines, &[r#"{"n":5,"note":""}"#, r#"{"n":7}"#]).await;
-    rig.run_until_end().await;
-    rig.sink_lines = lines.replace("'a',", "'a', unknown_fields = 'ignore',");
-    let (code, text) = said(&rig, "dead-letters replay").await;
-    assert_eq!((code, rig.schema.number("SELECT n FROM a").await), (0, 12), "{text}");
+    let mut pipeline: TestPipeline = pipeline("amount", lines, &[r#"{"n":5,"note":""}"#, r#"{"n":7}"#]).await;
+    pipeline.run_until_end().await;
+    pipeline.sink_lines = lines.replace("'a',", "'a', unknown_fields = 'ignore',");
+    let (code, text) = said(&pipeline, "dead-letters replay").await;
+    assert_eq!((code, pipeline.schema.number("SELECT n FROM a").await), (0, 12), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_procedure_warns_of_is_not_logged() {
-    let rig: Rig = rig("warns", "table.sql = 'CALL warn(:s)'", &[r#"{"s":"hunter2"}"#]).await;
-    rig.schema
+    let pipeline: TestPipeline =
+        pipeline("warns", "table.sql = 'CALL warn(:s)'", &[r#"{"s":"hunter2"}"#]).await;
+    pipeline
+        .schema
         .execute("CREATE PROCEDURE warn(s text) LANGUAGE plpgsql AS $$ BEGIN RAISE WARNING '%', s; END $$")
         .await;
-    let (code, text) = said(&rig, "run --until-end").await;
+    let (code, text) = said(&pipeline, "run --until-end").await;
     assert!(code == 0 && !text.contains("hunter2"), "{text}");
 }

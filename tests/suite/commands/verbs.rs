@@ -1,54 +1,54 @@
 //! `migrate`, `check`, `status`, `skip`, `resume`, `reset`: what they change and what they refuse.
 
-use super::bench::{Bench, PARTITIONS, RECORDS};
+use super::fixture::{CommandPipeline, PARTITIONS, RECORDS};
 
 #[tokio::test]
 async fn check_names_the_missing_table_and_migrate_makes_it() {
-    let bench = Bench::new("check").await;
-    let schema = bench.schema.name().to_owned();
-    bench.run("check").await.failed(3, "no such table. Run: oncesink migrate");
-    let printed = bench.run("migrate --print").await.done();
+    let fixture = CommandPipeline::new("check").await;
+    let schema = fixture.schema.name().to_owned();
+    fixture.run("check").await.failed(3, "no such table. Run: oncesink migrate");
+    let printed = fixture.run("migrate --print").await.done();
     assert!(printed.contains("CREATE TABLE") && printed.contains("COMMIT;"), "{printed}");
-    bench.run("check").await.failed(3, "no such table");
+    fixture.run("check").await.failed(3, "no such table");
 
-    let made = bench.run("migrate").await.done();
+    let made = fixture.run("migrate").await.done();
     assert_eq!(made, format!("created {schema}.kafka_offsets (version 2)"));
-    assert!(bench.run("migrate").await.done().ends_with(": nothing to do"));
+    assert!(fixture.run("migrate").await.done().ends_with(": nothing to do"));
 
-    let well = bench.run("check").await.done();
+    let well = fixture.run("check").await.done();
     let records = RECORDS * i64::from(PARTITIONS);
     assert!(
-        well.contains(&format!("topic {}: {PARTITIONS} partitions, up to {records} records", bench.topic)),
+        well.contains(&format!("topic {}: {PARTITIONS} partitions, up to {records} records", fixture.topic)),
         "{well}"
     );
     assert!(well.contains("o: exactly once into "), "{well}");
     assert!(!well.contains("FIX"), "{well}");
-    let status = bench.run("status").await.done();
+    let status = fixture.run("status").await.done();
     assert_eq!(status.matches("  no process  ").count(), PARTITIONS as usize, "{status}");
 }
 
 #[tokio::test]
 async fn check_names_a_missing_target_table() {
-    let bench = Bench::migrated("target").await;
-    bench.schema.execute(&format!("DROP TABLE {}", bench.topic)).await;
-    bench.run("check").await.failed(3, &bench.topic.clone());
-    bench.run("run --until-end").await.failed(3, &bench.topic.clone());
+    let fixture = CommandPipeline::migrated("target").await;
+    fixture.schema.execute(&format!("DROP TABLE {}", fixture.topic)).await;
+    fixture.run("check").await.failed(3, &fixture.topic.clone());
+    fixture.run("run --until-end").await.failed(3, &fixture.topic.clone());
 }
 
 #[tokio::test]
 async fn status_tells_offsets_and_lag() {
-    let bench = Bench::migrated("status").await;
-    bench.stopped_at(1, 3).await;
-    let text = bench.run("status").await.done();
+    let fixture = CommandPipeline::migrated("status").await;
+    fixture.stopped_at(1, 3).await;
+    let text = fixture.run("status").await.done();
     let row: Vec<&str> = text.lines().nth(1).unwrap().split_whitespace().collect();
-    let place = format!("{}/1", bench.topic);
+    let place = format!("{}/1", fixture.topic);
     let (before, after) = row.split_at(5);
     assert_eq!(before, ["o", place.as_str(), "3", "2", "stopped"]);
     let [age, "s", "ago", "-", "a", "bad", "record"] = after else { panic!("{row:?}") };
     assert!(age.parse::<u32>().unwrap() < 120, "{age}");
     let remedy = format!("oncesink skip o {place} --expect 3 --reason");
     assert!(text.contains(&remedy), "{remedy} in {text}");
-    let machine = bench.run("status --json").await.done();
+    let machine = fixture.run("status --json").await.done();
     for part in ["\"stored_offset\":3", "\"lag_records\":2", "\"state\":\"stopped\"", "\"owner_epoch\":4"] {
         assert!(machine.contains(part), "{part} in {machine}");
     }
@@ -56,45 +56,45 @@ async fn status_tells_offsets_and_lag() {
 
 #[tokio::test]
 async fn skip_wants_the_present_offset() {
-    let bench = Bench::migrated("skip").await;
-    bench.stopped_at(0, 3).await;
-    bench.run("skip @/0 --expect 2 --reason no").await.failed(1, "is at offset 3, not at 2");
-    bench.run("skip @/1 --expect 2 --reason no").await.failed(1, "has no stored offset");
-    bench
+    let fixture = CommandPipeline::migrated("skip").await;
+    fixture.stopped_at(0, 3).await;
+    fixture.run("skip @/0 --expect 2 --reason no").await.failed(1, "is at offset 3, not at 2");
+    fixture.run("skip @/1 --expect 2 --reason no").await.failed(1, "has no stored offset");
+    fixture
         .run("skip x @/0 --expect 3 --reason no")
         .await
         .failed(1, "there is no sink \"x\". The configured sinks are: o");
-    bench.run("skip @ --expect 3 --reason no").await.failed(2, "specify one partition");
-    assert_eq!(bench.row(0).await, "3 4 stopped");
-    assert!(bench.events().await.is_empty());
+    fixture.run("skip @ --expect 3 --reason no").await.failed(2, "specify one partition");
+    assert_eq!(fixture.row(0).await, "3 4 stopped");
+    assert!(fixture.events().await.is_empty());
 
-    let said = bench.run("skip o @/0 --expect 3 --reason known").await.done();
-    assert!(said.starts_with(&format!("o: skipped {}/0@3", bench.topic)), "{said}");
-    assert_eq!(bench.row(0).await, "4 5 waiting");
-    assert_eq!(bench.events().await, ["skipped 0 3 4 known"]);
-    bench.run("skip @/0 --expect 3 --reason again").await.failed(1, "is at offset 4, not at 3");
+    let said = fixture.run("skip o @/0 --expect 3 --reason known").await.done();
+    assert!(said.starts_with(&format!("o: skipped {}/0@3", fixture.topic)), "{said}");
+    assert_eq!(fixture.row(0).await, "4 5 waiting");
+    assert_eq!(fixture.events().await, ["skipped 0 3 4 known"]);
+    fixture.run("skip @/0 --expect 3 --reason again").await.failed(1, "is at offset 4, not at 3");
 }
 
 #[tokio::test]
 async fn resume_ends_a_stop_once() {
-    let bench = Bench::migrated("resume").await;
-    bench.stopped_at(0, 3).await;
-    bench.stopped_at(1, 2).await;
-    bench.run("resume @/0").await.done();
-    assert_eq!(bench.row(0).await, "3 5 waiting");
-    bench.run("resume @/0").await.failed(1, "neither stopped nor paused");
-    bench.run("resume @ --reason fixed").await.done();
-    assert_eq!(bench.row(1).await, "2 5 waiting");
-    assert_eq!(bench.row(0).await, "3 5 waiting");
-    bench.run("resume @").await.failed(1, "is stopped");
-    assert_eq!(bench.events().await, ["resumed 0 3 3 resumed", "resumed 1 2 2 fixed"]);
+    let fixture = CommandPipeline::migrated("resume").await;
+    fixture.stopped_at(0, 3).await;
+    fixture.stopped_at(1, 2).await;
+    fixture.run("resume @/0").await.done();
+    assert_eq!(fixture.row(0).await, "3 5 waiting");
+    fixture.run("resume @/0").await.failed(1, "neither stopped nor paused");
+    fixture.run("resume @ --reason fixed").await.done();
+    assert_eq!(fixture.row(1).await, "2 5 waiting");
+    assert_eq!(fixture.row(0).await, "3 5 waiting");
+    fixture.run("resume @").await.failed(1, "is stopped");
+    assert_eq!(fixture.events().await, ["resumed 0 3 3 resumed", "resumed 1 2 2 fixed"]);
 }
 
 #[tokio::test]
 async fn reset_moves_one_or_all_and_takes_over_the_identity() {
-    let bench = Bench::migrated("reset").await;
-    bench.stopped_at(0, 3).await;
-    bench.stopped_at(1, 2).await;
+    let fixture = CommandPipeline::migrated("reset").await;
+    fixture.stopped_at(0, 3).await;
+    fixture.stopped_at(1, 2).await;
     for (line, code, said) in [
         ("reset @/0 --to 1 --expect 2 --reason x", 1, "is at offset 3, not at 2"),
         ("reset @/0 --to 6 --reason x", 1, "offset 6 is out of range; the valid offsets are 0 to 5"),
@@ -102,30 +102,30 @@ async fn reset_moves_one_or_all_and_takes_over_the_identity() {
         ("reset nowhere/0 --to 1 --reason x", 1, "does not read topic \"nowhere\""),
         ("reset @ --expect 3 --reason x", 2, "--expect needs one partition"),
     ] {
-        bench.run(line).await.failed(code, said);
+        fixture.run(line).await.failed(code, said);
     }
-    assert_eq!((bench.row(0).await, bench.row(1).await), ("3 4 stopped".into(), "2 4 stopped".into()));
+    assert_eq!((fixture.row(0).await, fixture.row(1).await), ("3 4 stopped".into(), "2 4 stopped".into()));
 
-    bench.run("reset @/0 --to 1 --expect 3 --reason back").await.done();
-    assert_eq!((bench.row(0).await, bench.row(1).await), ("1 5 waiting".into(), "2 4 stopped".into()));
-    bench.run("reset @ --to latest --reason on").await.done();
-    assert_eq!((bench.row(0).await, bench.row(1).await), ("5 6 waiting".into(), "5 5 waiting".into()));
-    bench.run("reset @ --to 1970-01-01T00:16:42Z --reason time").await.done();
-    assert_eq!((bench.row(0).await, bench.row(1).await), ("2 7 waiting".into(), "2 6 waiting".into()));
-    bench.run("reset o @ --reason policy").await.done();
-    assert_eq!(bench.row(0).await, "0 8 waiting");
+    fixture.run("reset @/0 --to 1 --expect 3 --reason back").await.done();
+    assert_eq!((fixture.row(0).await, fixture.row(1).await), ("1 5 waiting".into(), "2 4 stopped".into()));
+    fixture.run("reset @ --to latest --reason on").await.done();
+    assert_eq!((fixture.row(0).await, fixture.row(1).await), ("5 6 waiting".into(), "5 5 waiting".into()));
+    fixture.run("reset @ --to 1970-01-01T00:16:42Z --reason time").await.done();
+    assert_eq!((fixture.row(0).await, fixture.row(1).await), ("2 7 waiting".into(), "2 6 waiting".into()));
+    fixture.run("reset o @ --reason policy").await.done();
+    assert_eq!(fixture.row(0).await, "0 8 waiting");
 
-    let identity: String = bench
+    let identity: String = fixture
         .schema
         .value("SELECT DISTINCT cluster_id || '|' || topic_id || '|' || sink FROM kafka_offsets")
         .await;
     let expected = format!(
         "{}|{}|o: {}.{}",
-        bench.kafka.cluster_id().await,
-        bench.kafka.topic_id(&bench.topic).await,
-        bench.schema.name(),
-        bench.topic
+        fixture.kafka.cluster_id().await,
+        fixture.kafka.topic_id(&fixture.topic).await,
+        fixture.schema.name(),
+        fixture.topic
     );
     assert_eq!(identity, expected);
-    assert_eq!(bench.events().await.len(), 1 + 3 * 2);
+    assert_eq!(fixture.events().await.len(), 1 + 3 * 2);
 }

@@ -9,19 +9,18 @@ use oncesink::sqlx::{ConnectOptions, Executor, PgConnection, Row};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Pooler;
 
-use crate::commands::ended;
-use crate::harness::{Home, PATIENCE, Place, Pooled, Rig};
+use crate::harness::{PATIENCE, Pooled, TestDatabase, TestDatabaseServer, TestPipeline, ended};
 
 /// Few enough that each of them is used by everybody.
 const SESSIONS: u32 = 4;
 
-/// A rig with a pooler of its own.
-async fn rig(stem: &str, sessions: u32) -> (Rig<Pooled>, Pooler) {
+/// A pipeline with a pooler of its own.
+async fn pipeline(stem: &str, sessions: u32) -> (TestPipeline<Pooled>, Pooler) {
     let pooler = Pooler::start(Servers::shared().await.postgres(), sessions).await;
-    let mut rig = Rig::<Pooled>::of(stem, 2).await;
-    rig.url = pooler.url(rig.schema.schema.url());
-    rig.target_keys = ", pooler = true".into();
-    (rig, pooler)
+    let mut pipeline = TestPipeline::<Pooled>::of(stem, 2).await;
+    pipeline.url = pooler.url(pipeline.schema.schema.url());
+    pipeline.target_keys = ", pooler = true".into();
+    (pipeline, pooler)
 }
 
 /// Another client of the same pool: same account, same database, nothing said about itself.
@@ -35,7 +34,7 @@ async fn other(pooler: &Pooler) -> PgConnection {
 async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
     const IGNORE: &str = "ignore_startup_parameters = extra_float_digits, options";
     let postgres = Servers::shared().await.postgres();
-    let mut rig = Rig::new("pooler_detected", 1).await;
+    let mut pipeline = TestPipeline::new("pooler_detected", 1).await;
     for settings in [
         String::new(),
         IGNORE.to_owned(),
@@ -43,16 +42,17 @@ async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
         format!("{IGNORE}\npool_mode = session"),
     ] {
         let pooler = Pooler::start_with(postgres, 10, &settings, &[]).await;
-        rig.url = pooler.url(rig.schema.url());
-        rig.produce(10).await;
-        let checked = ended(rig.command(&["check"]).run(PATIENCE).await).done();
+        pipeline.url = pooler.url(pipeline.schema.url());
+        pipeline.produce(10).await;
+        let checked = ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
         assert!(checked.contains("through a pooler"), "{settings}: {checked}");
-        rig.run_until_end().await;
-        rig.each_once().await;
+        pipeline.run_until_end().await;
+        pipeline.each_once().await;
     }
     let pooler = Pooler::start_with(postgres, 10, "pool_mode = statement", &[]).await;
-    rig.url = pooler.url(rig.schema.url());
-    ended(rig.command(&["run"]).run(PATIENCE).await).failed(3, "set the pooler's pool_mode to transaction");
+    pipeline.url = pooler.url(pipeline.schema.url());
+    ended(pipeline.command(&["run"]).run(PATIENCE).await)
+        .failed(3, "set the pooler's pool_mode to transaction");
 }
 
 /// What a session of the pool looks like to whoever gets it next, and which one it is.
@@ -67,13 +67,14 @@ const SESSION: &str = "
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
-    let (mut rig, pooler) = rig("pooler_leaves", SESSIONS).await;
+    let (mut pipeline, pooler) = pipeline("pooler_leaves", SESSIONS).await;
     // Without a pooler many rows by key go by way of a temporary table.
-    rig.sink_lines = "writers = 1\ntable = { mode = \"upsert\", key = [\"partition_id\", \"seq\"], key_from = \"value\", delete = \"none\" }".into();
-    let topic = &rig.topic;
+    pipeline.sink_lines = "writers = 1\ntable = { mode = \"upsert\", key = [\"partition_id\", \"seq\"], key_from = \"value\", delete = \"none\" }".into();
+    let topic = &pipeline.topic;
     let backends = "INSERT INTO backends VALUES (pg_backend_pid());";
     let trigger = Pooled::after_insert("note", topic, "NEW.seq % 500 = 0", backends);
-    rig.schema
+    pipeline
+        .schema
         .execute(&format!(
             "CREATE TABLE backends (pid integer); {trigger};
              CREATE UNIQUE INDEX ON \"{topic}\" (partition_id, seq)"
@@ -95,21 +96,21 @@ async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
             seen
         }));
     }
-    let process = rig.run();
+    let process = pipeline.run();
     for _ in 0..5 {
-        rig.produce(3_000).await;
-        rig.all_once().await;
+        pipeline.produce(3_000).await;
+        pipeline.all_once().await;
     }
     process.kill9();
-    let process = rig.run();
-    rig.produce(1_000).await;
-    rig.all_once().await;
+    let process = pipeline.run();
+    pipeline.produce(1_000).await;
+    pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
     stop.store(true, Ordering::Relaxed);
     let mut shared = 0;
     let ours: BTreeSet<i32> =
-        rig.schema.schema.column("SELECT DISTINCT pid FROM backends").await.into_iter().collect();
+        pipeline.schema.schema.column("SELECT DISTINCT pid FROM backends").await.into_iter().collect();
     for other in others {
         for (session, pid) in other.await.expect("the other client") {
             assert_eq!(session, untouched, "session {pid}");
@@ -131,7 +132,7 @@ const CARELESS: [&str; 6] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_other_clients_leave_in_the_pool_changes_nothing() {
-    let (mut rig, pooler) = rig("pooler_finds", SESSIONS).await;
+    let (mut pipeline, pooler) = pipeline("pooler_finds", SESSIONS).await;
     // All sessions at once, so that each of them is met.
     let mut others = Vec::new();
     for _ in 0..SESSIONS {
@@ -145,11 +146,11 @@ async fn what_other_clients_leave_in_the_pool_changes_nothing() {
         }
         connection.execute("COMMIT").await.expect("a careless client");
     }
-    rig.produce(500).await;
-    let process = rig.run();
-    rig.all_once().await;
-    rig.produce(3_000).await;
-    rig.all_once().await;
+    pipeline.produce(500).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    pipeline.produce(3_000).await;
+    pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
     assert!(!process.text().contains("rolled back"), "{}", process.text());
@@ -157,17 +158,17 @@ async fn what_other_clients_leave_in_the_pool_changes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pooler_killed_under_load_costs_no_row() {
-    let (mut rig, pooler) = rig("pooler_killed", 20).await;
-    rig.sink_lines = "batch = { rows = 100 }".into();
-    rig.produce(500).await;
-    let process = rig.run();
+    let (mut pipeline, pooler) = pipeline("pooler_killed", 20).await;
+    pipeline.sink_lines = "batch = { rows = 100 }".into();
+    pipeline.produce(500).await;
+    let process = pipeline.run();
     for _ in 0..4 {
-        rig.produce(1_500).await;
-        rig.rows_reach(rig.expected() - 2_000).await;
+        pipeline.produce(1_500).await;
+        pipeline.rows_reach(pipeline.expected() - 2_000).await;
         pooler.kill9();
         pooler.restart().await;
     }
-    rig.all_once().await;
+    pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }

@@ -41,7 +41,7 @@ fn steps(session: &str) -> Vec<Step<'_>> {
 }
 
 /// What the page has, by the test's own names.
-struct World {
+struct PageValues {
     schema: Schema,
     topic: String,
     brokers: String,
@@ -51,7 +51,7 @@ struct World {
     file: String,
 }
 
-impl World {
+impl PageValues {
     async fn new(page: &Page, kafka: &Kafka) -> Self {
         let schema = Servers::shared().await.postgres().schema("quickstart").await;
         let topic = kafka.topic("quickstart", 6).await;
@@ -125,7 +125,7 @@ fn message(line: &str) -> String {
 }
 
 /// A look is taken again for a while, as whoever types it would: metrics follow within a second or two.
-async fn finished(world: &World, step: &Step<'_>) {
+async fn finished(world: &PageValues, step: &Step<'_>) {
     let command = world.command(step.command);
     let expected: Vec<String> = step.expected.iter().map(|line| masked(line)).collect();
     let looks = ["psql ", "curl "].iter().any(|verb| step.command.starts_with(verb));
@@ -144,7 +144,7 @@ async fn finished(world: &World, step: &Step<'_>) {
 }
 
 /// The lines come in this order, with others between.
-async fn running(world: &World, process: &Process, step: &Step<'_>) {
+async fn running(world: &PageValues, process: &Process, step: &Step<'_>) {
     let wanted: Vec<String> = step.expected.iter().map(|line| masked(line)).collect();
     let told = || process.lines().iter().map(|line| world.told(&message(&line.text))).collect::<Vec<_>>();
     let began = Instant::now();
@@ -165,7 +165,7 @@ async fn the_session_says_what_is_written() {
     let found = std::process::Command::new("psql").arg("--version").stdout(Stdio::null()).status();
     assert!(found.is_ok(), "psql comes with the server's package");
     let page = Page::read(PAGE);
-    let world = World::new(&page, Servers::shared().await.kafka()).await;
+    let world = PageValues::new(&page, Servers::shared().await.kafka()).await;
     let mut run: Option<Process> = None;
     let session = session(&page);
     for step in steps(&session) {

@@ -17,7 +17,7 @@ use oncesink_test_support::{eventually, unique};
 
 use self::payments::Payments;
 use super::example;
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 const GUIDE: &str = "docs/guides/decoding-records.md";
 
@@ -69,27 +69,27 @@ async fn register(language: &str, schema: &str) -> u32 {
 }
 
 /// Returns a topic with these values, and a database with the tables of the guide.
-async fn rig(values: impl IntoIterator<Item = Vec<u8>>) -> Rig {
-    let rig = Rig::new("decoding", 1).await;
+async fn pipeline(values: impl IntoIterator<Item = Vec<u8>>) -> TestPipeline {
+    let pipeline = TestPipeline::new("decoding", 1).await;
     for statement in Page::read(GUIDE).blocks("sql") {
-        rig.schema.execute(statement).await;
+        pipeline.schema.execute(statement).await;
     }
-    send(&rig, values).await;
-    rig
+    send(&pipeline, values).await;
+    pipeline
 }
 
-async fn send(rig: &Rig, values: impl IntoIterator<Item = Vec<u8>>) {
+async fn send(pipeline: &TestPipeline, values: impl IntoIterator<Item = Vec<u8>>) {
     let records = Vec::from_iter(values.into_iter().map(|value| Record::to(0).value(value)));
-    rig.kafka.produce(&rig.topic, records).await;
+    pipeline.kafka.produce(&pipeline.topic, records).await;
 }
 
 /// Returns the example with the configuration of the guide, changed to this kind and these servers.
-fn program(rig: &Rig, kind: &str, registry: Option<&str>, sink_lines: &str) -> Launch {
-    let topic = &rig.topic;
+fn program(pipeline: &TestPipeline, kind: &str, registry: Option<&str>, sink_lines: &str) -> Launch {
+    let topic = &pipeline.topic;
     let section = registry.map(|url| format!("[schema_registry]\nurl = {url:?}\n")).unwrap_or_default();
     let config = Page::read(GUIDE).blocks("toml")[0]
-        .replace("localhost:9092", &rig.brokers)
-        .replace("postgres://app@localhost/shop", &rig.url)
+        .replace("localhost:9092", &pipeline.brokers)
+        .replace("postgres://app@localhost/shop", &pipeline.url)
         .replace("[schema_registry]\nurl = \"http://localhost:8081\"\n", &section)
         .replace("kind = \"payments\"", &format!("kind = {kind:?}"))
         .replace(
@@ -114,7 +114,7 @@ async fn run_until_end(program: Launch) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_custom_sink_reads_the_same_row_from_every_format() {
     let payload = format!(r#"{{"id":{ID},"amount":"EJo=","paid_at":{SECONDS}000,"note":"tip"}}"#);
-    let rig = rig([
+    let pipeline = pipeline([
         json(),
         format!(r#"{{"schema":{CONNECT},"payload":{payload}}}"#).into(),
         framed(register("AVRO", AVRO).await, &avro()),
@@ -123,21 +123,21 @@ async fn a_custom_sink_reads_the_same_row_from_every_format() {
         br#"{"id":"secret"}"#.to_vec(),
     ])
     .await;
-    let log = run_until_end(program(&rig, "payments", Some(Registry::shared().await.url()), "")).await;
-    assert_eq!(rig.schema.texts(ROWS).await, [ROW; 5]);
-    assert_eq!(rig.schema.texts(DEAD_LETTERS).await, ["5 not_a_number"]);
+    let log = run_until_end(program(&pipeline, "payments", Some(Registry::shared().await.url()), "")).await;
+    assert_eq!(pipeline.schema.texts(ROWS).await, [ROW; 5]);
+    assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, ["5 not_a_number"]);
     assert!(log.contains("expected i64, but found a string") && !log.contains("secret"), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_custom_sink_reads_records_with_a_schema_file() {
     for (file, schema, value) in [("payment.avsc", AVRO, avro()), ("payment.proto", PROTOBUF, protobuf())] {
-        let rig = rig([value]).await;
+        let pipeline = pipeline([value]).await;
         run_until_end(
-            program(&rig, "payments", None, &format!("value_schema = {file:?}")).file(file, schema),
+            program(&pipeline, "payments", None, &format!("value_schema = {file:?}")).file(file, schema),
         )
         .await;
-        assert_eq!(rig.schema.texts(ROWS).await, [ROW], "{file}");
+        assert_eq!(pipeline.schema.texts(ROWS).await, [ROW], "{file}");
     }
 }
 
@@ -146,27 +146,28 @@ async fn a_registry_outage_makes_no_bad_record_and_no_duplicate_in_a_custom_sink
     let front = Front::of(Registry::shared().await);
     front.play(Mood::Away);
     // The sink has inserted the first record when it finds that the second one needs a schema.
-    let rig = rig([json(), framed(register("AVRO", AVRO).await, &avro()), json()]).await;
-    let process = program(&rig, "payments", Some(front.url()), "").env("RUST_LOG", "info").arg("run").start();
+    let pipeline = pipeline([json(), framed(register("AVRO", AVRO).await, &avro()), json()]).await;
+    let process =
+        program(&pipeline, "payments", Some(front.url()), "").env("RUST_LOG", "info").arg("run").start();
     eventually(PATIENCE, || async { process.text().contains("HTTP 503").then_some(()) }).await;
-    assert!(rig.schema.count("payments").await < 2);
+    assert!(pipeline.schema.count("payments").await < 2);
     front.play(Mood::Well);
-    rig.rows_reach_in("payments", 3).await;
-    assert_eq!(rig.schema.texts(ROWS).await, [ROW; 3]);
-    assert_eq!((rig.stored(0).await, rig.schema.count("oncesink_dead_letters").await), (3, 0));
+    pipeline.rows_reach_in("payments", 3).await;
+    assert_eq!(pipeline.schema.texts(ROWS).await, [ROW; 3]);
+    assert_eq!((pipeline.stored(0).await, pipeline.schema.count("oncesink_dead_letters").await), (3, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_embedded_task_is_given_its_registry() {
-    let rig = rig([framed(register("AVRO", AVRO).await, &avro())]).await;
-    let settings = SinkSettings::of(&rig.topic, &rig.brokers, &[&rig.topic]);
-    let store = Postgres::new(PostgresConfig::new(rig.url.clone()), &settings.group).unwrap();
+    let pipeline = pipeline([framed(register("AVRO", AVRO).await, &avro())]).await;
+    let settings = SinkSettings::of(&pipeline.topic, &pipeline.brokers, &[&pipeline.topic]);
+    let store = Postgres::new(PostgresConfig::new(pipeline.url.clone()), &settings.group).unwrap();
     let schemas = Schemas::registry(RegistrySettings::new(Registry::shared().await.url()).unwrap()).unwrap();
     let task = SinkTask::new::<Postgres, Payments>(settings, Arc::new(store), Arc::new(|| Ok(Payments {})));
     let ended =
         oncesink::run(vec![task.schemas(schemas).until_end(true)], tokio::time::sleep(PATIENCE)).await;
     assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
-    assert_eq!(rig.schema.texts(ROWS).await, [ROW]);
+    assert_eq!(pipeline.schema.texts(ROWS).await, [ROW]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -188,14 +189,14 @@ async fn a_custom_sink_applies_change_events() {
         Record::to(0).key(r#"{"serverName":"shop"}"#).value(r#"{"ts_ms":1}"#),
         Record::to(0).value(r#"{"op":"t","before":null,"after":null}"#),
     ];
-    let rig = rig([]).await;
-    rig.kafka.produce(&rig.topic, records).await;
-    run_until_end(program(&rig, "articles", Some(Registry::shared().await.url()), "")).await;
+    let pipeline = pipeline([]).await;
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    run_until_end(program(&pipeline, "articles", Some(Registry::shared().await.url()), "")).await;
     assert_eq!(
-        rig.schema.texts("SELECT concat_ws(' ', id, title, body) FROM articles").await,
+        pipeline.schema.texts("SELECT concat_ws(' ', id, title, body) FROM articles").await,
         ["1 new long"]
     );
-    assert_eq!(rig.schema.texts(DEAD_LETTERS).await, ["6 rejected"]);
+    assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, ["6 rejected"]);
 }
 
 #[test]

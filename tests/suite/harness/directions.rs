@@ -1,20 +1,20 @@
-//! A rig whose file also has a sink into a topic and a relay: one process with every kind of Kafka client.
+//! A pipeline whose file also has a sink into a topic and a relay: one process with every kind of Kafka client.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::{Launch, Line, Process};
 
-use super::{PATIENCE, Rig};
+use super::{PATIENCE, TestPipeline};
 
 pub(crate) struct Directions {
-    pub(crate) rig: Rig,
+    pub(crate) pipeline: TestPipeline,
 }
 
 impl Directions {
-    /// The rig has one partition.
-    pub(crate) async fn new(rig: Rig) -> Self {
-        let all = Self { rig };
+    /// The pipeline has one partition.
+    pub(crate) async fn new(pipeline: TestPipeline) -> Self {
+        let all = Self { pipeline };
         for topic in all.outputs() {
-            all.rig.kafka.create_topic(&topic, 1, &[]).await;
+            all.pipeline.kafka.create_topic(&topic, 1, &[]).await;
         }
         // The first login at a broker that has just started may take longer than a command waits.
         let migrate = async || all.command("migrate").run(PATIENCE).await;
@@ -26,17 +26,17 @@ impl Directions {
     }
 
     fn outputs(&self) -> [String; 2] {
-        ["copy", "events"].map(|name| format!("{}.{name}", self.rig.topic))
+        ["copy", "events"].map(|name| format!("{}.{name}", self.pipeline.topic))
     }
 
     pub(crate) fn command(&self, verb: &str) -> Launch {
-        let (Rig { topic, url, .. }, [copy, events]) = (&self.rig, self.outputs());
+        let (TestPipeline { topic, url, .. }, [copy, events]) = (&self.pipeline, self.outputs());
         let file = format!(
             "{}[sinks.copy]\ntopics = ['{topic}']\ngroup = '{copy}'\ntarget = {{ kind = 'kafka', topic = '{copy}' }}\n\
              [relays.{topic}]\ntopic = '{events}'\nsource = {{ kind = 'postgres', url = '{url}' }}\n",
-            self.rig.config()
+            self.pipeline.config()
         );
-        self.rig.command(&[verb]).file("oncesink.toml", &file)
+        self.pipeline.command(&[verb]).file("oncesink.toml", &file)
     }
 
     pub(crate) async fn succeeds(&self, verb: &str) {
@@ -48,28 +48,28 @@ impl Directions {
     pub(crate) async fn send(&mut self) {
         let insert = format!(
             "INSERT INTO oncesink_outbox (aggregate_type, aggregate_id, event_type, payload) VALUES ('order', '1', 'paid', '{}')",
-            super::row(0, self.rig.expected())
+            super::row(0, self.pipeline.expected())
         );
-        self.rig.schema.execute(&insert).await;
-        self.rig.produce(1).await;
+        self.pipeline.schema.execute(&insert).await;
+        self.pipeline.produce(1).await;
     }
 
     /// Sends, and waits until all that was ever sent has gone each way once.
     pub(crate) async fn flow(&mut self, process: &Process) {
         self.send().await;
-        let expected = Vec::from_iter(0..self.rig.expected());
+        let expected = Vec::from_iter(0..self.pipeline.expected());
         for topic in self.outputs() {
             let look = async || (self.numbers(&topic).await, process.text());
             let (numbers, log) =
                 eventually_within(PATIENCE, look, |(numbers, _)| numbers.last() == expected.last()).await;
             assert_eq!(numbers, expected, "{topic}: {log}");
         }
-        self.rig.all_once().await;
+        self.pipeline.all_once().await;
     }
 
     async fn numbers(&self, topic: &str) -> Vec<i64> {
         let number = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok()?["seq"].as_i64();
-        self.rig
+        self.pipeline
             .kafka
             .read_committed(topic)
             .await

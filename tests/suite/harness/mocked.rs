@@ -1,33 +1,33 @@
-//! A sink between a Kafka cluster inside the tests' process and Postgres: for what real brokers do only by chance, or did once.
+//! A pipeline on librdkafka's mock cluster, for tests that need no real broker or a fault that it cannot show.
 
 use oncesink::kafka::MockCluster;
-use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Launch;
-use oncesink_test_support::{Servers, eventually_within};
 
-use super::{PATIENCE, row};
+use super::{CommandOutput, PATIENCE, TestDatabase, ended, row};
 
-/// The cluster, with one topic of one partition, and its table.
-pub(crate) struct Mocked {
+/// The topic `orders` with one partition, its table, and the sink `s` between them.
+pub(crate) struct MockPipeline<P> {
     pub(crate) cluster: MockCluster,
-    pub(crate) schema: Schema,
+    pub(crate) schema: P,
     /// Further lines for `[kafka]`.
     pub(crate) kafka_lines: &'static str,
 }
 
-impl Mocked {
-    pub(crate) async fn new(stem: &str) -> Self {
+impl<P: TestDatabase> MockPipeline<P> {
+    pub(crate) async fn new(stem: &str, records: i64) -> Self {
         let cluster = MockCluster::start().expect("a cluster");
         cluster.create_topic("orders", 1).expect("a topic");
-        let schema = Servers::shared().await.postgres().schema(stem).await;
+        let schema = P::make(stem).await;
         schema
             .execute(
                 "CREATE TABLE orders (partition_id integer, seq bigint, note text, amount numeric(12,2))",
             )
             .await;
-        let mocked = Self { cluster, schema, kafka_lines: "" };
-        mocked.verb(&["migrate"]).await;
-        mocked
+        let pipeline = Self { cluster, schema, kafka_lines: "" };
+        pipeline.produce(0..records);
+        pipeline.cli("migrate").await.done();
+        pipeline
     }
 
     pub(crate) fn produce(&self, seqs: std::ops::Range<i64>) {
@@ -37,31 +37,39 @@ impl Mocked {
         self.cluster.flush().expect("all records");
     }
 
-    pub(crate) fn launch(&self, args: &[&str]) -> Launch {
-        // Sessions as short as the mock cluster needs for a second start not to wait for the first one's member.
-        let config = format!(
+    pub(crate) fn config(&self) -> String {
+        // With a short session, a second start does not wait for the member of the first.
+        format!(
             "[kafka]\nbrokers = \"{}\"\n\"session.timeout.ms\" = \"1000\"\n{}\n[http]\nlisten = \"127.0.0.1:0\"\n\
-             [sinks.s]\ntopics = [\"orders\"]\ntarget = {{ kind = \"postgres\", url = \"{}\" }}\n",
+             [sinks.s]\ntopics = [\"orders\"]\ntarget = {{ kind = \"{}\", url = \"{}\" }}\n",
             self.cluster.brokers(),
             self.kafka_lines,
+            P::KIND,
             self.schema.url()
-        );
-        let all = ["--config", "oncesink.toml"].iter().chain(args).copied();
-        Launch::new(env!("CARGO_BIN_EXE_oncesink"))
-            .file("oncesink.toml", &config)
-            .args(all)
-            .env("RUST_LOG", "info")
+        )
     }
 
-    pub(crate) async fn verb(&self, args: &[&str]) -> String {
-        let (code, lines) = self.launch(args).run(PATIENCE).await;
-        assert_eq!(code, 0, "{args:?}: {lines:#?}");
-        lines.into_iter().map(|line| line.text + "\n").collect()
+    pub(crate) fn launch(&self, args: &[&str]) -> Launch {
+        self.shell(&format!("exec $oncesink {}", args.join(" "))).env("RUST_LOG", "info")
     }
 
-    /// Waits for so many rows, of which none is there twice.
+    /// The command by way of a shell, in which `$oncesink` stands for it: for what a pipe or a file does to it.
+    pub(crate) fn shell(&self, script: &str) -> Launch {
+        Launch::new("/bin/sh")
+            .file("oncesink.toml", &self.config())
+            .env("oncesink", env!("CARGO_BIN_EXE_oncesink"))
+            .args(["-c", script])
+    }
+
+    /// Runs a command line to its end.
+    pub(crate) async fn cli(&self, line: &str) -> CommandOutput {
+        ended(self.shell(&format!("exec $oncesink {line}")).run(PATIENCE).await)
+    }
+
+    /// Waits for this many rows, and asserts that none is duplicated.
     pub(crate) async fn rows_reach(&self, count: i64) {
         eventually_within(PATIENCE, || self.schema.count("orders"), |rows| *rows >= count).await;
-        assert_eq!(self.schema.value::<i64>("SELECT count(DISTINCT seq) FROM orders").await, count);
+        assert_eq!(self.schema.number("SELECT count(DISTINCT seq) FROM orders").await, count);
+        assert_eq!(self.schema.count("orders").await, count);
     }
 }

@@ -6,8 +6,8 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::{Database, Mysql as Server, Transaction};
 use oncesink_test_support::proxy::{Action, Point};
 
-use super::Rig;
-use super::place::{Home, Open, Place};
+use super::TestPipeline;
+use super::database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 
 const SESSION: &str =
     "SET SESSION sql_mode = 'ANSI_QUOTES,PIPES_AS_CONCAT,STRICT_ALL_TABLES', time_zone = '+00:00'";
@@ -18,7 +18,7 @@ pub(crate) struct Mysql {
     pool: MySqlPool,
 }
 
-impl Home for Mysql {
+impl TestDatabase for Mysql {
     const KIND: &'static str = "mysql";
 
     async fn make(stem: &str) -> Self {
@@ -54,7 +54,7 @@ impl Home for Mysql {
     }
 }
 
-impl Place for Mysql {
+impl TestDatabaseServer for Mysql {
     const NAME: &'static str = "MySQL";
     type Foreign = MySqlConnection;
     const DEMANDS_TLS: &'static str = "?ssl-mode=REQUIRED";
@@ -143,21 +143,21 @@ impl Place for Mysql {
     }
 
     /// Each test has an account of its own, and so its group; the test's own sessions hold no transaction under it.
-    async fn transactions(&self, _: &str) -> Vec<Open> {
+    async fn transactions(&self, _: &str) -> Vec<OpenTransaction> {
         let open = |one: Transaction| {
             let state = match (one.waits, one.is_active) {
                 (true, _) => "waiting",
                 (false, true) => "active",
                 (false, false) => "idle in transaction",
             };
-            Open { state: state.to_owned(), statement: one.statement }
+            OpenTransaction { state: state.to_owned(), statement: one.statement }
         };
         self.database.transactions().await.into_iter().map(open).collect()
     }
 }
 
-impl Rig<Mysql> {
-    /// A rig on a server of the test's own.
+impl TestPipeline<Mysql> {
+    /// A pipeline on a server of the test's own.
     pub(crate) async fn on_server(server: &Server, stem: &str, partitions: i32) -> Self {
         Self::at(Servers::shared().await.kafka(), Mysql::on(server, stem).await, stem, partitions).await
     }

@@ -8,7 +8,7 @@ use oncesink_test_support::postgres::{Pooler, Schema};
 use oncesink_test_support::proxy::{Action, Point};
 use tokio::sync::OnceCell;
 
-use super::place::{Home, Open, Place};
+use super::database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 
 /// Sessions of the pool: for the sinks of all tests that run at the same time, frozen ones included.
 const SESSIONS: u32 = 60;
@@ -22,7 +22,7 @@ pub(crate) struct Pooled {
     url: String,
 }
 
-impl Home for Pooled {
+impl TestDatabase for Pooled {
     const KIND: &'static str = Schema::KIND;
 
     async fn make(stem: &str) -> Self {
@@ -60,7 +60,7 @@ impl Home for Pooled {
     }
 }
 
-impl Place for Pooled {
+impl TestDatabaseServer for Pooled {
     const NAME: &'static str = Schema::NAME;
     type Foreign = PgConnection;
     const DEMANDS_TLS: &'static str = Schema::DEMANDS_TLS;
@@ -113,7 +113,7 @@ impl Place for Pooled {
         Schema::run(foreign, sql).await;
     }
 
-    async fn transactions(&self, group: &str) -> Vec<Open> {
+    async fn transactions(&self, group: &str) -> Vec<OpenTransaction> {
         self.schema.transactions(group).await
     }
 }

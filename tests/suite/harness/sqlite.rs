@@ -2,7 +2,7 @@
 
 use oncesink_test_support::sqlite::File;
 
-use super::place::Home;
+use super::database::TestDatabase;
 
 /// A file of the test's own.
 pub(crate) struct Sqlite {
@@ -10,7 +10,7 @@ pub(crate) struct Sqlite {
     url: String,
 }
 
-impl Home for Sqlite {
+impl TestDatabase for Sqlite {
     const KIND: &'static str = "sqlite";
 
     async fn make(stem: &str) -> Self {

@@ -7,8 +7,7 @@ use oncesink::value::{ColumnReadOptions, ConversionError};
 use oncesink_test_support::kafka::Record;
 use serde_json::{Value, json};
 
-use crate::harness::Folder;
-use crate::harness::{Home, Rig, on_all, on_both};
+use crate::harness::{Folder, TestDatabase, TestPipeline, on_all, on_both};
 
 on_all!(
     every_write_mode_stores_the_result_and_not_the_field,
@@ -20,33 +19,36 @@ on_all!(
     verify_neither_runs_an_expression_nor_calls_its_table_equal,
 );
 
-/// Returns a rig with these tables, and these lines in the section of its sink.
-async fn rig<P: Home>(tables: &str, lines: &str) -> Rig<P> {
-    let mut rig = Rig::<P>::of("expression", 1).await;
-    rig.schema.execute(tables).await;
-    rig.sink_lines = format!("on_bad_record = 'dead-letter'\ninto_rows = 'accept'\n{lines}");
-    rig
+/// Returns a pipeline with these tables, and these lines in the section of its sink.
+async fn pipeline<P: TestDatabase>(tables: &str, lines: &str) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of("expression", 1).await;
+    pipeline.schema.execute(tables).await;
+    pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\ninto_rows = 'accept'\n{lines}");
+    pipeline
 }
 
 /// Writes records whose key is their field `id`, and returns the log.
-async fn load<P: Home>(rig: &Rig<P>, values: impl IntoIterator<Item = Value>) -> String {
+async fn load<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
+    values: impl IntoIterator<Item = Value>,
+) -> String {
     let record = |value: Value| Record::to(0).key(value["id"].to_string()).value(value.to_string());
-    rig.kafka.produce(&rig.topic, values.into_iter().map(record).collect::<Vec<_>>()).await;
-    folder(rig).says("oncesink run --until-end", 0, "").await
+    pipeline.kafka.produce(&pipeline.topic, values.into_iter().map(record).collect::<Vec<_>>()).await;
+    folder(pipeline).says("oncesink run --until-end", 0, "").await
 }
 
-fn folder<P: Home>(rig: &Rig<P>) -> Folder {
+fn folder<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Folder {
     let folder = Folder::new();
-    folder.write("oncesink.toml", rig.config());
+    folder.write("oncesink.toml", pipeline.config());
     folder
 }
 
-async fn dead_letters<P: Home>(rig: &Rig<P>) -> Vec<String> {
+async fn dead_letters<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Vec<String> {
     let all = "SELECT concat(record_offset, ' ', reason) FROM oncesink_dead_letters ORDER BY record_offset";
-    rig.schema.texts(all).await
+    pipeline.schema.texts(all).await
 }
 
-async fn every_write_mode_stores_the_result_and_not_the_field<P: Home>() {
+async fn every_write_mode_stores_the_result_and_not_the_field<P: TestDatabase>() {
     // This is more than Postgres would otherwise send with COPY or through a staging table.
     const ROWS: i64 = 1100;
     let sql = if P::KIND == "sqlite" { "hex(lower(:email))" } else { "md5(lower(:email))" };
@@ -64,18 +66,18 @@ async fn every_write_mode_stores_the_result_and_not_the_field<P: Home>() {
             {{ table = 'replaced', mode = 'replace', key = ['id'], rows = 'value.others', delete = 'none', {hash} }},
         ]"
     );
-    let rig = rig::<P>(&format!("{}; {more}", tables.join("; ")), &lines).await;
+    let pipeline = pipeline::<P>(&format!("{}; {more}", tables.join("; ")), &lines).await;
     let value = |id| json!({ "id": id, "email": format!("A'); -- ?{id}"), "others": [{ "email": format!("a'); -- ?{id}") }] });
-    load(&rig, (0..ROWS).map(value)).await;
+    load(&pipeline, (0..ROWS).map(value)).await;
 
-    assert_eq!(dead_letters(&rig).await, [""; 0]);
+    assert_eq!(dead_letters(&pipeline).await, [""; 0]);
     let expected = sql.replace(":email", "concat('a''); -- ?', id)");
     for table in ["inserted", "upserted", "ignored", "updated", "replaced"] {
-        assert_eq!(rig.schema.count(&format!("{table} WHERE hash = {expected}")).await, ROWS, "{table}");
+        assert_eq!(pipeline.schema.count(&format!("{table} WHERE hash = {expected}")).await, ROWS, "{table}");
     }
 }
 
-async fn a_row_has_all_parameters_of_an_expression_or_none<P: Home>() {
+async fn a_row_has_all_parameters_of_an_expression_or_none<P: TestDatabase>() {
     let table =
         "CREATE TABLE t (id integer PRIMARY KEY, n integer, name varchar(20), total integer, one integer)";
     let lines = "table.table = 't'
@@ -86,9 +88,9 @@ async fn a_row_has_all_parameters_of_an_expression_or_none<P: Home>() {
         table.columns.total = { sql = '(:n + 0) * :price' }
         table.columns.price = 'value.item.price'
         table.columns.one = { sql = '3 - 2 -- a comment' }";
-    let rig = rig::<P>(table, lines).await;
+    let pipeline = pipeline::<P>(table, lines).await;
     let whole = |id| json!({ "id": id, "firstName": "ada", "n": 2, "item": { "price": 5 } });
-    load(&rig, (1..=4).map(whole)).await;
+    load(&pipeline, (1..=4).map(whole)).await;
     let changes = [
         json!({ "id": 1 }),
         json!({ "id": 2, "firstName": null }),
@@ -97,31 +99,31 @@ async fn a_row_has_all_parameters_of_an_expression_or_none<P: Home>() {
         json!({ "id": 4, "n": 7 }),
         json!({ "id": 4, "item": { "price": 7 } }),
     ];
-    load(&rig, changes).await;
+    load(&pipeline, changes).await;
     let rows = "SELECT concat(coalesce(name, 'null'), ' ', n, ' ', total, ' ', one) FROM t ORDER BY id";
-    assert_eq!(rig.schema.texts(rows).await, ["ADA 2 10 1", "null 2 10 1", "ADA 3 15 1", "ADA 2 10 1"]);
-    assert_eq!(dead_letters(&rig).await, ["7 missing_field", "8 missing_field"]);
+    assert_eq!(pipeline.schema.texts(rows).await, ["ADA 2 10 1", "null 2 10 1", "ADA 3 15 1", "ADA 2 10 1"]);
+    assert_eq!(dead_letters(&pipeline).await, ["7 missing_field", "8 missing_field"]);
 }
 
-async fn a_record_for_which_the_expression_fails_is_bad<P: Home>() {
+async fn a_record_for_which_the_expression_fails_is_bad<P: TestDatabase>() {
     let sql = match P::KIND {
         "postgres" => ":code::text::integer",
         "mysql" => "CAST(:code AS SIGNED)",
         _ => "json(:code)",
     };
     let lines = format!("table = {{ table = 't', columns.n = {{ sql = '{sql}' }} }}");
-    let rig = rig::<P>("CREATE TABLE t (id integer, n integer NOT NULL)", &lines).await;
+    let pipeline = pipeline::<P>("CREATE TABLE t (id integer, n integer NOT NULL)", &lines).await;
     let codes = [json!("1"), json!("hunter2"), json!("3"), Value::Null];
     let values = codes.into_iter().enumerate().map(|(id, code)| json!({ "id": id, "code": code }));
-    let log = load(&rig, values.chain([json!({ "id": 4 })])).await;
-    assert_eq!(rig.schema.texts("SELECT concat(id, ' ', n) FROM t ORDER BY id").await, ["0 1", "2 3"]);
-    let letters = dead_letters(&rig).await;
+    let log = load(&pipeline, values.chain([json!({ "id": 4 })])).await;
+    assert_eq!(pipeline.schema.texts("SELECT concat(id, ' ', n) FROM t ORDER BY id").await, ["0 1", "2 3"]);
+    let letters = dead_letters(&pipeline).await;
     assert!(letters[0].starts_with("1 "), "{letters:?}");
     assert_eq!(letters[1..], ["3 null_in_not_null", "4 missing_field"]);
     assert!(!log.contains("hunter2"), "{log}");
 }
 
-async fn versions_and_soft_deletes_work_beside_an_expression<P: Home>() {
+async fn versions_and_soft_deletes_work_beside_an_expression<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, v integer, name varchar(20), gone boolean)";
     let lines = "table.table = 't'
         table.format = 'debezium'
@@ -129,32 +131,33 @@ async fn versions_and_soft_deletes_work_beside_an_expression<P: Home>() {
         table.delete = 'soft:gone'
         table.columns.v = 'value.source.lsn'
         table.columns.name = { sql = 'upper(:name)' }";
-    let rig = rig::<P>(table, lines).await;
+    let pipeline = pipeline::<P>(table, lines).await;
     let event = |id: i64, op: &str, lsn: i64, name: &str| {
         let row = json!({ "id": id, "name": name });
         let (before, after) = if op == "d" { (row, Value::Null) } else { (Value::Null, row) };
         json!({ "id": id, "op": op, "before": before, "after": after, "source": { "lsn": lsn } })
     };
-    load(&rig, (1..=3).map(|id| event(id, "c", 5, "first"))).await;
-    load(&rig, [event(1, "u", 4, "older"), event(2, "u", 6, "newer"), event(3, "d", 6, "")]).await;
-    assert_eq!(dead_letters(&rig).await, [""; 0]);
+    load(&pipeline, (1..=3).map(|id| event(id, "c", 5, "first"))).await;
+    load(&pipeline, [event(1, "u", 4, "older"), event(2, "u", 6, "newer"), event(3, "d", 6, "")]).await;
+    assert_eq!(dead_letters(&pipeline).await, [""; 0]);
     let rows = "SELECT concat(name, ' ', v) FROM t ORDER BY id";
-    assert_eq!(rig.schema.texts(rows).await, ["FIRST 5", "NEWER 6", "FIRST 6"]);
-    assert_eq!(rig.schema.count("t WHERE gone").await, 1);
+    assert_eq!(pipeline.schema.texts(rows).await, ["FIRST 5", "NEWER 6", "FIRST 6"]);
+    assert_eq!(pipeline.schema.count("t WHERE gone").await, 1);
 }
 
 /// Postgres sends such rows as one VALUES list, in which each row has an expression or a default.
-async fn rows_with_different_columns_get_their_own_results<P: Home>() {
+async fn rows_with_different_columns_get_their_own_results<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, name varchar(20) DEFAULT 'none')";
     let lines =
         "table = { table = 't', mode = 'insert-ignore', columns.name = { sql = 'concat(upper(:a), :a)' } }";
-    let rig = rig::<P>(table, lines).await;
-    load(&rig, [json!({ "id": 1, "a": "x" }), json!({ "id": 2 }), json!({ "id": 3, "a": "y" })]).await;
-    assert_eq!(rig.schema.texts("SELECT name FROM t ORDER BY id").await, ["Xx", "none", "Yy"]);
+    let pipeline = pipeline::<P>(table, lines).await;
+    load(&pipeline, [json!({ "id": 1, "a": "x" }), json!({ "id": 2 }), json!({ "id": 3, "a": "y" })]).await;
+    assert_eq!(pipeline.schema.texts("SELECT name FROM t ORDER BY id").await, ["Xx", "none", "Yy"]);
 }
 
-async fn what_cannot_work_is_rejected_at_the_start<P: Home>() {
-    let mut rig = rig::<P>("CREATE TABLE t (id integer PRIMARY KEY, n integer, v integer)", "").await;
+async fn what_cannot_work_is_rejected_at_the_start<P: TestDatabase>() {
+    let mut pipeline =
+        pipeline::<P>("CREATE TABLE t (id integer PRIMARY KEY, n integer, v integer)", "").await;
     let upsert = "mode = 'upsert', delete = 'none'";
     for (options, expected) in [
         (format!("{upsert}, columns.id = {{ sql = ':a + 1' }}"), "a key column cannot have an expression"),
@@ -167,43 +170,43 @@ async fn what_cannot_work_is_rejected_at_the_start<P: Home>() {
         ("columns.n = { sql = 'count(*)' }".to_owned(), "columns.n: the database rejects the expression"),
         ("columns.n = { sql = '1), (2' }".to_owned(), "not balanced"),
     ] {
-        rig.sink_lines = format!("table = {{ table = 't', {options} }}");
-        folder(&rig).says("! oncesink check", 0, expected).await;
+        pipeline.sink_lines = format!("table = {{ table = 't', {options} }}");
+        folder(&pipeline).says("! oncesink check", 0, expected).await;
     }
     // In MySQL, double quotes enclose a string.
     if P::KIND != "mysql" {
-        rig.sink_lines = r#"table = { table = 't', columns.n = { sql = 'abs("v")' } }"#.to_owned();
-        folder(&rig).says("! oncesink check", 0, "the database rejects the expression").await;
+        pipeline.sink_lines = r#"table = { table = 't', columns.n = { sql = 'abs("v")' } }"#.to_owned();
+        folder(&pipeline).says("! oncesink check", 0, "the database rejects the expression").await;
     }
 
-    rig.kafka.produce(&rig.topic, vec![Record::to(0).value(r#"{"id":1,"amount":2}"#)]).await;
-    rig.sink_lines =
+    pipeline.kafka.produce(&pipeline.topic, vec![Record::to(0).value(r#"{"id":1,"amount":2}"#)]).await;
+    pipeline.sink_lines =
         "table = { table = 't', exclude = ['amount'], columns.n = { sql = ':amuont + 1' } }".into();
-    folder(&rig).says("! oncesink check", 0, "amuont is in none of 1 record").await;
+    folder(&pipeline).says("! oncesink check", 0, "amuont is in none of 1 record").await;
 }
 
-async fn verify_neither_runs_an_expression_nor_calls_its_table_equal<P: Home>() {
+async fn verify_neither_runs_an_expression_nor_calls_its_table_equal<P: TestDatabase>() {
     let tables = "CREATE TABLE t (id integer PRIMARY KEY, n integer, label varchar(20) NOT NULL);
         CREATE TABLE labels (n integer, label varchar(20)); INSERT INTO labels VALUES (1, 'one')";
     let lines = "table.table = 't'
         table.mode = 'upsert'
         table.delete = 'none'
         table.columns.label = { sql = '(SELECT label FROM labels WHERE labels.n = :n)' }";
-    let rig = rig::<P>(tables, lines).await;
-    load(&rig, (0..3).map(|id| json!({ "id": id, "n": 1 }))).await;
-    let folder = folder(&rig);
+    let pipeline = pipeline::<P>(tables, lines).await;
+    load(&pipeline, (0..3).map(|id| json!({ "id": id, "n": 1 }))).await;
+    let folder = folder(&pipeline);
     folder.says("oncesink check", 0, "computes label").await;
     folder.says("oncesink preview", 0, "label(:n)").await;
     folder.write("oncesink.sql", tables).write("records.json", r#"{"value":{"n":1},"key":7}"#);
     folder.says("oncesink test --print --whole --records records.json", 0, "label(:n)").await;
 
     // Running the expression again would give NULL.
-    rig.schema.execute("DELETE FROM labels").await;
+    pipeline.schema.execute("DELETE FROM labels").await;
     let report = folder.says("oncesink verify --json 2> /dev/null", 4, "column_expression").await;
     let report: Value = serde_json::from_str(&report).unwrap();
     let table = &report["sinks"][0]["tables"][0];
     assert_eq!((&table["result"], &table["columns"]), (&json!("incomplete"), &json!(["id", "n"])));
-    rig.schema.execute("UPDATE t SET n = 2 WHERE id = 1").await;
+    pipeline.schema.execute("UPDATE t SET n = 2 WHERE id = 1").await;
     folder.says("oncesink verify", 1, "1 different").await;
 }
 
@@ -212,7 +215,7 @@ mod imported {
 
     on_both!(a_cast_truncates_and_a_mask_keeps_null);
 
-    async fn a_cast_truncates_and_a_mask_keeps_null<P: Home>() {
+    async fn a_cast_truncates_and_a_mask_keeps_null<P: TestDatabase>() {
         let connector = format!(
             "name=c\nconnector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=t\n\
              connection.url=jdbc:{}://db/shop\nconnection.username=app\ntransforms=cast,mask\n\
@@ -228,16 +231,16 @@ mod imported {
         let lines: Vec<String> = columns.chain(["table = 't'"]).map(|line| format!("table.{line}")).collect();
 
         let table = "CREATE TABLE t (id integer, small integer, large bigint, pin varchar(9))";
-        let rig = rig::<P>(table, &lines.join("\n")).await;
+        let pipeline = pipeline::<P>(table, &lines.join("\n")).await;
         let values = [
             json!({ "id": 0, "small": -128.9, "large": "9007199254740993", "pin": "1234" }),
             json!({ "id": 1, "small": 127.5, "large": -0.7, "pin": null }),
             json!({ "id": 2, "small": 128, "large": 0, "pin": "1234" }),
         ];
-        load(&rig, values).await;
+        load(&pipeline, values).await;
         let rows = "SELECT concat(small, ' ', large, ' ', coalesce(pin, 'null')) FROM t ORDER BY id";
-        assert_eq!(rig.schema.texts(rows).await, ["-128 9007199254740993 it's", "127 0 null"]);
-        assert_eq!(dead_letters(&rig).await, ["2 out_of_range"]);
+        assert_eq!(pipeline.schema.texts(rows).await, ["-128 9007199254740993 it's", "127 0 null"]);
+        assert_eq!(dead_letters(&pipeline).await, ["2 out_of_range"]);
     }
 }
 

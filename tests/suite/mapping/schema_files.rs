@@ -2,8 +2,7 @@
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::Folder;
-use crate::harness::{Home, Rig, Sqlite};
+use crate::harness::{Folder, Sqlite, TestDatabase, TestPipeline};
 
 const ORDER_AVSC: &str = r#"{"type": "record", "name": "Order", "fields": [
     {"name": "id", "type": "long"}, {"name": "state", "type": "shop.State"}, {"name": "note", "type": "string"}]}"#;
@@ -30,13 +29,13 @@ async fn folder(config: &str) -> Folder {
     folder
 }
 
-async fn rig(lines: &str, records: Vec<Record>) -> (Rig<Sqlite>, Folder) {
-    let mut rig = Rig::<Sqlite>::of("schema_file", 1).await;
-    rig.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
-    rig.kafka.produce(&rig.topic, records).await;
-    let folder = folder(&rig.config()).await;
+async fn pipeline(lines: &str, records: Vec<Record>) -> (TestPipeline<Sqlite>, Folder) {
+    let mut pipeline = TestPipeline::<Sqlite>::of("schema_file", 1).await;
+    pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    let folder = folder(&pipeline.config()).await;
     folder.says(&format!("{COMMAND} migrate"), 0, "").await;
-    (rig, folder)
+    (pipeline, folder)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -44,10 +43,11 @@ async fn avro_without_a_schema_id_works_in_every_command() {
     // The first record begins like one with a schema id, and so does the key, which is not Avro.
     let record = |value: &[u8]| Record::to(0).key(b"\0\0\0\0\x07".to_vec()).value(value.to_vec());
     let records = vec![record(b"\0\0\x08zero"), record(b"\x02\x02\x06one")];
-    let (rig, folder) = rig(&format!("{AVRO}\ntable = {{ table = 'orders', create = true }}"), records).await;
+    let (pipeline, folder) =
+        pipeline(&format!("{AVRO}\ntable = {{ table = 'orders', create = true }}"), records).await;
     folder.says(&format!("{COMMAND} preview --ddl"), 0, "CREATE TABLE").await;
     folder.says(&format!("{COMMAND} run --until-end"), 0, "").await;
-    assert_eq!(rig.schema.texts(ROWS).await, ["0 NEW zero", "1 PAID one"]);
+    assert_eq!(pipeline.schema.texts(ROWS).await, ["0 NEW zero", "1 PAID one"]);
     folder.says(&format!("{COMMAND} check"), 0, "file of value_schema (Avro)").await;
     folder.says(&format!("{COMMAND} preview"), 0, "PAID").await;
 
@@ -56,16 +56,16 @@ async fn avro_without_a_schema_id_works_in_every_command() {
     folder.says(&format!("{COMMAND} test --print --whole --records records.json"), 0, "PAID").await;
 
     folder.says(&format!("{COMMAND} verify"), 0, "2 records replayed").await;
-    rig.schema.execute("DELETE FROM orders WHERE id = 1").await;
+    pipeline.schema.execute("DELETE FROM orders WHERE id = 1").await;
     folder.says(&format!("{COMMAND} verify"), 1, "1 missing").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
     let lines = "value_schema = 'wide.avsc'\ntable = { table = 'orders', unknown_fields = 'ignore' }";
-    let mut rig = Rig::<Sqlite>::of("schema_file", 1).await;
-    rig.schema.execute("CREATE TABLE orders (a bigint, e text)").await;
-    rig.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
+    let mut pipeline = TestPipeline::<Sqlite>::of("schema_file", 1).await;
+    pipeline.schema.execute("CREATE TABLE orders (a bigint, e text)").await;
+    pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\n{lines}");
     let good: &[u8] = b"\x02\x02\x02\x02\x02x";
     let values: [&[u8]; 7] = [
         good,
@@ -80,16 +80,16 @@ async fn avro_that_does_not_fit_is_bad_and_never_guessed() {
     ];
     let mut records = Vec::from(values.map(|value| Record::to(0).value(value.to_vec())));
     records.push(Record::to(0).value(good.to_vec()).header("__value_schema_id", Some(&b"\0\0\0\0\x07"[..])));
-    rig.kafka.produce(&rig.topic, records).await;
+    pipeline.kafka.produce(&pipeline.topic, records).await;
 
     let fields = ["a", "b", "c", "d"].map(|name| format!(r#"{{"name":"{name}","type":"long"}}"#)).join(",");
     let schema =
         format!(r#"{{"type":"record","name":"R","fields":[{fields},{{"name":"e","type":"string"}}]}}"#);
-    let folder = folder(&rig.config()).await;
+    let folder = folder(&pipeline.config()).await;
     folder.write("conf/wide.avsc", schema).says(&format!("{COMMAND} run --until-end"), 0, "").await;
-    assert_eq!(rig.schema.texts("SELECT concat(a, e) FROM orders").await, ["1x"]);
+    assert_eq!(pipeline.schema.texts("SELECT concat(a, e) FROM orders").await, ["1x"]);
     let bad: Vec<String> = (1..=7).map(|offset| format!("{offset} invalid_record")).collect();
-    assert_eq!(rig.schema.texts(DEAD_LETTERS).await, bad);
+    assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, bad);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -106,10 +106,10 @@ async fn protobuf_keys_and_values_are_read_by_their_named_messages() {
         keyed(3).value(b"\0\0\0\0\x07\0\x08\x03".to_vec()),
         keyed(4).value(b"\x08\x04\x1a".to_vec()),
     ];
-    let (rig, folder) = rig(lines, records).await;
+    let (pipeline, folder) = pipeline(lines, records).await;
     folder.says(&format!("{COMMAND} run --until-end"), 0, "").await;
-    assert_eq!(rig.schema.texts(ROWS).await, ["1 PAID uno"]);
-    assert_eq!(rig.schema.texts(DEAD_LETTERS).await, ["4 invalid_record", "5 invalid_record"]);
+    assert_eq!(pipeline.schema.texts(ROWS).await, ["1 PAID uno"]);
+    assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, ["4 invalid_record", "5 invalid_record"]);
     folder.says(&format!("{COMMAND} verify"), 0, "").await;
 }
 

@@ -1,48 +1,46 @@
 //! A log that cannot be written ends nothing, and one that nobody reads stops nothing.
 
-use crate::commands::ended;
-use crate::harness::PATIENCE;
-use crate::harness::Room;
+use crate::harness::{MockPipeline, PATIENCE, Sqlite, ended};
 
 /// A pipe that is full, and of which nobody reads.
 const FULL: &str = "mkfifo full; exec 3<>full; dd if=/dev/zero of=full bs=65536 count=1 2>/dev/null;";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_cannot_be_written_ends_nothing() {
-    let room = Room::new("log_full", 100).await;
-    let full_disk = room.shell("exec $oncesink run 2>/dev/full").start();
-    room.rows_reach(100).await;
-    room.produce(100..200);
-    room.rows_reach(200).await;
+    let pipeline = MockPipeline::<Sqlite>::new("log_full", 100).await;
+    let full_disk = pipeline.shell("exec $oncesink run 2>/dev/full").start();
+    pipeline.rows_reach(100).await;
+    pipeline.produce(100..200);
+    pipeline.rows_reach(200).await;
     full_disk.terminate();
     assert_eq!(full_disk.wait_exit(PATIENCE).await, 0);
 
     // Whoever reads ends after the first line, as a collector that is restarted.
-    room.produce(200..300);
+    pipeline.produce(200..300);
     let script = "{ { $oncesink run --until-end 2>&1 >&3; echo code $? >&3; } | head -n 1 >/dev/null; } 3>&1";
-    let said = ended(room.shell(script).run(PATIENCE).await).done();
+    let said = ended(pipeline.shell(script).run(PATIENCE).await).done();
     assert_eq!(said, "code 0");
-    room.rows_reach(300).await;
+    pipeline.rows_reach(300).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_nobody_reads_stops_nothing() {
-    let room = Room::new("log_unread", 100).await;
-    let unread = room.shell(&format!("{FULL} exec $oncesink run 2>full")).start();
-    room.rows_reach(100).await;
-    room.produce(100..200);
-    room.rows_reach(200).await;
+    let pipeline = MockPipeline::<Sqlite>::new("log_unread", 100).await;
+    let unread = pipeline.shell(&format!("{FULL} exec $oncesink run 2>full")).start();
+    pipeline.rows_reach(100).await;
+    pipeline.produce(100..200);
+    pipeline.rows_reach(200).await;
     unread.terminate();
     assert_eq!(unread.wait_exit(PATIENCE).await, 0, "SIGTERM is obeyed");
 
-    let refused = room.shell(&format!("{FULL} exec $oncesink status --config nowhere.toml 2>full"));
+    let refused = pipeline.shell(&format!("{FULL} exec $oncesink status --config nowhere.toml 2>full"));
     assert_eq!(refused.run(PATIENCE).await.0, 2, "an error that nobody reads ends the process as well");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_lines_are_written() {
-    let room = Room::new("log_last", 10).await;
-    let ended = room.verb("run --until-end").await;
+    let pipeline = MockPipeline::<Sqlite>::new("log_last", 10).await;
+    let ended = pipeline.cli("run --until-end").await;
     assert!(ended.err.contains("the end is reached"), "{}", ended.err);
     let last: Vec<&str> = ended.err.lines().rev().take(2).collect();
     assert!(last[1].contains("s: stopped; the offsets of all written records"), "{}", ended.err);
@@ -51,11 +49,11 @@ async fn the_last_lines_are_written() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_that_cannot_be_written_is_an_error_and_one_that_nobody_wants_is_none() {
-    let room = Room::new("answer", 1).await;
+    let pipeline = MockPipeline::<Sqlite>::new("answer", 1).await;
     for verb in ["status", "config --resolved", "config --resolved --json"] {
-        let full = ended(room.shell(&format!("exec $oncesink {verb} >/dev/full")).run(PATIENCE).await);
+        let full = ended(pipeline.shell(&format!("exec $oncesink {verb} >/dev/full")).run(PATIENCE).await);
         full.failed(3, "the result could not be written to standard output: No space left on device");
         let script = format!("{{ {{ sleep 0.2; $oncesink {verb}; echo code $? >&3; }} | true; }} 3>&1");
-        assert_eq!(ended(room.shell(&script).run(PATIENCE).await).done(), "code 0", "{verb}");
+        assert_eq!(ended(pipeline.shell(&script).run(PATIENCE).await).done(), "code 0", "{verb}");
     }
 }

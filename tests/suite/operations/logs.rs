@@ -4,20 +4,20 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Line, Stream};
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 const MARKER: &str = "TOP-SECRET-4711";
 
 /// Runs with everything that our own crates can say until a partition stops, then to the end by a signal.
-async fn lines_until_stopped(rig: &Rig) -> Vec<Line> {
-    let process = rig
+async fn lines_until_stopped(pipeline: &TestPipeline) -> Vec<Line> {
+    let process = pipeline
         .command(&["run"])
         .env("RUST_LOG", "oncesink=trace,oncesink_postgres=trace,oncesink_cli=trace,librdkafka=debug,info")
         .start();
     process.wait_for_line(|line| line.text.contains(" stopped: "), PATIENCE).await;
     eventually(PATIENCE, || async {
         let noted =
-            rig.schema.count("kafka_offsets WHERE state = 'stopped' AND state_reason IS NOT NULL").await;
+            pipeline.schema.count("kafka_offsets WHERE state = 'stopped' AND state_reason IS NOT NULL").await;
         (noted == 1).then_some(())
     })
     .await;
@@ -35,20 +35,24 @@ fn without_the_marker(what: &str, lines: &[Line]) {
 
 /// One partition, one record that is bad in its own way; key, value and header bear the marker.
 async fn stops_without_a_word_of(what: &str, value: &str, column: &str) {
-    let rig = Rig::new("marker", 1).await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" {column}", rig.topic)).await;
+    let pipeline = TestPipeline::new("marker", 1).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" {column}", pipeline.topic)).await;
     let good = "{\"note\":\"TOP-SECRET-4711 good\",\"seq\":1}";
     let record = |value: &str| {
         Record::to(0).key(format!("{MARKER} key")).value(value).header("h", Some(MARKER.as_bytes()))
     };
-    rig.kafka.produce(&rig.topic, [record(good), record(&value.replace('$', MARKER))]).await;
-    let lines = lines_until_stopped(&rig).await;
+    pipeline.kafka.produce(&pipeline.topic, [record(good), record(&value.replace('$', MARKER))]).await;
+    let lines = lines_until_stopped(&pipeline).await;
     without_the_marker(what, &lines);
-    assert_eq!(rig.schema.count(&format!("\"{}\"", rig.topic)).await, 1, "{what}: the good one is there");
+    assert_eq!(
+        pipeline.schema.count(&format!("\"{}\"", pipeline.topic)).await,
+        1,
+        "{what}: the good one is there"
+    );
     // Nor does the database keep it as the reason.
-    let reason: String = rig.schema.value("SELECT state_reason FROM kafka_offsets").await;
+    let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
     assert!(!reason.is_empty() && !reason.contains(MARKER), "{what}: {reason}");
-    let status = rig.command(&["status"]).run(PATIENCE).await.1;
+    let status = pipeline.command(&["status"]).run(PATIENCE).await.1;
     assert!(!status.iter().any(|line| line.text.contains(MARKER)), "{what}: {status:?}");
 }
 
@@ -86,9 +90,9 @@ async fn no_record_content_for_records_that_the_server_refuses() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_record_content_for_what_a_trigger_raises() {
-    let rig = Rig::new("raised", 1).await;
-    let (schema, topic) = (rig.schema.name(), &rig.topic);
-    rig.schema
+    let pipeline = TestPipeline::new("raised", 1).await;
+    let (schema, topic) = (pipeline.schema.name(), &pipeline.topic);
+    pipeline.schema
         .execute(&format!(
             "CREATE FUNCTION {schema}.refuse() RETURNS trigger LANGUAGE plpgsql AS $$
              BEGIN RAISE EXCEPTION 'no % here', NEW.note USING DETAIL = NEW.note, HINT = NEW.note; END $$;
@@ -96,15 +100,16 @@ async fn no_record_content_for_what_a_trigger_raises() {
         ))
         .await;
     let value = format!("{{\"note\":\"{MARKER}\"}}");
-    rig.kafka.produce(topic, [Record::to(0).key(MARKER).value(value)]).await;
-    without_the_marker("a trigger", &lines_until_stopped(&rig).await);
+    pipeline.kafka.produce(topic, [Record::to(0).key(MARKER).value(value)]).await;
+    without_the_marker("a trigger", &lines_until_stopped(&pipeline).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lines_are_json_when_nobody_looks_on() {
-    let mut rig = Rig::new("json", 1).await;
-    rig.produce(3).await;
-    let (code, lines) = rig.command(&["run", "--until-end"]).env("RUST_LOG", "debug").run(PATIENCE).await;
+    let mut pipeline = TestPipeline::new("json", 1).await;
+    pipeline.produce(3).await;
+    let (code, lines) =
+        pipeline.command(&["run", "--until-end"]).env("RUST_LOG", "debug").run(PATIENCE).await;
     assert_eq!(code, 0);
     let logged: Vec<&Line> = lines.iter().filter(|line| line.stream == Stream::Err).collect();
     assert!(logged.len() > 5, "{lines:?}");

@@ -14,7 +14,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{Mysql, PATIENCE, Place, Rig, on_both};
+use crate::harness::{Mysql, PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 /// Every secret of these tests bears it.
 const MARKER: &str = "S3cr3t";
@@ -44,19 +44,19 @@ fn without_secrets(what: &str, text: &str) {
 
 on_both!(c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it);
 
-async fn c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it<P: Place>() {
-    let mut rig = Rig::<P>::of("c141", 2).await;
-    let url = rig.schema.account("S3cr3t-x").await;
-    rig.kafka_lines = KAFKA.to_owned();
-    let file = rig.config().replace(&rig.url, &url);
+async fn c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("c141", 2).await;
+    let url = pipeline.schema.account("S3cr3t-x").await;
+    pipeline.kafka_lines = KAFKA.to_owned();
+    let file = pipeline.config().replace(&pipeline.url, &url);
     assert!(file.contains(MARKER));
     let process = launch(&file, &["run"]).start();
-    rig.produce(10).await;
-    rig.all_once().await;
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
     // A bad record stops its partition: its reason stands in the database.
-    rig.kafka.produce(&rig.topic, [Record::to(1).value("no JSON")]).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value("no JSON")]).await;
     eventually(PATIENCE, || async {
-        (rig.schema.count("kafka_offsets WHERE state = 'stopped'").await == 1).then_some(())
+        (pipeline.schema.count("kafka_offsets WHERE state = 'stopped'").await == 1).then_some(())
     })
     .await;
     let http = Http::of(&process).await;
@@ -71,7 +71,7 @@ async fn c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it<P: P
         &["config", "--resolved"],
         &["config", "--resolved", "--json"],
         &["migrate", "--print"],
-        &["resume", &rig.topic],
+        &["resume", &pipeline.topic],
     ] {
         let (code, lines) = launch(&file, verb).run(PATIENCE).await;
         let text: Vec<String> = lines.into_iter().map(|line| line.text).collect();
@@ -88,7 +88,7 @@ async fn c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it<P: P
     assert!(log.contains("\"target\":\"librdkafka\""), "librdkafka tells all that it does");
     without_secrets("run", &log);
     for table in ["kafka_offsets", "oncesink_topics", "oncesink_events"] {
-        let rows = rig.schema.dump(table).await;
+        let rows = pipeline.schema.dump(table).await;
         assert!(table == "oncesink_events" || !rows.is_empty(), "{table}");
         without_secrets(table, &rows.join("\n"));
     }
@@ -96,16 +96,16 @@ async fn c141_no_secret_is_told_by_a_sink_that_runs_and_the_verbs_beside_it<P: P
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c141_no_secret_is_told_by_what_goes_wrong_on_postgres() {
-    let rig = Rig::new("c141_wrong", 1).await;
-    let url = rig.schema.account("right").await;
-    let role = format!("s_{}", rig.schema.name());
+    let pipeline = TestPipeline::new("c141_wrong", 1).await;
+    let url = pipeline.schema.account("right").await;
+    let role = format!("s_{}", pipeline.schema.name());
     assert!(url.contains(&role));
-    let plain = rig.config();
+    let plain = pipeline.config();
     let user = format!("postgres://{role}");
     let with = |url: &str, more: &str| {
-        plain.replace(&format!("url = \"{}\"", rig.url), &format!("url = \"{url}\"{more}"))
+        plain.replace(&format!("url = \"{}\"", pipeline.url), &format!("url = \"{url}\"{more}"))
     };
-    let address = rig.url.split_once('@').expect("a user").1.split('/').next().expect("an address");
+    let address = pipeline.url.split_once('@').expect("a user").1.split('/').next().expect("an address");
     let file = std::env::temp_dir().join(&role);
     std::fs::write(&file, "S3cr3t-f").expect("writing the secret");
     let from_file = format!(", password = \"${{file:{}}}\"", file.display());
@@ -125,7 +125,7 @@ async fn c141_no_secret_is_told_by_what_goes_wrong_on_postgres() {
         ("no TLS", with(&format!("{user}:S3cr3t-x@{address}/postgres?sslmode=require"), ""), 3),
         (
             "a Kafka that is not there",
-            plain.replace(rig.kafka.bootstrap(), "127.0.0.1:1").replace(
+            plain.replace(pipeline.kafka.bootstrap(), "127.0.0.1:1").replace(
                 "[kafka]\n",
                 "[kafka]\nsecurity.protocol = \"SASL_PLAINTEXT\"\nsasl.mechanism = \"PLAIN\"\nsasl.username = \"u\"\nsasl.password = \"S3cr3t-k\"\n",
             ),
@@ -146,12 +146,13 @@ async fn c141_no_secret_is_told_by_what_goes_wrong_on_postgres() {
 /// The same of what is MySQL's own.
 #[tokio::test(flavor = "multi_thread")]
 async fn c141_no_secret_is_told_by_what_goes_wrong_on_mysql() {
-    let rig = Rig::<Mysql>::of("c141_wrong", 1).await;
-    let plain = rig.config();
+    let pipeline = TestPipeline::<Mysql>::of("c141_wrong", 1).await;
+    let plain = pipeline.config();
     let with = |url: &str, more: &str| {
-        plain.replace(&format!("url = \"{}\"", rig.url), &format!("url = \"{url}\"{more}"))
+        plain.replace(&format!("url = \"{}\"", pipeline.url), &format!("url = \"{url}\"{more}"))
     };
-    let (account, address) = (rig.schema.database.account(), rig.url.split_once('@').expect("a user").1);
+    let (account, address) =
+        (pipeline.schema.database.account(), pipeline.url.split_once('@').expect("a user").1);
     let user = format!("mysql://{account}");
     let host = address.split('/').next().expect("an address");
     let cases = [

@@ -2,8 +2,7 @@
 
 use oncesink_test_support::process::Launch;
 
-use crate::commands::ended;
-use crate::harness::PATIENCE;
+use crate::harness::{PATIENCE, ended};
 
 /// In no word of ours.
 const MARKER: &str = "Wint3r";

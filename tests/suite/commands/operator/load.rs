@@ -16,19 +16,19 @@ const PARTITIONS: i32 = 4;
 const BURST: i64 = 10;
 const SEND_INTERVAL: Duration = Duration::from_millis(20);
 
-async fn no_row_is_committed_after_a_pause_in_three_tries<P: Home>() {
+async fn no_row_is_committed_after_a_pause_in_three_tries<P: TestDatabase>() {
     pause_under_load::<P>(3).await;
 }
 
-async fn a_hundred_tries_commit_no_row_after_a_pause<P: Home>() {
+async fn a_hundred_tries_commit_no_row_after_a_pause<P: TestDatabase>() {
     pause_under_load::<P>(100).await;
 }
 
-async fn pause_under_load<P: Home>(tries: usize) {
-    let mut rig = Rig::<P>::of("pause_load", PARTITIONS).await;
+async fn pause_under_load<P: TestDatabase>(tries: usize) {
+    let mut pipeline = TestPipeline::<P>::of("pause_load", PARTITIONS).await;
     // Only one process can write to a SQLite file.
-    let processes = Vec::from_iter((0..if P::KIND == "sqlite" { 1 } else { 2 }).map(|_| rig.run()));
-    let (kafka, topic, is_done) = (rig.kafka, rig.topic.clone(), Arc::new(AtomicBool::new(false)));
+    let processes = Vec::from_iter((0..if P::KIND == "sqlite" { 1 } else { 2 }).map(|_| pipeline.run()));
+    let (kafka, topic, is_done) = (pipeline.kafka, pipeline.topic.clone(), Arc::new(AtomicBool::new(false)));
     let done = Arc::clone(&is_done);
     let producer = tokio::task::spawn_blocking(move || {
         let (producer, mut sent) = (kafka.producer(PATIENCE), 0);
@@ -44,26 +44,30 @@ async fn pause_under_load<P: Home>(tries: usize) {
         }
         sent
     });
-    let owners = || rig.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
+    let owners = || pipeline.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
     eventually_within(PATIENCE, owners, |owners| *owners == processes.len() as i64).await;
 
     for attempt in 0..tries {
         for partition in 0..PARTITIONS {
-            let before = rig.stored(partition).await;
-            eventually_within(PATIENCE, || rig.stored(partition), |stored| *stored > before).await;
+            let before = pipeline.stored(partition).await;
+            eventually_within(PATIENCE, || pipeline.stored(partition), |stored| *stored > before).await;
         }
         let target = ["@", "ledger", "@/0 @/1 @/2 @/3"][attempt % 3];
-        output(&rig, &format!("pause {target} --reason try-{attempt}")).await;
-        let rows = rig.schema.count(&rig.topic).await;
+        output(&pipeline, &format!("pause {target} --reason try-{attempt}")).await;
+        let rows = pipeline.schema.count(&pipeline.topic).await;
         // A process logs the pause only after it has withdrawn the partition from its writer.
         logged(&Vec::from_iter(&processes), &format!(": try-{attempt}. "), PARTITIONS as usize).await;
-        assert_eq!(rig.schema.count(&rig.topic).await, rows, "rows were committed after pause {attempt}");
-        output(&rig, &format!("resume {target}")).await;
+        assert_eq!(
+            pipeline.schema.count(&pipeline.topic).await,
+            rows,
+            "rows were committed after pause {attempt}"
+        );
+        output(&pipeline, &format!("resume {target}")).await;
     }
 
     is_done.store(true, Ordering::Relaxed);
-    rig.add_produced(producer.await.unwrap());
-    rig.all_once().await;
+    pipeline.add_produced(producer.await.unwrap());
+    pipeline.all_once().await;
     for process in processes {
         assert!(!process.text().contains("\"level\":\"ERROR\""), "{}", process.text());
         end(process).await;

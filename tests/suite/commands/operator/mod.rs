@@ -9,29 +9,29 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Process;
 use serde_json::Value;
 
-use crate::commands::{Ended, ended};
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{CommandOutput, PATIENCE, TestDatabase, TestPipeline, ended};
 
 /// Runs a command line, in which `@` stands for the topic.
-async fn command<P: Home>(rig: &Rig<P>, line: &str) -> Ended {
-    let line = line.replace('@', &rig.topic);
-    ended(rig.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await)
+async fn command<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> CommandOutput {
+    let line = line.replace('@', &pipeline.topic);
+    ended(pipeline.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await)
 }
 
 /// Runs a command line that must succeed. The topic's name is `@` in its output too.
-async fn output<P: Home>(rig: &Rig<P>, line: &str) -> String {
-    command(rig, line).await.done().replace(&rig.topic, "@")
+async fn output<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> String {
+    command(pipeline, line).await.done().replace(&pipeline.topic, "@")
 }
 
 /// Returns one member of each element that a command prints with `--json`.
-async fn members<P: Home>(rig: &Rig<P>, line: &str, member: &str) -> Value {
-    let elements: Vec<Value> = serde_json::from_str(&output(rig, &format!("{line} --json")).await).unwrap();
+async fn members<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, member: &str) -> Value {
+    let elements: Vec<Value> =
+        serde_json::from_str(&output(pipeline, &format!("{line} --json")).await).unwrap();
     elements.iter().map(|element| element[member].clone()).collect()
 }
 
 /// Waits until `status` shows these states.
-async fn states_become<P: Home>(rig: &Rig<P>, states: &[&str]) {
-    let shown = || members(rig, "status", "effective_state");
+async fn states_become<P: TestDatabase>(pipeline: &TestPipeline<P>, states: &[&str]) {
+    let shown = || members(pipeline, "status", "effective_state");
     eventually_within(PATIENCE, shown, |shown| *shown == serde_json::json!(states)).await;
 }
 

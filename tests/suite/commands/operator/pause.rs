@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use serde_json::json;
 
 use super::*;
-use crate::harness::{Open, Place, on_all, on_both, row};
+use crate::harness::{OpenTransaction, TestDatabaseServer, on_all, on_both, row};
 
 on_all!(
     a_pause_covers_partitions_that_get_their_offset_later,
@@ -24,62 +24,68 @@ mod servers {
     );
 }
 
-async fn a_pause_waits_for_the_commit_in_progress<P: Place>() {
-    let mut rig = Rig::<P>::of("pause_commit", 1).await;
-    rig.schema.execute(&P::after_insert("slow", &rig.topic, "NEW.seq = 0", &P::wait(2))).await;
-    rig.produce(1).await;
-    let process = rig.run();
-    eventually_within(PATIENCE, || rig.schema.waiting(&rig.topic), |sessions| *sessions > 0).await;
+async fn a_pause_waits_for_the_commit_in_progress<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("pause_commit", 1).await;
+    pipeline.schema.execute(&P::after_insert("slow", &pipeline.topic, "NEW.seq = 0", &P::wait(2))).await;
+    pipeline.produce(1).await;
+    let process = pipeline.run();
+    eventually_within(PATIENCE, || pipeline.schema.waiting(&pipeline.topic), |sessions| *sessions > 0).await;
     assert!(
-        output(&rig, "pause @/0 --reason migration").await.starts_with("ledger: @/0 is paused at offset 1")
+        output(&pipeline, "pause @/0 --reason migration")
+            .await
+            .starts_with("ledger: @/0 is paused at offset 1")
     );
-    assert_eq!(rig.schema.count(&rig.topic).await, 1, "the transaction ended before the command did");
+    assert_eq!(
+        pipeline.schema.count(&pipeline.topic).await,
+        1,
+        "the transaction ended before the command did"
+    );
     end(process).await;
 }
 
 /// The other transaction read the events before the pause was among them, so its row is not paused.
-async fn a_pause_waits_for_a_transaction_that_stores_first_offsets<P: Place>() {
-    let rig = Rig::<P>::of("pause_first", 1).await;
-    let (topic, mut other) = (&rig.topic, rig.schema.foreign().await);
+async fn a_pause_waits_for_a_transaction_that_stores_first_offsets<P: TestDatabaseServer>() {
+    let pipeline = TestPipeline::<P>::of("pause_first", 1).await;
+    let (topic, mut other) = (&pipeline.topic, pipeline.schema.foreign().await);
     let register = format!(
         "BEGIN; INSERT INTO oncesink_topics (consumer_group, topic, partition_count, start_policy)
          VALUES ('{topic}', '{topic}', 1, 'earliest')"
     );
     P::run(&mut other, &register).await;
     let finish = async {
-        eventually_within(PATIENCE, || rig.schema.count("oncesink_events"), |events| *events == 1).await;
-        let waits = |open: &Vec<Open>| open.iter().any(|open| open.state == "waiting");
-        eventually_within(PATIENCE, || rig.schema.transactions(topic), waits).await;
+        eventually_within(PATIENCE, || pipeline.schema.count("oncesink_events"), |events| *events == 1).await;
+        let waits = |open: &Vec<OpenTransaction>| open.iter().any(|open| open.state == "waiting");
+        eventually_within(PATIENCE, || pipeline.schema.transactions(topic), waits).await;
         let insert = format!(
             "INSERT INTO kafka_offsets (consumer_group, topic, partition_id, last_offset)
              VALUES ('{topic}', '{topic}', 0, 0); COMMIT"
         );
         P::run(&mut other, &insert).await;
     };
-    tokio::join!(output(&rig, "pause --reason race"), finish);
-    assert_eq!(rig.schema.count("kafka_offsets WHERE state = 'paused'").await, 1);
+    tokio::join!(output(&pipeline, "pause --reason race"), finish);
+    assert_eq!(pipeline.schema.count("kafka_offsets WHERE state = 'paused'").await, 1);
 }
 
-async fn a_pause_covers_partitions_that_get_their_offset_later<P: Home>() {
-    let mut rig = Rig::<P>::of("pause_later", 2).await;
-    rig.produce(5).await;
-    command(&rig, "pause @/2 --reason typo").await.failed(1, "the topic has 2 partitions");
-    command(&rig, "pause other --reason typo").await.failed(1, "does not read topic \"other\"");
-    let said = output(&rig, "pause @ --reason migration").await;
+async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("pause_later", 2).await;
+    pipeline.produce(5).await;
+    command(&pipeline, "pause @/2 --reason typo").await.failed(1, "the topic has 2 partitions");
+    command(&pipeline, "pause other --reason typo").await.failed(1, "does not read topic \"other\"");
+    let said = output(&pipeline, "pause @ --reason migration").await;
     assert_eq!(said, "ledger: topic @ is paused before its first run\nTo continue, run: oncesink resume @");
-    assert_eq!(members(&rig, "status", "effective_state").await, json!(["paused", "paused"]));
-    let status = output(&rig, "status").await;
+    assert_eq!(members(&pipeline, "status", "effective_state").await, json!(["paused", "paused"]));
+    let status = output(&pipeline, "status").await;
     assert!(status.contains("ledger: topic @ is paused.\n"), "{status}");
-    command(&rig, "run --until-end").await.failed(4, "paused: requested by");
-    assert_eq!(rig.schema.count(&rig.topic).await, 0);
+    command(&pipeline, "run --until-end").await.failed(4, "paused: requested by");
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
     // One partition is resumed. The pause still holds for the other, and for one that is added.
-    output(&rig, "resume @/0").await;
-    rig.kafka.grow(&rig.topic, 3).await;
-    rig.kafka.produce(&rig.topic, [Record::to(2).value(row(2, 0))]).await;
-    command(&rig, "run --until-end").await.failed(4, "/2@0 paused");
-    assert_eq!(rig.schema.count(&rig.topic).await, 5);
-    let status = output(&rig, "status").await;
+    output(&pipeline, "resume @/0").await;
+    pipeline.kafka.grow(&pipeline.topic, 3).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(2).value(row(2, 0))]).await;
+    command(&pipeline, "run --until-end").await.failed(4, "/2@0 paused");
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
+    let status = output(&pipeline, "status").await;
     assert!(
         status.contains(
             "ledger: topic @ is paused, except for 1 partition.\n  To continue, run: oncesink resume @\n"
@@ -87,14 +93,14 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: Home>() {
         "{status}"
     );
 
-    let said = output(&rig, "reset @/1 --to 2 --reason later").await;
+    let said = output(&pipeline, "reset @/1 --to 2 --reason later").await;
     assert!(said.contains("@/1 is still paused (requested by ") && said.ends_with("resume @/1"), "{said}");
-    output(&rig, "resume @ --reason done").await;
-    command(&rig, "resume @").await.failed(1, "is stopped or paused");
-    rig.run_until_end().await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 5 + 3 + 1);
+    output(&pipeline, "resume @ --reason done").await;
+    command(&pipeline, "resume @").await.failed(1, "is stopped or paused");
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5 + 3 + 1);
 
-    let events = output(&rig, "events @/1").await;
+    let events = output(&pipeline, "events @/1").await;
     let cells = |line: &str| {
         let cells = Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()));
         [2, 3, 4, 6].map(|column| cells[column]).join(" | ")
@@ -107,64 +113,68 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: Home>() {
         "@/1 | resumed | 2 | done",
     ];
     assert_eq!(Vec::from_iter(events.lines().map(cells)), expected);
-    assert_eq!(members(&rig, "events --kind resumed --limit 2", "partition").await, json!([1, 2]));
+    assert_eq!(members(&pipeline, "events --kind resumed --limit 2", "partition").await, json!([1, 2]));
 }
 
-async fn a_pause_written_by_hand_stops_a_running_process<P: Home>() {
-    let mut rig = Rig::<P>::of("pause_by_hand", 1).await;
-    rig.produce(5).await;
-    let process = rig.run();
-    rig.all_once().await;
-    rig.schema.execute("UPDATE kafka_offsets SET state = 'paused'").await;
-    rig.produce(5).await;
-    let is_over = async || process.text().contains("/0@5 paused") || rig.schema.count(&rig.topic).await > 5;
+async fn a_pause_written_by_hand_stops_a_running_process<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("pause_by_hand", 1).await;
+    pipeline.produce(5).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    pipeline.schema.execute("UPDATE kafka_offsets SET state = 'paused'").await;
+    pipeline.produce(5).await;
+    let is_over =
+        async || process.text().contains("/0@5 paused") || pipeline.schema.count(&pipeline.topic).await > 5;
     eventually_within(PATIENCE, is_over, |is_over| *is_over).await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 5);
-    output(&rig, "resume").await;
-    rig.all_once().await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 5);
+    output(&pipeline, "resume").await;
+    pipeline.all_once().await;
     end(process).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pause_of_the_sink_covers_a_topic_that_matches_later() {
-    let mut rig = Rig::new("pause_pattern", 1).await;
-    let later = format!("{}.later", rig.topic);
-    rig.more_topics = format!(", \"^{}[.]l.*\"", rig.topic);
-    rig.sink_lines = format!("table.table = {:?}", rig.topic);
-    rig.run_until_end().await;
-    assert!(output(&rig, "pause --reason upgrade").await.starts_with("sink ledger is paused (1 partition)"));
-    rig.kafka.create_topic(&later, 1, &[]).await;
-    rig.kafka.produce(&later, [Record::to(0).value(row(0, 0))]).await;
-    command(&rig, "run --until-end").await.failed(4, ".later/0@0 paused");
-    assert_eq!(rig.schema.count(&rig.topic).await, 0);
-    output(&rig, "resume").await;
-    rig.run_until_end().await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 1);
+    let mut pipeline = TestPipeline::new("pause_pattern", 1).await;
+    let later = format!("{}.later", pipeline.topic);
+    pipeline.more_topics = format!(", \"^{}[.]l.*\"", pipeline.topic);
+    pipeline.sink_lines = format!("table.table = {:?}", pipeline.topic);
+    pipeline.run_until_end().await;
+    assert!(
+        output(&pipeline, "pause --reason upgrade").await.starts_with("sink ledger is paused (1 partition)")
+    );
+    pipeline.kafka.create_topic(&later, 1, &[]).await;
+    pipeline.kafka.produce(&later, [Record::to(0).value(row(0, 0))]).await;
+    command(&pipeline, "run --until-end").await.failed(4, ".later/0@0 paused");
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
+    output(&pipeline, "resume").await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replay_writes_nothing_for_a_paused_partition() {
-    let mut rig = Rig::new("pause_replay", 1).await;
-    rig.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
-    rig.kafka.produce(&rig.topic, [Record::to(0).value("{\"seq\": \"12,5\"}")]).await;
-    rig.run_until_end().await;
+    let mut pipeline = TestPipeline::new("pause_replay", 1).await;
+    pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("{\"seq\": \"12,5\"}")]).await;
+    pipeline.run_until_end().await;
     // The manual corrects a value in this way.
     let correct = "UPDATE oncesink_dead_letters SET record_value = convert_to('{\"seq\": 12}', 'UTF8')";
-    rig.schema.execute(correct).await;
+    pipeline.schema.execute(correct).await;
 
     // The pause is committed while the replay waits for the partition's row, after its first check.
-    let mut pausing = rig.schema.foreign().await;
-    <Schema as Place>::run(&mut pausing, "BEGIN; UPDATE kafka_offsets SET state = 'paused'").await;
+    let mut pausing = pipeline.schema.foreign().await;
+    <Schema as TestDatabaseServer>::run(&mut pausing, "BEGIN; UPDATE kafka_offsets SET state = 'paused'")
+        .await;
     let commit = async {
-        let is_waiting = |open: &Vec<Open>| open.iter().any(|open| open.state == "waiting");
-        eventually_within(PATIENCE, || rig.schema.transactions(&rig.topic), is_waiting).await;
-        <Schema as Place>::run(&mut pausing, "COMMIT").await;
+        let is_waiting = |open: &Vec<OpenTransaction>| open.iter().any(|open| open.state == "waiting");
+        eventually_within(PATIENCE, || pipeline.schema.transactions(&pipeline.topic), is_waiting).await;
+        <Schema as TestDatabaseServer>::run(&mut pausing, "COMMIT").await;
     };
-    let (replay, ()) = tokio::join!(command(&rig, "dead-letters replay"), commit);
+    let (replay, ()) = tokio::join!(command(&pipeline, "dead-letters replay"), commit);
     replay.failed(1, "an operator has paused its partition");
-    assert_eq!(rig.schema.count(&rig.topic).await, 0);
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
-    output(&rig, "resume").await;
-    output(&rig, "dead-letters replay").await;
-    assert_eq!(rig.schema.count(&format!("{} WHERE seq = 12", rig.topic)).await, 1);
+    output(&pipeline, "resume").await;
+    output(&pipeline, "dead-letters replay").await;
+    assert_eq!(pipeline.schema.count(&format!("{} WHERE seq = 12", pipeline.topic)).await, 1);
 }

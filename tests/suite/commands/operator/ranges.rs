@@ -13,84 +13,91 @@ fn records(offsets: std::ops::Range<i64>, is_bad: impl Fn(i64) -> bool) -> Vec<R
     offsets.map(|offset| Record::to(0).value(value(offset)).timestamp((60 + offset) * 1000)).collect()
 }
 
-async fn rig<P: Home>(stem: &str, sink_lines: &str) -> Rig<P> {
-    let mut rig = Rig::<P>::of(stem, 1).await;
-    let topic = format!("{}_old", rig.topic);
+async fn pipeline<P: TestDatabase>(stem: &str, sink_lines: &str) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of(stem, 1).await;
+    let topic = format!("{}_old", pipeline.topic);
     // Retention must not delete the records because of their old timestamps.
-    rig.kafka.create_topic(&topic, 1, &[("retention.ms", "-1")]).await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{topic}\"", rig.topic)).await;
-    (rig.topic, rig.sink_lines) = (topic, sink_lines.to_owned());
-    rig
+    pipeline.kafka.create_topic(&topic, 1, &[("retention.ms", "-1")]).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO \"{topic}\"", pipeline.topic)).await;
+    (pipeline.topic, pipeline.sink_lines) = (topic, sink_lines.to_owned());
+    pipeline
 }
 
-async fn halts_at<P: Home>(rig: &Rig<P>, state: &str, offset: i64) {
+async fn halts_at<P: TestDatabase>(pipeline: &TestPipeline<P>, state: &str, offset: i64) {
     let row = format!("kafka_offsets WHERE state = '{state}' AND last_offset = {offset}");
-    eventually_within(PATIENCE, || rig.schema.count(&row), |rows| *rows == 1).await;
+    eventually_within(PATIENCE, || pipeline.schema.count(&row), |rows| *rows == 1).await;
 }
 
 /// Returns the number of rows and of dead letters.
-async fn counts<P: Home>(rig: &Rig<P>) -> (i64, i64) {
-    (rig.schema.count(&rig.topic).await, rig.schema.count("oncesink_dead_letters").await)
+async fn counts<P: TestDatabase>(pipeline: &TestPipeline<P>) -> (i64, i64) {
+    (pipeline.schema.count(&pipeline.topic).await, pipeline.schema.count("oncesink_dead_letters").await)
 }
 
-async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: Home>() {
-    let rig = rig::<P>("range", "bad_records_max = 5\nbatch.rows = 16").await;
+async fn one_command_saves_a_range_of_bad_records_and_writes_the_good_ones<P: TestDatabase>() {
+    let pipeline = pipeline::<P>("range", "bad_records_max = 5\nbatch.rows = 16").await;
     // Of the offsets 3 to 59, only the multiples of ten are good.
-    rig.kafka
-        .produce(&rig.topic, records(0..62, |offset| (3..60).contains(&offset) && offset % 10 != 0))
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, records(0..62, |offset| (3..60).contains(&offset) && offset % 10 != 0))
         .await;
-    let process = rig.run();
-    halts_at(&rig, "stopped", 3).await;
-    logged(&[&process], &format!("run: oncesink resume ledger {}/0 --dead-letter", rig.topic), 1).await;
+    let process = pipeline.run();
+    halts_at(&pipeline, "stopped", 3).await;
+    logged(&[&process], &format!("run: oncesink resume ledger {}/0 --dead-letter", pipeline.topic), 1).await;
 
-    let said = output(&rig, "skip @/0 --expect 3 --dry-run").await;
+    let said = output(&pipeline, "skip @/0 --expect 3 --dry-run").await;
     assert!(
         said.starts_with("ledger: would skip @/0@3 (") && said.ends_with("nothing was changed"),
         "{said}"
     );
-    command(&rig, "skip @/0 --expect 4 --reason try --dry-run").await.failed(1, "is at offset 3, not at 4");
-    command(&rig, "resume @ --dead-letter --until 9").await.failed(2, "needs one partition");
-    command(&rig, "resume @/0 --dead-letter --until 3").await.failed(1, "has no record before --until");
-    command(&rig, "resume @/0 --dead-letter --until 63").await.failed(1, "ends at offset 62");
-    assert_eq!(rig.schema.count("oncesink_events").await, 0);
+    command(&pipeline, "skip @/0 --expect 4 --reason try --dry-run")
+        .await
+        .failed(1, "is at offset 3, not at 4");
+    command(&pipeline, "resume @ --dead-letter --until 9").await.failed(2, "needs one partition");
+    command(&pipeline, "resume @/0 --dead-letter --until 3").await.failed(1, "has no record before --until");
+    command(&pipeline, "resume @/0 --dead-letter --until 63").await.failed(1, "ends at offset 62");
+    assert_eq!(pipeline.schema.count("oncesink_events").await, 0);
 
-    let said = output(&rig, "resume @/0 --dead-letter --until 25").await;
+    let said = output(&pipeline, "resume @/0 --dead-letter --until 25").await;
     assert_eq!(
         said,
         "ledger: @/0 resumes at offset 3, and saves its bad records before offset 25 as dead letters"
     );
-    halts_at(&rig, "stopped", 25).await;
-    assert_eq!(counts(&rig).await, (5, 20));
-    output(&rig, "resume @ --dead-letter --until 1970-01-01T00:01:35Z").await;
-    halts_at(&rig, "stopped", 35).await;
+    halts_at(&pipeline, "stopped", 25).await;
+    assert_eq!(counts(&pipeline).await, (5, 20));
+    output(&pipeline, "resume @ --dead-letter --until 1970-01-01T00:01:35Z").await;
+    halts_at(&pipeline, "stopped", 35).await;
     end(process).await;
 
     // The range is stored, so it also applies to a process that starts later. It ends where the topic ended.
-    output(&rig, "resume --dead-letter").await;
-    rig.kafka.produce(&rig.topic, records(62..63, |_| true)).await;
-    command(&rig, "run --until-end").await.failed(4, "/0@62 stopped");
-    assert_eq!(counts(&rig).await, (10, 52));
+    output(&pipeline, "resume --dead-letter").await;
+    pipeline.kafka.produce(&pipeline.topic, records(62..63, |_| true)).await;
+    command(&pipeline, "run --until-end").await.failed(4, "/0@62 stopped");
+    assert_eq!(counts(&pipeline).await, (10, 52));
 
     // A reset ends the range.
-    output(&rig, "reset @/0 --to 51 --write-again --reason again").await;
-    command(&rig, "run --until-end").await.failed(4, "/0@51 stopped");
+    output(&pipeline, "reset @/0 --to 51 --write-again --reason again").await;
+    command(&pipeline, "run --until-end").await.failed(4, "/0@51 stopped");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn too_many_bad_records_are_passed_by_a_reset_or_as_dead_letters() {
-    let rig: Rig = rig("range_flood", "on_bad_record = \"skip\"\nbad_records_max = 5").await;
-    rig.kafka.produce(&rig.topic, records(0..40, |offset| (2..38).contains(&offset))).await;
-    let process = rig.run();
-    halts_at(&rig, "paused", 2).await;
-    let status = output(&rig, "status").await;
+    let pipeline: TestPipeline =
+        pipeline("range_flood", "on_bad_record = \"skip\"\nbad_records_max = 5").await;
+    pipeline.kafka.produce(&pipeline.topic, records(0..40, |offset| (2..38).contains(&offset))).await;
+    let process = pipeline.run();
+    halts_at(&pipeline, "paused", 2).await;
+    let status = output(&pipeline, "status").await;
     assert!(status.contains("@/0 is stopped.") && status.contains("@/0 --dead-letter"), "{status}");
     assert!(!status.contains("paused"), "the log and the metric say stopped: {status}");
 
-    assert_eq!(output(&rig, "reset @/0 --to 10 --reason garbage").await, "ledger: @/0: from offset 2 to 10");
-    halts_at(&rig, "paused", 10).await;
+    assert_eq!(
+        output(&pipeline, "reset @/0 --to 10 --reason garbage").await,
+        "ledger: @/0: from offset 2 to 10"
+    );
+    halts_at(&pipeline, "paused", 10).await;
     // The two bad records after the range are skipped, as the policy says.
-    output(&rig, "resume @/0 --dead-letter --until 36").await;
-    rig.rows_reach(4).await;
-    assert_eq!(counts(&rig).await, (4, 26));
+    output(&pipeline, "resume @/0 --dead-letter --until 36").await;
+    pipeline.rows_reach(4).await;
+    assert_eq!(counts(&pipeline).await, (4, 26));
     end(process).await;
 }

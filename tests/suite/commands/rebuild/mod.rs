@@ -6,19 +6,18 @@ mod undo_loss;
 
 use oncesink_test_support::process::Launch;
 
-use crate::commands::{Ended, ended};
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{CommandOutput, PATIENCE, TestDatabase, TestPipeline, ended};
 
 /// Runs the command with a configuration file.
 fn launch(file: &str, line: &str) -> Launch {
     Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(line.split(' '))
 }
 
-async fn run(file: &str, line: &str) -> Ended {
+async fn run(file: &str, line: &str) -> CommandOutput {
     ended(launch(file, line).run(PATIENCE).await)
 }
 
-/// Runs the command with the rig's configuration. `%` stands for the topic.
-async fn run_in<P: Home>(rig: &Rig<P>, line: &str) -> Ended {
-    run(&rig.config(), &line.replace('%', &rig.topic)).await
+/// Runs the command with the pipeline's configuration. `%` stands for the topic.
+async fn run_in<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> CommandOutput {
+    run(&pipeline.config(), &line.replace('%', &pipeline.topic)).await
 }

@@ -6,107 +6,107 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
 
 use super::{launch, run, run_in};
-use crate::harness::{Home, PATIENCE, Rig, on_all};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
 
 on_all!(a_rebuilt_table_continues_with_its_own_group_only);
 
-/// Returns the rig's configuration with another consumer group and this table.
-fn second_group<P: Home>(rig: &Rig<P>, table: &str) -> String {
-    let group = format!("group = \"{}", rig.topic);
-    rig.config().replace(&group, &format!("{group}-v2")) + &format!("table.table = \"{table}\"\n")
+/// Returns the pipeline's configuration with another consumer group and this table.
+fn second_group<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str) -> String {
+    let group = format!("group = \"{}", pipeline.topic);
+    pipeline.config().replace(&group, &format!("{group}-v2")) + &format!("table.table = \"{table}\"\n")
 }
 
 /// Fills the table `rebuilt` with a second consumer group.
-async fn rebuild<P: Home>(rig: &Rig<P>, created: SystemTime) {
+async fn rebuild<P: TestDatabase>(pipeline: &TestPipeline<P>, created: SystemTime) {
     // MySQL identifies a table by the second in which it was created.
     eventually(PATIENCE, || async { (created.elapsed().unwrap() > Duration::from_secs(1)).then_some(()) })
         .await;
     let columns = "partition_id integer, seq bigint, note text, amount numeric(12,2)";
-    rig.schema.execute(&format!("CREATE TABLE rebuilt ({columns})")).await;
-    run(&second_group(rig, "rebuilt"), "run --until-end").await.done();
+    pipeline.schema.execute(&format!("CREATE TABLE rebuilt ({columns})")).await;
+    run(&second_group(pipeline, "rebuilt"), "run --until-end").await.done();
 }
 
-async fn swap<P: Home>(rig: &Rig<P>, live: &str, retired: &str) {
-    let topic = &rig.topic;
+async fn swap<P: TestDatabase>(pipeline: &TestPipeline<P>, live: &str, retired: &str) {
+    let topic = &pipeline.topic;
     let renames =
         format!("ALTER TABLE \"{topic}\" RENAME TO {retired}; ALTER TABLE {live} RENAME TO \"{topic}\"");
-    rig.schema.execute(&renames).await;
+    pipeline.schema.execute(&renames).await;
 }
 
-async fn a_rebuilt_table_continues_with_its_own_group_only<P: Home>() {
-    let mut rig = Rig::<P>::of("rebuild", 2).await;
+async fn a_rebuilt_table_continues_with_its_own_group_only<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("rebuild", 2).await;
     let created = SystemTime::now();
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rebuild(&rig, created).await;
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    rebuild(&pipeline, created).await;
     // The old group gets ahead of the new one before the swap.
-    rig.produce(5).await;
-    rig.run_until_end().await;
-    swap(&rig, "rebuilt", "retired").await;
+    pipeline.produce(5).await;
+    pipeline.run_until_end().await;
+    swap(&pipeline, "rebuilt", "retired").await;
 
     let replaced = "has been replaced by a table that consumer group";
     // A rename changes the creation time on MariaDB, so a swap shows only once the new group uses the name.
     let follows_renames =
-        P::KIND != "mysql" || !rig.schema.texts("SELECT VERSION()").await[0].contains("MariaDB");
+        P::KIND != "mysql" || !pipeline.schema.texts("SELECT VERSION()").await[0].contains("MariaDB");
     if follows_renames {
-        run_in(&rig, "check").await.failed(3, replaced);
+        run_in(&pipeline, "check").await.failed(3, replaced);
     }
-    let new = second_group(&rig, &rig.topic);
-    run(&new, &format!("reset {} --to stored --reason swapped", rig.topic)).await.done();
-    rig.produce(5).await;
+    let new = second_group(&pipeline, &pipeline.topic);
+    run(&new, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.done();
+    pipeline.produce(5).await;
     run(&new, "run --until-end").await.done();
-    rig.each_once().await;
+    pipeline.each_once().await;
 
-    run_in(&rig, "run --until-end").await.failed(3, replaced);
-    rig.each_once().await;
+    run_in(&pipeline, "run --until-end").await.failed(3, replaced);
+    pipeline.each_once().await;
     if !follows_renames {
         return;
     }
 
     // After the tables are renamed back, the old group is the right one again.
-    swap(&rig, "retired", "rebuilt").await;
+    swap(&pipeline, "retired", "rebuilt").await;
     run(&new, "run --until-end").await.failed(3, replaced);
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_old_group_cannot_replay_into_the_new_table_or_delete_from_it() {
-    let mut rig = Rig::new("old_group", 1).await;
-    rig.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
-    rig.produce(3).await;
-    rig.kafka.produce(&rig.topic, [Record::to(0).value("{")]).await;
-    rig.run_until_end().await;
-    rebuild(&rig, SystemTime::UNIX_EPOCH).await;
-    swap(&rig, "rebuilt", "retired").await;
+    let mut pipeline = TestPipeline::new("old_group", 1).await;
+    pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
+    pipeline.produce(3).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("{")]).await;
+    pipeline.run_until_end().await;
+    rebuild(&pipeline, SystemTime::UNIX_EPOCH).await;
+    swap(&pipeline, "rebuilt", "retired").await;
     let corrected = r#"UPDATE oncesink_dead_letters SET record_value = '{"partition_id":0,"seq":9}'"#;
-    rig.schema.execute(corrected).await;
+    pipeline.schema.execute(corrected).await;
 
     let replaced = "has been replaced by a table that consumer group";
-    run_in(&rig, "dead-letters replay").await.failed(4, replaced);
-    run_in(&rig, "reset % --to earliest --delete-rows --reason test").await.failed(3, replaced);
-    rig.each_once().await;
+    run_in(&pipeline, "dead-letters replay").await.failed(4, replaced);
+    run_in(&pipeline, "reset % --to earliest --delete-rows --reason test").await.failed(3, replaced);
+    pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_sink_warns_when_its_table_is_swapped() {
-    let mut rig = Rig::new("swapped", 1).await;
-    rig.produce(10).await;
-    let process = rig.run();
-    rig.all_once().await;
-    rebuild(&rig, SystemTime::UNIX_EPOCH).await;
-    swap(&rig, "rebuilt", "retired").await;
+    let mut pipeline = TestPipeline::new("swapped", 1).await;
+    pipeline.produce(10).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    rebuild(&pipeline, SystemTime::UNIX_EPOCH).await;
+    swap(&pipeline, "rebuilt", "retired").await;
     let line = process.wait_for_line(|line| line.text.contains("has been replaced"), PATIENCE).await;
-    assert!(line.text.contains("WARN") && line.text.contains(&format!("{}-v2", rig.topic)), "{line:?}");
+    assert!(line.text.contains("WARN") && line.text.contains(&format!("{}-v2", pipeline.topic)), "{line:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_groups_do_not_insert_one_topic_into_one_table() {
-    let mut rig = Rig::new("two_groups", 1).await;
-    rig.produce(10).await;
-    let first = rig.run();
-    rig.all_once().await;
-    let second = second_group(&rig, &rig.topic) + "start = \"latest\"\n";
+    let mut pipeline = TestPipeline::new("two_groups", 1).await;
+    pipeline.produce(10).await;
+    let first = pipeline.run();
+    pipeline.all_once().await;
+    let second = second_group(&pipeline, &pipeline.topic) + "start = \"latest\"\n";
     run(&second, "run --until-end").await.failed(3, "also writes topic");
 
     // A group that has stopped can be replaced. It cannot return once its successor has written rows.
@@ -114,13 +114,13 @@ async fn two_groups_do_not_insert_one_topic_into_one_table() {
     assert_eq!(first.wait_exit(PATIENCE).await, 0);
     let successor = launch(&second, "run").start();
     successor.wait_for_line(|line| line.text.contains("claimed"), PATIENCE).await;
-    rig.produce(10).await;
-    rig.all_once().await;
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
     successor.terminate();
     assert_eq!(successor.wait_exit(PATIENCE).await, 0);
-    run_in(&rig, "run --until-end").await.failed(3, "also writes topic");
-    rig.each_once().await;
+    run_in(&pipeline, "run --until-end").await.failed(3, "also writes topic");
+    pipeline.each_once().await;
 
-    rig.sink_lines = "into_rows = \"accept\"".to_owned();
-    run_in(&rig, "check").await.done();
+    pipeline.sink_lines = "into_rows = \"accept\"".to_owned();
+    run_in(&pipeline, "check").await.done();
 }

@@ -1,6 +1,6 @@
 //! Mistakes in the file: exit 2, file and line and key, nothing contacted.
 
-use super::stage::{Row, Run};
+use super::fixture::{Row, Run};
 
 const fn wrong(
     what: &'static str,
@@ -70,14 +70,14 @@ async fn the_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mistake_in_a_list_of_sections_ends_run() {
-    use crate::harness::{PATIENCE, Rig};
+    use crate::harness::{PATIENCE, TestPipeline};
 
-    let rig = Rig::new("section_list", 1).await;
+    let pipeline = TestPipeline::new("section_list", 1).await;
     let file = format!(
         "{}[[sinks.ledger.table]]\n[[sinks.ledger.table]]\nmode = 'upsert'\ndelete = 'none'\nkey = ['nope']\n",
-        rig.config()
+        pipeline.config()
     );
-    let process = rig.command(&["run"]).file("oncesink.toml", &file).start();
+    let process = pipeline.command(&["run"]).file("oncesink.toml", &file).start();
     let decided = async || (!process.is_running() || process.text().contains("waiting for")).then_some(());
     oncesink_test_support::eventually(PATIENCE, decided).await;
     assert!(!process.text().contains("waiting for"), "{}", process.text());

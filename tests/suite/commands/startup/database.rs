@@ -1,6 +1,6 @@
 //! The database as such: what refuses ends both verbs, what does not answer is waited for by `run`.
 
-use super::stage::{Row, Run, refused};
+use super::fixture::{Row, Run, refused};
 
 const fn silent(
     what: &'static str,

@@ -1,6 +1,6 @@
 //! Brokers: what does not answer is waited for by `run`, and named by `check`.
 
-use super::stage::{Row, Run};
+use super::fixture::{Row, Run};
 
 const fn silent(
     what: &'static str,

@@ -4,18 +4,18 @@
 
 mod configuration;
 mod database;
+mod fixture;
 mod kafka;
 mod mysql;
 mod offsets;
-mod stage;
 mod target;
 mod topic;
 mod unique_index;
 
-use stage::{Row, Stage};
+use fixture::{Row, StartupCases};
 
 /// Runs all rows of a kind, some at a time.
 async fn all(kind: &str, rows: Vec<Row>) {
-    let stage = Stage::new(kind).await;
-    stage.all(rows).await;
+    let fixture = StartupCases::new(kind).await;
+    fixture.all(rows).await;
 }

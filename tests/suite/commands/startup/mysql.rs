@@ -3,7 +3,7 @@
 use oncesink_test_support::Servers;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{Mysql, PATIENCE, Rig};
+use crate::harness::{Mysql, PATIENCE, TestPipeline};
 
 /// An input and its message. `@t` is the topic and its table, `@d` the database, `@s` an account without rights as GRANT names it.
 struct Row {
@@ -121,21 +121,21 @@ fn rows() -> Vec<Row> {
 
 /// What is wrong with a row's outcome, for people.
 async fn look(row: &Row) -> Vec<String> {
-    let rig = Rig::<Mysql>::of("start", 1).await;
-    let (stranger, account) = rig.schema.database.stranger().await;
+    let pipeline = TestPipeline::<Mysql>::of("start", 1).await;
+    let (stranger, account) = pipeline.schema.database.stranger().await;
     let host = Servers::shared().await.mysql().await.address().to_owned();
     let named = |text: &str| {
         text.replace("@stranger", &stranger)
-            .replace("@url", &rig.url)
+            .replace("@url", &pipeline.url)
             .replace("@host", &host)
-            .replace("@t", &rig.topic)
-            .replace("@d", rig.schema.database.name())
+            .replace("@t", &pipeline.topic)
+            .replace("@d", pipeline.schema.database.name())
             .replace("@s", &account)
     };
     if !row.sql.is_empty() {
-        rig.schema.database.execute_as_root(&named(row.sql)).await;
+        pipeline.schema.database.execute_as_root(&named(row.sql)).await;
     }
-    let mut file = rig.config().replace(&rig.url, &named(row.url));
+    let mut file = pipeline.config().replace(&pipeline.url, &named(row.url));
     if !row.table.is_empty() {
         file.push_str(&format!("\n[sinks.ledger.table]\n{}\n", row.table));
     }
@@ -154,7 +154,7 @@ async fn look(row: &Row) -> Vec<String> {
             problems.push(format!("## {}: {verb} exits {code}, does not say {missing:?}:\n{text}", row.what));
         }
     }
-    if rig.kafka.has_group(&rig.topic).await {
+    if pipeline.kafka.has_group(&pipeline.topic).await {
         problems.push(format!("## {}: a group was made", row.what));
     }
     problems

@@ -1,6 +1,6 @@
 //! Our own tables: missing, of others, of another time, not durable, not ours to use.
 
-use super::stage::refused;
+use super::fixture::refused;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tables() {

@@ -1,6 +1,6 @@
 //! Target tables that cannot take rows exactly once, or not at all.
 
-use super::stage::refused;
+use super::fixture::refused;
 
 /// The extension is made once in a database, the server for each test.
 const FILE_FDW: &str = "

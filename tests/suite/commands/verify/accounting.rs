@@ -3,8 +3,8 @@
 use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
-use super::{EQUAL, INSERT, command, load, numbered, rig, succeed, verify};
-use crate::harness::{Home, on_all};
+use super::{EQUAL, INSERT, command, load, numbered, pipeline, succeed, verify};
+use crate::harness::{TestDatabase, on_all};
 
 on_all!(
     a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires,
@@ -16,116 +16,119 @@ on_all!(
     duplicates_are_left_out_as_the_inbox_left_them_out,
 );
 
-async fn dead_letters_have_rows_only_after_a_replay<P: Home>() {
+async fn dead_letters_have_rows_only_after_a_replay<P: TestDatabase>() {
     let tables = "CREATE TABLE parents (n integer PRIMARY KEY); INSERT INTO parents VALUES (0);
                   CREATE TABLE t (id integer, n integer, FOREIGN KEY (n) REFERENCES parents (n))";
     let lines = format!("on_bad_record = 'dead-letter'\nforeign_key_wait = '0s'\n{INSERT}");
-    let rig = rig::<P>(1, tables, &lines).await;
+    let pipeline = pipeline::<P>(1, tables, &lines).await;
     let records = [numbered(0, 0, 0), numbered(0, 1, 1), numbered(0, 2, 2), Record::to(0).value("{")];
-    load(&rig, records).await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["dead_letters"], 3);
+    load(&pipeline, records).await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["dead_letters"], 3);
 
-    rig.schema.execute("INSERT INTO parents VALUES (1), (2)").await;
-    command(&rig, "dead-letters replay").await;
-    succeed(&rig, "dead-letters discard --reason test").await;
-    let records = &verify(&rig, EQUAL).await["records"];
+    pipeline.schema.execute("INSERT INTO parents VALUES (1), (2)").await;
+    command(&pipeline, "dead-letters replay").await;
+    succeed(&pipeline, "dead-letters discard --reason test").await;
+    let records = &verify(&pipeline, EQUAL).await["records"];
     assert_eq!((&records["replayed"], &records["dead_letters"]), (&json!(3), &json!(1)));
 
-    rig.schema
+    pipeline
+        .schema
         .execute("DELETE FROM t WHERE id = 1; DELETE FROM oncesink_dead_letters WHERE record_offset = 3")
         .await;
-    verify(&rig, "exit 1, missing 1, rejected_records").await;
+    verify(&pipeline, "exit 1, missing 1, rejected_records").await;
 }
 
-async fn a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires<P: Home>() {
+async fn a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires<P: TestDatabase>() {
     let tables = "CREATE TABLE parents (n integer PRIMARY KEY); INSERT INTO parents VALUES (0);
                   CREATE TABLE t (id integer, n integer, FOREIGN KEY (n) REFERENCES parents (n))";
     let lines = format!("on_bad_record = 'dead-letter'\nforeign_key_wait = '0s'\n{INSERT}");
-    let rig = rig::<P>(1, tables, &lines).await;
-    load(&rig, [numbered(0, 0, 1), numbered(0, 1, 0)]).await;
-    succeed(&rig, "dead-letters discard --reason test").await;
-    succeed(&rig, "dead-letters delete --reason test").await;
-    verify(&rig, "exit 4, unverified 1, deleted_dead_letters").await;
-    rig.kafka.delete_records(&rig.topic, 0, 1).await;
-    rig.schema.execute("DELETE FROM t").await;
-    verify(&rig, "exit 1, missing 1, retention").await;
+    let pipeline = pipeline::<P>(1, tables, &lines).await;
+    load(&pipeline, [numbered(0, 0, 1), numbered(0, 1, 0)]).await;
+    succeed(&pipeline, "dead-letters discard --reason test").await;
+    succeed(&pipeline, "dead-letters delete --reason test").await;
+    verify(&pipeline, "exit 4, unverified 1, deleted_dead_letters").await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
+    pipeline.schema.execute("DELETE FROM t").await;
+    verify(&pipeline, "exit 1, missing 1, retention").await;
 }
 
-async fn a_corrected_dead_letter_is_expected_as_it_was_replayed<P: Home>() {
+async fn a_corrected_dead_letter_is_expected_as_it_was_replayed<P: TestDatabase>() {
     let lines = format!("on_bad_record = 'dead-letter'\n{INSERT}");
-    let rig = rig::<P>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
-    load(&rig, [numbered(0, 0, 0), Record::to(0).value("{"), numbered(0, 2, 2)]).await;
+    let pipeline = pipeline::<P>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
+    load(&pipeline, [numbered(0, 0, 0), Record::to(0).value("{"), numbered(0, 2, 2)]).await;
     let value = r#"'{"id":1,"n":1}'"#;
     let bytes = if P::KIND == "sqlite" { format!("CAST({value} AS BLOB)") } else { value.to_owned() };
-    rig.schema.execute(&format!("UPDATE oncesink_dead_letters SET record_value = {bytes}")).await;
-    succeed(&rig, "dead-letters replay").await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["replayed"], 3);
-    rig.schema.execute("INSERT INTO t VALUES (1, 1)").await;
-    verify(&rig, "exit 1, extra 1").await;
+    pipeline.schema.execute(&format!("UPDATE oncesink_dead_letters SET record_value = {bytes}")).await;
+    succeed(&pipeline, "dead-letters replay").await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["replayed"], 3);
+    pipeline.schema.execute("INSERT INTO t VALUES (1, 1)").await;
+    verify(&pipeline, "exit 1, extra 1").await;
 }
 
-async fn skipped_bad_records_are_found_again_by_the_constraints<P: Home>() {
+async fn skipped_bad_records_are_found_again_by_the_constraints<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer CHECK (n >= 0))";
-    let rig = rig::<P>(1, table, &format!("on_bad_record = 'skip'\n{INSERT}")).await;
+    let pipeline = pipeline::<P>(1, table, &format!("on_bad_record = 'skip'\n{INSERT}")).await;
     let bad = [numbered(0, 3, 33), numbered(0, 20, -1), Record::to(0).value("{")];
-    load(&rig, (0..10).map(|id| numbered(0, id, id)).chain(bad).chain([numbered(0, 21, 1)])).await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["bad"], 3);
-    rig.schema.execute("DELETE FROM t WHERE id = 5").await;
-    verify(&rig, "exit 1, missing 1").await;
+    load(&pipeline, (0..10).map(|id| numbered(0, id, id)).chain(bad).chain([numbered(0, 21, 1)])).await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["bad"], 3);
+    pipeline.schema.execute("DELETE FROM t WHERE id = 5").await;
+    verify(&pipeline, "exit 1, missing 1").await;
 
     // A foreign key is not replayed, so it could have refused the record of the missing row.
     let with_parent = "CREATE TABLE copy AS SELECT * FROM t; DROP TABLE t;
         CREATE TABLE t (id integer PRIMARY KEY, n integer CHECK (n >= 0), parent integer,
                         FOREIGN KEY (parent) REFERENCES t (id));
         INSERT INTO t SELECT id, n, NULL FROM copy";
-    rig.schema.execute(with_parent).await;
-    verify(&rig, "exit 4, unverified 1, skipped_records").await;
+    pipeline.schema.execute(with_parent).await;
+    verify(&pipeline, "exit 4, unverified 1, skipped_records").await;
 }
 
-async fn the_start_and_every_skip_and_reset_decide_what_is_expected<P: Home>() {
-    let rig =
-        rig::<P>(1, "CREATE TABLE t (id integer, n integer)", &format!("start = 'latest'\n{INSERT}")).await;
+async fn the_start_and_every_skip_and_reset_decide_what_is_expected<P: TestDatabase>() {
+    let pipeline =
+        pipeline::<P>(1, "CREATE TABLE t (id integer, n integer)", &format!("start = 'latest'\n{INSERT}"))
+            .await;
     let records = |ids: std::ops::Range<i64>| ids.map(|id| numbered(0, id, 0));
-    load(&rig, records(0..5)).await;
-    rig.kafka
-        .produce(&rig.topic, records(5..8).chain([Record::to(0).value("{")]).chain(records(9..20)))
+    load(&pipeline, records(0..5)).await;
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, records(5..8).chain([Record::to(0).value("{")]).chain(records(9..20)))
         .await;
-    assert_eq!(command(&rig, "run --until-end").await.0, 4);
-    succeed(&rig, "skip @/0 --expect 8 --reason test").await;
-    succeed(&rig, "reset @/0 --to 15 --reason test").await;
-    rig.run_until_end().await;
+    assert_eq!(command(&pipeline, "run --until-end").await.0, 4);
+    succeed(&pipeline, "skip @/0 --expect 8 --reason test").await;
+    succeed(&pipeline, "reset @/0 --to 15 --reason test").await;
+    pipeline.run_until_end().await;
     // Retention may remove what the sink has never read.
-    rig.kafka.delete_records(&rig.topic, 0, 5).await;
-    let counted = &verify(&rig, EQUAL).await["records"];
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 5).await;
+    let counted = &verify(&pipeline, EQUAL).await["records"];
     assert_eq!((&counted["replayed"], &counted["skipped_offsets"]), (&json!(8), &json!(7)));
 
-    succeed(&rig, "reset @/0 --to 13 --write-again --reason test").await;
-    verify(&rig, "exit 4, unverified 5, reset").await;
-    rig.run_until_end().await;
-    rig.schema.execute("DELETE FROM t WHERE id = 13").await;
-    verify(&rig, "exit 1, missing 1, extra 5").await;
+    succeed(&pipeline, "reset @/0 --to 13 --write-again --reason test").await;
+    verify(&pipeline, "exit 4, unverified 5, reset").await;
+    pipeline.run_until_end().await;
+    pipeline.schema.execute("DELETE FROM t WHERE id = 13").await;
+    verify(&pipeline, "exit 1, missing 1, extra 5").await;
 }
 
-async fn rows_that_a_reset_deleted_are_not_expected<P: Home>() {
+async fn rows_that_a_reset_deleted_are_not_expected<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer, n integer, p integer, o bigint)";
-    let rig =
-        rig::<P>(2, table, "table = { table = 't', columns = { p = 'partition', o = 'offset' } }").await;
-    load(&rig, (0..10).map(|id| numbered((id % 2) as i32, id, id))).await;
-    succeed(&rig, "reset @ --to 2 --delete-rows --reason test").await;
-    succeed(&rig, "reset @ --to latest --reason test").await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["skipped_offsets"], 6);
+    let pipeline =
+        pipeline::<P>(2, table, "table = { table = 't', columns = { p = 'partition', o = 'offset' } }").await;
+    load(&pipeline, (0..10).map(|id| numbered((id % 2) as i32, id, id))).await;
+    succeed(&pipeline, "reset @ --to 2 --delete-rows --reason test").await;
+    succeed(&pipeline, "reset @ --to latest --reason test").await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["skipped_offsets"], 6);
 }
 
-async fn duplicates_are_left_out_as_the_inbox_left_them_out<P: Home>() {
-    let mut rig = rig::<P>(2, "CREATE TABLE t (id integer, n integer)", "").await;
-    rig.sink_lines = format!("dedupe = 'key'\n{INSERT}");
-    succeed(&rig, "migrate").await;
+async fn duplicates_are_left_out_as_the_inbox_left_them_out<P: TestDatabase>() {
+    let mut pipeline = pipeline::<P>(2, "CREATE TABLE t (id integer, n integer)", "").await;
+    pipeline.sink_lines = format!("dedupe = 'key'\n{INSERT}");
+    succeed(&pipeline, "migrate").await;
     // The copy in the later partition is written first.
-    load(&rig, [numbered(1, 1, 1), numbered(1, 2, 1), numbered(1, 2, 2)]).await;
-    load(&rig, [numbered(0, 1, 0), numbered(0, 3, 0)]).await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["duplicates"], 2);
-    rig.schema.execute("DELETE FROM oncesink_seen WHERE partition_id = 0 OR record_offset = 1").await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["duplicates"], 2);
-    rig.schema.execute("DELETE FROM oncesink_seen").await;
-    verify(&rig, "exit 4, unverified 2, expired_ids").await;
+    load(&pipeline, [numbered(1, 1, 1), numbered(1, 2, 1), numbered(1, 2, 2)]).await;
+    load(&pipeline, [numbered(0, 1, 0), numbered(0, 3, 0)]).await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["duplicates"], 2);
+    pipeline.schema.execute("DELETE FROM oncesink_seen WHERE partition_id = 0 OR record_offset = 1").await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["duplicates"], 2);
+    pipeline.schema.execute("DELETE FROM oncesink_seen").await;
+    verify(&pipeline, "exit 4, unverified 2, expired_ids").await;
 }

@@ -5,112 +5,112 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Launch;
 
-use super::{EQUAL, INSERT, UPSERT, load, numbered, rig, succeed, tombstone, verify};
-use crate::harness::{Home, Mysql, PATIENCE, Sqlite, on_all};
+use super::{EQUAL, INSERT, UPSERT, load, numbered, pipeline, succeed, tombstone, verify};
+use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase, on_all};
 
 on_all!(retention_leaves_only_the_older_rows_unverified, custom_sql_is_never_run_and_never_equal);
 
-async fn retention_leaves_only_the_older_rows_unverified<P: Home>() {
+async fn retention_leaves_only_the_older_rows_unverified<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer, n integer, p integer, o bigint)";
-    let rig =
-        rig::<P>(1, table, "table = { table = 't', columns = { p = 'partition', o = 'offset' } }").await;
-    load(&rig, (0..10).map(|id| numbered(0, id, id))).await;
-    rig.kafka.delete_records(&rig.topic, 0, 4).await;
-    let report = verify(&rig, "exit 4, unverified 4, retention").await;
+    let pipeline =
+        pipeline::<P>(1, table, "table = { table = 't', columns = { p = 'partition', o = 'offset' } }").await;
+    load(&pipeline, (0..10).map(|id| numbered(0, id, id))).await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 4).await;
+    let report = verify(&pipeline, "exit 4, unverified 4, retention").await;
     assert!(
         report["tables"][0]["not_verified"][0]["message"].as_str().unwrap().contains("T/0 offsets 0 to 3")
     );
 
     // The remaining rows match, but the deleted ones cannot be shown to be missing.
-    rig.schema.execute("DELETE FROM t WHERE id < 4").await;
-    verify(&rig, "exit 4, retention").await;
+    pipeline.schema.execute("DELETE FROM t WHERE id < 4").await;
+    verify(&pipeline, "exit 4, retention").await;
     let changes =
         "DELETE FROM t WHERE id = 5; INSERT INTO t VALUES (6, 6, 0, 6); UPDATE t SET n = 0 WHERE id = 7";
-    rig.schema.execute(changes).await;
-    verify(&rig, "exit 1, missing 1, extra 1, different 1, retention").await;
+    pipeline.schema.execute(changes).await;
+    verify(&pipeline, "exit 1, missing 1, extra 1, different 1, retention").await;
 }
 
-async fn custom_sql_is_never_run_and_never_equal<P: Home>() {
+async fn custom_sql_is_never_run_and_never_equal<P: TestDatabase>() {
     let tables = "CREATE TABLE t (id integer, n integer); CREATE TABLE u (id integer PRIMARY KEY)";
     let lines = "table = [{ table = 't' }, { sql = 'INSERT INTO u VALUES (:id)' }]";
-    let rig = rig::<P>(1, tables, lines).await;
-    load(&rig, (0..3).map(|id| numbered(0, id, id))).await;
+    let pipeline = pipeline::<P>(1, tables, lines).await;
+    load(&pipeline, (0..3).map(|id| numbered(0, id, id))).await;
     // Running the statement again would violate the primary key.
-    let report = verify(&rig, "exit 4, custom_sql").await;
+    let report = verify(&pipeline, "exit 4, custom_sql").await;
     assert_eq!(report["tables"][0]["result"], "equal");
-    rig.schema.execute("DELETE FROM t WHERE id = 1").await;
-    verify(&rig, "exit 1, missing 1, custom_sql").await;
+    pipeline.schema.execute("DELETE FROM t WHERE id = 1").await;
+    verify(&pipeline, "exit 1, missing 1, custom_sql").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_that_several_partitions_write_are_unverified_if_their_order_matters() {
-    let rig = rig::<Schema>(3, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
-    load(&rig, [numbered(2, 1, 2), numbered(2, 2, 2), numbered(0, 2, 0), numbered(1, 3, 1)]).await;
-    load(&rig, [numbered(0, 1, 0)]).await;
-    verify(&rig, EQUAL).await;
-    load(&rig, [numbered(1, 2, 1)]).await;
-    verify(&rig, "exit 4, unverified 1, partition_order").await;
-    rig.schema.execute("UPDATE t SET n = 9 WHERE id = 3").await;
-    verify(&rig, "exit 1, different 1, unverified 1, partition_order").await;
+    let pipeline = pipeline::<Schema>(3, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
+    load(&pipeline, [numbered(2, 1, 2), numbered(2, 2, 2), numbered(0, 2, 0), numbered(1, 3, 1)]).await;
+    load(&pipeline, [numbered(0, 1, 0)]).await;
+    verify(&pipeline, EQUAL).await;
+    load(&pipeline, [numbered(1, 2, 1)]).await;
+    verify(&pipeline, "exit 4, unverified 1, partition_order").await;
+    pipeline.schema.execute("UPDATE t SET n = 9 WHERE id = 3").await;
+    verify(&pipeline, "exit 1, different 1, unverified 1, partition_order").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn offsets_without_records_are_a_limit_only_if_compaction_can_matter() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer); CREATE TABLE u (id integer, n integer)";
-    let mut rig = rig::<Sqlite>(1, table, "table = { table = 'u' }").await;
+    let mut pipeline = pipeline::<Sqlite>(1, table, "table = { table = 'u' }").await;
     let records = |ids: std::ops::Range<i64>| ids.map(|id| numbered(0, id, id));
-    rig.kafka.produce_aborted(&rig.topic, records(0..3)).await;
-    rig.kafka.produce_committed(&rig.topic, records(3..6)).await;
-    rig.run_until_end().await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["replayed"], 3);
+    pipeline.kafka.produce_aborted(&pipeline.topic, records(0..3)).await;
+    pipeline.kafka.produce_committed(&pipeline.topic, records(3..6)).await;
+    pipeline.run_until_end().await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["replayed"], 3);
 
     // The markers of a transaction leave the same gaps as the log cleaner does.
-    rig.topic = format!("{}_compacted", rig.topic);
-    rig.kafka.create_topic(&rig.topic, 1, &[("cleanup.policy", "compact")]).await;
-    rig.kafka.produce_committed(&rig.topic, records(0..3).chain([tombstone(0, 1)])).await;
-    UPSERT.clone_into(&mut rig.sink_lines);
-    load(&rig, records(3..4)).await;
-    verify(&rig, EQUAL).await;
-    rig.schema.execute("INSERT INTO t VALUES (1, 1)").await;
-    verify(&rig, "exit 1, extra 1").await;
+    pipeline.topic = format!("{}_compacted", pipeline.topic);
+    pipeline.kafka.create_topic(&pipeline.topic, 1, &[("cleanup.policy", "compact")]).await;
+    pipeline.kafka.produce_committed(&pipeline.topic, records(0..3).chain([tombstone(0, 1)])).await;
+    UPSERT.clone_into(&mut pipeline.sink_lines);
+    load(&pipeline, records(3..4)).await;
+    verify(&pipeline, EQUAL).await;
+    pipeline.schema.execute("INSERT INTO t VALUES (1, 1)").await;
+    verify(&pipeline, "exit 1, extra 1").await;
     // A later record may have replaced the one that wrote the extra row.
-    rig.kafka.produce(&rig.topic, records(1..2)).await;
-    verify(&rig, "exit 4, unverified 1, compaction").await;
+    pipeline.kafka.produce(&pipeline.topic, records(1..2)).await;
+    verify(&pipeline, "exit 4, unverified 1, compaction").await;
 
-    rig.schema.execute("DELETE FROM t WHERE id = 1").await;
-    rig.sink_lines = UPSERT.replace(" }", ", columns = { n = { add = true } } }");
-    verify(&rig, "exit 4, compaction").await;
+    pipeline.schema.execute("DELETE FROM t WHERE id = 1").await;
+    pipeline.sink_lines = UPSERT.replace(" }", ", columns = { n = { add = true } } }");
+    verify(&pipeline, "exit 4, compaction").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_of_another_sink_or_another_log_are_unverified() {
     let lines = format!("into_rows = 'accept'\n{INSERT}");
-    let mut rig = rig::<Mysql>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
-    load(&rig, [numbered(0, 1, 1)]).await;
+    let mut pipeline = pipeline::<Mysql>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
+    load(&pipeline, [numbered(0, 1, 1)]).await;
     // The group is named after the topic, so this is another sink.
-    rig.topic = rig.kafka.topic("verify_other", 1).await;
-    load(&rig, [numbered(0, 2, 2), numbered(0, 3, 3)]).await;
-    verify(&rig, "exit 4, unverified 1, shared_table").await;
-    rig.schema.execute("DELETE FROM t WHERE id < 3").await;
-    verify(&rig, "exit 1, missing 1").await;
+    pipeline.topic = pipeline.kafka.topic("verify_other", 1).await;
+    load(&pipeline, [numbered(0, 2, 2), numbered(0, 3, 3)]).await;
+    verify(&pipeline, "exit 4, unverified 1, shared_table").await;
+    pipeline.schema.execute("DELETE FROM t WHERE id < 3").await;
+    verify(&pipeline, "exit 1, missing 1").await;
 
-    rig.schema.execute("UPDATE kafka_offsets SET topic_id = 'AAAAAAAAAAAAAAAAAAAAAQ'").await;
-    verify(&rig, "exit 4, unverified 1, other_log").await;
+    pipeline.schema.execute("UPDATE kafka_offsets SET topic_id = 'AAAAAAAAAAAAAAAAAAAAAQ'").await;
+    verify(&pipeline, "exit 4, unverified 1, other_log").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_start_that_is_not_recorded_explains_missing_rows() {
     let lines = format!("start = 'latest'\n{INSERT}");
-    let rig = rig::<Sqlite>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
-    load(&rig, [numbered(0, 1, 1)]).await;
-    load(&rig, [numbered(0, 2, 2)]).await;
-    verify(&rig, EQUAL).await;
-    rig.schema.execute("DELETE FROM oncesink_events").await;
-    verify(&rig, "exit 4, unverified 1, unknown_start").await;
-    succeed(&rig, "reset @ --to earliest --write-again --reason test").await;
-    rig.schema.execute("DELETE FROM t").await;
-    rig.run_until_end().await;
-    verify(&rig, EQUAL).await;
+    let pipeline = pipeline::<Sqlite>(1, "CREATE TABLE t (id integer, n integer)", &lines).await;
+    load(&pipeline, [numbered(0, 1, 1)]).await;
+    load(&pipeline, [numbered(0, 2, 2)]).await;
+    verify(&pipeline, EQUAL).await;
+    pipeline.schema.execute("DELETE FROM oncesink_events").await;
+    verify(&pipeline, "exit 4, unverified 1, unknown_start").await;
+    succeed(&pipeline, "reset @ --to earliest --write-again --reason test").await;
+    pipeline.schema.execute("DELETE FROM t").await;
+    pipeline.run_until_end().await;
+    verify(&pipeline, EQUAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -119,10 +119,10 @@ async fn cascading_deletes_and_omitted_values_are_not_taken_for_differences() {
                   CREATE TABLE u (id integer REFERENCES t ON DELETE CASCADE, n integer)";
     let lines =
         "table = [{ table = 't', mode = 'upsert', delete = 'tombstone' }, { table = 'u', delete = 'none' }]";
-    let rig = rig::<Sqlite>(1, tables, lines).await;
+    let pipeline = pipeline::<Sqlite>(1, tables, lines).await;
     let record = |id: &str, fields: &str| Record::to(0).key(id).value(format!(r#"{{"id":{id}{fields}}}"#));
-    load(&rig, [record("1", ""), record("2", r#","n":null"#), numbered(0, 3, 3), tombstone(0, 3)]).await;
-    verify(&rig, "exit 4, unverified 2, null_or_default, cascade").await;
+    load(&pipeline, [record("1", ""), record("2", r#","n":null"#), numbered(0, 3, 3), tombstone(0, 3)]).await;
+    verify(&pipeline, "exit 4, unverified 2, null_or_default, cascade").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -130,9 +130,9 @@ async fn a_skipped_record_that_one_table_refused_is_not_missing_from_another() {
     let tables =
         "CREATE TABLE t (id integer PRIMARY KEY, n integer REFERENCES t); CREATE TABLE u (id integer)";
     let lines = "on_bad_record = 'skip'\nforeign_key_wait = '0s'\ntable = [{ table = 't' }, { table = 'u' }]";
-    let rig = rig::<Sqlite>(1, tables, lines).await;
-    load(&rig, [numbered(0, 1, 1), numbered(0, 2, 9)]).await;
-    verify(&rig, "exit 4, unverified 2, skipped_records, skipped_records").await;
+    let pipeline = pipeline::<Sqlite>(1, tables, lines).await;
+    load(&pipeline, [numbered(0, 1, 1), numbered(0, 2, 9)]).await;
+    verify(&pipeline, "exit 4, unverified 2, skipped_records, skipped_records").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,18 +10,18 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Stream;
 use serde_json::Value;
 
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 const EQUAL: &str = "exit 0";
 const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
 const INSERT: &str = "table = { table = 't' }";
 
-/// Returns a rig with these tables, and these lines in the section of its sink.
-async fn rig<P: Home>(partitions: i32, tables: &str, lines: &str) -> Rig<P> {
-    let mut rig = Rig::<P>::of("verify", partitions).await;
-    rig.schema.execute(tables).await;
-    lines.clone_into(&mut rig.sink_lines);
-    rig
+/// Returns a pipeline with these tables, and these lines in the section of its sink.
+async fn pipeline<P: TestDatabase>(partitions: i32, tables: &str, lines: &str) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of("verify", partitions).await;
+    pipeline.schema.execute(tables).await;
+    lines.clone_into(&mut pipeline.sink_lines);
+    pipeline
 }
 
 /// Returns a record with the key `id` and the fields `id` and `n`.
@@ -33,30 +33,30 @@ fn tombstone(partition: i32, id: i64) -> Record {
     Record::to(partition).key(id.to_string())
 }
 
-async fn load<P: Home>(rig: &Rig<P>, records: impl IntoIterator<Item = Record>) {
-    rig.kafka.produce(&rig.topic, records).await;
-    rig.run_until_end().await;
+async fn load<P: TestDatabase>(pipeline: &TestPipeline<P>, records: impl IntoIterator<Item = Record>) {
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline.run_until_end().await;
 }
 
 /// Runs a command in which `@` stands for the topic, and returns its exit code and its standard output.
-async fn command<P: Home>(rig: &Rig<P>, line: &str) -> (i32, String) {
-    let line = line.replace('@', &rig.topic);
-    let (code, lines) = rig.command(&line.split(' ').collect::<Vec<_>>()).run(PATIENCE).await;
+async fn command<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> (i32, String) {
+    let line = line.replace('@', &pipeline.topic);
+    let (code, lines) = pipeline.command(&line.split(' ').collect::<Vec<_>>()).run(PATIENCE).await;
     let (out, err): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| line.stream == Stream::Out);
     err.iter().for_each(|line| eprintln!("{}", line.text));
     let out = out.into_iter().map(|line| line.text).collect::<Vec<_>>().join("\n");
     eprintln!("{line}: {out}");
-    (code, out.replace(&rig.topic, "T"))
+    (code, out.replace(&pipeline.topic, "T"))
 }
 
-async fn succeed<P: Home>(rig: &Rig<P>, line: &str) {
-    assert_eq!(command(rig, line).await.0, 0, "{line}");
+async fn succeed<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) {
+    assert_eq!(command(pipeline, line).await.0, 0, "{line}");
 }
 
 /// Verifies the sink, and returns its report. `expected` lists the exit code, the counts that are not 0, and
 /// the codes of what was not verified.
-async fn verify<P: Home>(rig: &Rig<P>, expected: &str) -> Value {
-    let (code, out) = command(rig, "verify --json").await;
+async fn verify<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &str) -> Value {
+    let (code, out) = command(pipeline, "verify --json").await;
     let all: Value = serde_json::from_str(&out).unwrap();
     let mut summary = vec![format!("exit {code}")];
     for count in ["missing", "extra", "different", "unverified"] {
@@ -74,11 +74,11 @@ async fn verify<P: Home>(rig: &Rig<P>, expected: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_text_names_each_row_and_shows_values_only_on_request() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer, other integer)";
-    let rig = rig::<crate::harness::Sqlite>(1, table, INSERT).await;
-    verify(&rig, "exit 4, not_started").await;
-    load(&rig, (0..4).map(|id| numbered(0, id, 7700 + id))).await;
-    rig.schema.execute("DELETE FROM t WHERE id < 2; UPDATE t SET n = NULL WHERE id = 2").await;
-    rig.schema.execute("INSERT INTO t VALUES (9, 7709, NULL)").await;
+    let pipeline = pipeline::<crate::harness::Sqlite>(1, table, INSERT).await;
+    verify(&pipeline, "exit 4, not_started").await;
+    load(&pipeline, (0..4).map(|id| numbered(0, id, 7700 + id))).await;
+    pipeline.schema.execute("DELETE FROM t WHERE id < 2; UPDATE t SET n = NULL WHERE id = 2").await;
+    pipeline.schema.execute("INSERT INTO t VALUES (9, 7709, NULL)").await;
     let expected = "\
 table t: 2 missing, 1 extra, 1 different (3 rows, 2 columns)
   missing    id = 0; from T/0@0
@@ -87,10 +87,10 @@ table t: 2 missing, 1 extra, 1 different (3 rows, 2 columns)
   and 1 more; raise --examples to see them
   not compared, because no record writes them: other
 sink ledger: 2 missing, 1 extra, 1 different (4 records replayed)";
-    assert_eq!(command(&rig, "verify ledger --examples 1").await, (1, expected.to_owned()));
-    let (_, text) = command(&rig, "verify --values").await;
+    assert_eq!(command(&pipeline, "verify ledger --examples 1").await, (1, expected.to_owned()));
+    let (_, text) = command(&pipeline, "verify --values").await;
     assert!(
         text.contains("differs in n\n             expected: n = 7702\n             found:    n = NULL\n")
     );
-    assert_eq!(command(&rig, "verify nothing").await.0, 2);
+    assert_eq!(command(&pipeline, "verify nothing").await.0, 2);
 }

@@ -3,8 +3,8 @@
 use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
-use super::{EQUAL, INSERT, UPSERT, load, numbered, rig, tombstone, verify};
-use crate::harness::{Home, on_all};
+use super::{EQUAL, INSERT, UPSERT, load, numbered, pipeline, tombstone, verify};
+use crate::harness::{TestDatabase, on_all};
 
 on_all!(
     inserts_without_a_key_are_compared_as_whole_rows,
@@ -16,68 +16,68 @@ on_all!(
     updates_are_compared_with_the_rows_that_they_touch,
 );
 
-async fn inserts_without_a_key_are_compared_as_whole_rows<P: Home>() {
-    let rig = rig::<P>(2, "CREATE TABLE t (id integer, n integer)", INSERT).await;
+async fn inserts_without_a_key_are_compared_as_whole_rows<P: TestDatabase>() {
+    let pipeline = pipeline::<P>(2, "CREATE TABLE t (id integer, n integer)", INSERT).await;
     // Two records are identical, so their two rows are no duplicates.
     let records = (0..500).map(|id| numbered((id % 2) as i32, id, id));
-    load(&rig, records.chain([numbered(0, 8, 8)])).await;
-    assert_eq!(verify(&rig, EQUAL).await["records"]["replayed"], 501);
+    load(&pipeline, records.chain([numbered(0, 8, 8)])).await;
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["replayed"], 501);
 
-    rig.schema.execute("DELETE FROM t WHERE id = 7; INSERT INTO t VALUES (10, 10)").await;
-    let report = verify(&rig, "exit 1, missing 1, extra 1").await;
+    pipeline.schema.execute("DELETE FROM t WHERE id = 7; INSERT INTO t VALUES (10, 10)").await;
+    let report = verify(&pipeline, "exit 1, missing 1, extra 1").await;
     let examples = &report["tables"][0]["examples"];
     assert_eq!(examples[0]["record"], "T/1@3");
     assert_eq!((&examples[1]["record"], &examples[1]["duplicate"]), (&json!("T/0@5"), &json!(true)));
-    rig.schema.execute("UPDATE t SET n = NULL WHERE id = 20").await;
-    verify(&rig, "exit 1, missing 2, extra 2").await;
+    pipeline.schema.execute("UPDATE t SET n = NULL WHERE id = 20").await;
+    verify(&pipeline, "exit 1, missing 2, extra 2").await;
 }
 
-async fn upserts_and_deletes_are_compared_by_key<P: Home>() {
-    let rig = rig::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
+async fn upserts_and_deletes_are_compared_by_key<P: TestDatabase>() {
+    let pipeline = pipeline::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
     let writes = (0..3000).map(|n| numbered((n % 2) as i32, n % 1500, n));
-    load(&rig, writes.chain([tombstone(0, 4), tombstone(1, 5), numbered(1, 5, -1)])).await;
-    verify(&rig, EQUAL).await;
+    load(&pipeline, writes.chain([tombstone(0, 4), tombstone(1, 5), numbered(1, 5, -1)])).await;
+    verify(&pipeline, EQUAL).await;
 
     let changes = "DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (4, 4); UPDATE t SET n = 2 WHERE id = 2";
-    rig.schema.execute(changes).await;
-    let report = verify(&rig, "exit 1, missing 1, extra 1, different 1").await;
+    pipeline.schema.execute(changes).await;
+    let report = verify(&pipeline, "exit 1, missing 1, extra 1, different 1").await;
     let examples = report["tables"][0]["examples"].as_array().unwrap();
     let keys: Vec<_> = examples.iter().map(|example| example["key"]["id"].as_str().unwrap()).collect();
     assert_eq!(keys, ["1", "4", "2"]);
     assert_eq!((&examples[2]["record"], &examples[2]["columns"]), (&json!("T/0@751"), &json!(["n"])));
 }
 
-async fn change_events_with_versions_and_soft_deletes_are_compared<P: Home>() {
+async fn change_events_with_versions_and_soft_deletes_are_compared<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer, gone boolean)";
     let lines = "table = { table = 't', format = 'debezium', delete = 'soft:gone', newer = 'n' }";
-    let rig = rig::<P>(1, table, lines).await;
+    let pipeline = pipeline::<P>(1, table, lines).await;
     let event = |op: &str, id: i64, n: i64| {
         let row = json!({ "id": id, "n": n });
         let (before, after) = if op == "d" { (row, json!(null)) } else { (json!(null), row) };
         let value = json!({ "op": op, "before": before, "after": after, "source": { "lsn": n } });
         Record::to(0).key(json!({ "id": id }).to_string()).value(value.to_string())
     };
-    load(&rig, [event("c", 1, 5), event("u", 1, 3), event("c", 2, 1), event("d", 2, 2)]).await;
-    assert_eq!(rig.schema.count("t WHERE (id = 1 AND n = 5) OR (id = 2 AND gone)").await, 2);
-    verify(&rig, EQUAL).await;
-    rig.schema.execute("UPDATE t SET n = 3 WHERE id = 1; UPDATE t SET gone = false").await;
-    verify(&rig, "exit 1, different 2").await;
+    load(&pipeline, [event("c", 1, 5), event("u", 1, 3), event("c", 2, 1), event("d", 2, 2)]).await;
+    assert_eq!(pipeline.schema.count("t WHERE (id = 1 AND n = 5) OR (id = 2 AND gone)").await, 2);
+    verify(&pipeline, EQUAL).await;
+    pipeline.schema.execute("UPDATE t SET n = 3 WHERE id = 1; UPDATE t SET gone = false").await;
+    verify(&pipeline, "exit 1, different 2").await;
 }
 
-async fn sums_are_compared_in_any_order_of_the_partitions<P: Home>() {
+async fn sums_are_compared_in_any_order_of_the_partitions<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, total decimal(12,2), rough double precision)";
     let lines = "batch = { rows = 7 }
         table = { table = 't', mode = 'upsert', delete = 'none', columns = { \
         total = { from = 'value.n', add = true }, rough = { from = 'value.n', add = true } } }";
-    let rig = rig::<P>(3, table, lines).await;
+    let pipeline = pipeline::<P>(3, table, lines).await;
     let record = |n: i32| Record::to(n % 3).key((n % 2).to_string()).value(format!(r#"{{"n":{n}.1}}"#));
-    load(&rig, (0..100).map(record)).await;
-    verify(&rig, EQUAL).await;
-    rig.schema.execute("UPDATE t SET total = total + 0.01 WHERE id = 1").await;
-    verify(&rig, "exit 1, different 1").await;
+    load(&pipeline, (0..100).map(record)).await;
+    verify(&pipeline, EQUAL).await;
+    pipeline.schema.execute("UPDATE t SET total = total + 0.01 WHERE id = 1").await;
+    verify(&pipeline, "exit 1, different 1").await;
 }
 
-async fn several_mappings_and_topics_are_replayed_together<P: Home>() {
+async fn several_mappings_and_topics_are_replayed_together<P: TestDatabase>() {
     let tables = "CREATE TABLE orders (id integer PRIMARY KEY, guest varchar(20));
         CREATE TABLE items (id integer, nr integer, item text, PRIMARY KEY (id, nr),
                             FOREIGN KEY (id) REFERENCES orders (id))";
@@ -85,25 +85,29 @@ async fn several_mappings_and_topics_are_replayed_together<P: Home>() {
         { table = 'orders', mode = 'upsert', delete = 'tombstone' },
         { table = 'items', mode = 'replace', rows = 'value.items', key = ['id'], delete = 'tombstone', \
           columns = { nr = 'index' } }]";
-    let mut rig = rig::<P>(1, tables, lines).await;
-    let second = rig.kafka.topic("verify_second", 1).await;
-    rig.more_topics = format!(", \"{second}\"");
+    let mut pipeline = pipeline::<P>(1, tables, lines).await;
+    let second = pipeline.kafka.topic("verify_second", 1).await;
+    pipeline.more_topics = format!(", \"{second}\"");
     let order = |id: i64, items: &[&str]| {
         let items: Vec<_> = items.iter().map(|item| json!({ "item": item })).collect();
         Record::to(0).key(id.to_string()).value(json!({ "guest": "ann", "items": items }).to_string())
     };
-    rig.kafka.produce(&second, [order(3, &["tea", "jam"])]).await;
-    load(&rig, [order(1, &["a", "b", "c"]), order(2, &["d"]), order(1, &["e", "f"]), tombstone(0, 2)]).await;
-    let report = verify(&rig, EQUAL).await;
+    pipeline.kafka.produce(&second, [order(3, &["tea", "jam"])]).await;
+    load(&pipeline, [order(1, &["a", "b", "c"]), order(2, &["d"]), order(1, &["e", "f"]), tombstone(0, 2)])
+        .await;
+    let report = verify(&pipeline, EQUAL).await;
     assert_eq!((&report["tables"][0]["rows"], &report["tables"][1]["rows"]), (&json!(4), &json!(2)));
 
-    rig.schema.execute("DELETE FROM items WHERE item = 'jam'; INSERT INTO items VALUES (1, 2, 'c')").await;
-    let report = verify(&rig, "exit 1, missing 1, extra 1").await;
+    pipeline
+        .schema
+        .execute("DELETE FROM items WHERE item = 'jam'; INSERT INTO items VALUES (1, 2, 'c')")
+        .await;
+    let report = verify(&pipeline, "exit 1, missing 1, extra 1").await;
     assert_eq!(report["tables"][0]["examples"][0]["record"], format!("{second}/0@0"));
     assert_eq!(report["tables"][1]["result"], "equal");
 }
 
-async fn values_are_compared_exactly_and_defaults_only_if_they_are_constant<P: Home>() {
+async fn values_are_compared_exactly_and_defaults_only_if_they_are_constant<P: TestDatabase>() {
     let (word, more) = match P::KIND {
         "postgres" => ("varchar(20)", "serial serial, place point"),
         "mysql" => ("varchar(20) COLLATE utf8mb4_general_ci", "serial serial, place point"),
@@ -114,7 +118,7 @@ async fn values_are_compared_exactly_and_defaults_only_if_they_are_constant<P: H
          state varchar(9) DEFAULT 'it''s new', at timestamp DEFAULT CURRENT_TIMESTAMP, \
          twice integer GENERATED ALWAYS AS (id * 2) STORED, {more})"
     );
-    let rig = rig::<P>(1, &table, INSERT).await;
+    let pipeline = pipeline::<P>(1, &table, INSERT).await;
     let record = |id: i64| {
         let mut value = json!({ "id": id, "word": "a", "document": { "b": [id] }, "ratio": 1.25 });
         if id == 0 {
@@ -126,8 +130,8 @@ async fn values_are_compared_exactly_and_defaults_only_if_they_are_constant<P: H
         }
         Record::to(0).value(value.to_string())
     };
-    load(&rig, (0..8).map(record)).await;
-    let report = verify(&rig, EQUAL).await;
+    load(&pipeline, (0..8).map(record)).await;
+    let report = verify(&pipeline, EQUAL).await;
     assert_eq!(report["tables"][0]["unwritten_columns"], json!(["twice", "serial", "place"]));
 
     let changes = [
@@ -139,18 +143,18 @@ async fn values_are_compared_exactly_and_defaults_only_if_they_are_constant<P: H
         "state = 'old'",
     ];
     for (id, change) in changes.iter().enumerate() {
-        rig.schema.execute(&format!("UPDATE t SET {change} WHERE id = {id}")).await;
+        pipeline.schema.execute(&format!("UPDATE t SET {change} WHERE id = {id}")).await;
     }
-    verify(&rig, "exit 1, different 6").await;
+    verify(&pipeline, "exit 1, different 6").await;
 }
 
-async fn updates_are_compared_with_the_rows_that_they_touch<P: Home>() {
+async fn updates_are_compared_with_the_rows_that_they_touch<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer, name varchar(9) NOT NULL);
                  INSERT INTO t VALUES (1, 0, 'a'), (2, 0, 'b'), (3, 0, 'c'), (4, 0, 'd')";
-    let rig = rig::<P>(1, table, "table = { table = 't', mode = 'update', delete = 'none' }").await;
+    let pipeline = pipeline::<P>(1, table, "table = { table = 't', mode = 'update', delete = 'none' }").await;
     let renamed = Record::to(0).key("3").value(r#"{"name":"z"}"#);
-    load(&rig, [numbered(0, 1, 1), numbered(0, 2, 2), numbered(0, 1, 3), renamed]).await;
-    verify(&rig, EQUAL).await;
-    rig.schema.execute("UPDATE t SET n = 1; DELETE FROM t WHERE id = 2").await;
-    verify(&rig, "exit 1, missing 1, different 1").await;
+    load(&pipeline, [numbered(0, 1, 1), numbered(0, 2, 2), numbered(0, 1, 3), renamed]).await;
+    verify(&pipeline, EQUAL).await;
+    pipeline.schema.execute("UPDATE t SET n = 1; DELETE FROM t WHERE id = 2").await;
+    verify(&pipeline, "exit 1, missing 1, different 1").await;
 }

@@ -5,30 +5,30 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
-use super::{EQUAL, INSERT, UPSERT, command, load, numbered, rig, verify};
-use crate::harness::{Home, Mysql, PATIENCE, Place, Rig, on_all, on_pooler};
+use super::{EQUAL, INSERT, UPSERT, command, load, numbered, pipeline, verify};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, on_all, on_pooler};
 
 on_all!(a_running_sink_is_equal_in_every_snapshot);
 on_pooler!(a_running_sink_is_equal_in_every_snapshot);
 
-async fn a_running_sink_is_equal_in_every_snapshot<P: Home>() {
-    let mut rig = Rig::<P>::of("verify_running", 2).await;
-    rig.produce(50).await;
-    let sink = rig.run();
-    rig.rows_reach(100).await;
-    let records: Vec<_> = (0..20_000).flat_map(|round| rig.records(round % 2, 1)).collect();
+async fn a_running_sink_is_equal_in_every_snapshot<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("verify_running", 2).await;
+    pipeline.produce(50).await;
+    let sink = pipeline.run();
+    pipeline.rows_reach(100).await;
+    let records: Vec<_> = (0..20_000).flat_map(|round| pipeline.records(round % 2, 1)).collect();
     let is_done = AtomicBool::new(false);
     let producing = async {
         for records in records.chunks(10).take_while(|_| !is_done.load(Ordering::Relaxed)) {
-            rig.kafka.produce(&rig.topic, records.to_vec()).await;
+            pipeline.kafka.produce(&pipeline.topic, records.to_vec()).await;
         }
     };
     let verifying = async {
         // Each round in which the sink commits a row gives a wrong snapshot a chance to show.
         let mut overlapping = 0;
         for _ in 0..50 {
-            let compared = verify(&rig, EQUAL).await["tables"][0]["rows"].as_i64().unwrap();
-            overlapping += i32::from(rig.schema.count(&rig.topic).await > compared);
+            let compared = verify(&pipeline, EQUAL).await["tables"][0]["rows"].as_i64().unwrap();
+            overlapping += i32::from(pipeline.schema.count(&pipeline.topic).await > compared);
             if overlapping == 3 {
                 break;
             }
@@ -50,27 +50,28 @@ async fn no_trigger_fires_and_no_sequence_advances() {
                          c counted, d integer GENERATED ALWAYS AS IDENTITY); {}",
         Schema::after_insert("count_rows", "t", "true", "PERFORM nextval('calls');")
     );
-    let rig = rig::<Schema>(1, &tables, UPSERT).await;
-    load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
+    let pipeline = pipeline::<Schema>(1, &tables, UPSERT).await;
+    load(&pipeline, (0..5).map(|id| numbered(0, id, id))).await;
     let sequences = "SELECT concat(sequencename, last_value) FROM pg_sequences WHERE schemaname = current_schema() ORDER BY 1";
-    let before = (rig.schema.texts(sequences).await, rig.schema.dump("t").await);
-    verify(&rig, EQUAL).await;
-    assert_eq!((rig.schema.texts(sequences).await, rig.schema.dump("t").await), before);
+    let before = (pipeline.schema.texts(sequences).await, pipeline.schema.dump("t").await);
+    verify(&pipeline, EQUAL).await;
+    assert_eq!((pipeline.schema.texts(sequences).await, pipeline.schema.dump("t").await), before);
 }
 
 /// Runs `statement` and writes two records while `verify` is replaying. Returns its exit code and output.
-async fn held_in_the_replay<P: Place>(statement: &str) -> (i32, String) {
-    let mut rig = rig::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer DEFAULT 0)", UPSERT).await;
-    load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
-    let proxy = Proxy::start(&rig.url);
+async fn held_in_the_replay<P: TestDatabaseServer>(statement: &str) -> (i32, String) {
+    let mut pipeline =
+        pipeline::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer DEFAULT 0)", UPSERT).await;
+    load(&pipeline, (0..5).map(|id| numbered(0, id, id))).await;
+    let proxy = Proxy::start(&pipeline.url);
     proxy.arm(Point::Statement("RELEASE SAVEPOINT oncesink_batch".into()), Action::Hold);
-    let url = std::mem::replace(&mut rig.url, proxy.url().to_owned());
-    let verification = rig.command(&["verify"]).start();
-    rig.url = url;
+    let url = std::mem::replace(&mut pipeline.url, proxy.url().to_owned());
+    let verification = pipeline.command(&["verify"]).start();
+    pipeline.url = url;
     proxy.wait_for(|seen| seen.held > 0).await;
 
-    rig.schema.execute(statement).await;
-    load(&rig, [numbered(0, 1, 9), numbered(1, 7, 7)]).await;
+    pipeline.schema.execute(statement).await;
+    load(&pipeline, [numbered(0, 1, 9), numbered(1, 7, 7)]).await;
     proxy.release();
     (verification.wait_exit(PATIENCE).await, verification.text())
 }
@@ -92,38 +93,39 @@ async fn the_table_can_be_altered_and_written_during_the_replay() {
     assert!(rebuilt.0 == expected.0 && rebuilt.1.contains(expected.1), "{rebuilt:?}");
 }
 
-async fn with_locked_rows<P: Place>() {
-    let rig = rig::<P>(1, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
-    load(&rig, (0..5).map(|id| numbered(0, id, id))).await;
-    rig.schema.execute("UPDATE t SET n = 9 WHERE id = 1").await;
-    let mut writer = rig.schema.foreign().await;
+async fn with_locked_rows<P: TestDatabaseServer>() {
+    let pipeline = pipeline::<P>(1, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
+    load(&pipeline, (0..5).map(|id| numbered(0, id, id))).await;
+    pipeline.schema.execute("UPDATE t SET n = 9 WHERE id = 1").await;
+    let mut writer = pipeline.schema.foreign().await;
     P::run(&mut writer, "BEGIN; DELETE FROM t; UPDATE kafka_offsets SET last_offset = 9").await;
-    verify(&rig, "exit 1, different 1").await;
+    verify(&pipeline, "exit 1, different 1").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_row_lock_or_write_lock_is_needed() {
     let on_sqlite = async {
-        let rig = rig::<crate::harness::Sqlite>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
-        load(&rig, [numbered(0, 1, 1)]).await;
-        let mut writer = oncesink_test_support::database::Session::open(&rig.url).await.unwrap();
+        let pipeline =
+            pipeline::<crate::harness::Sqlite>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
+        load(&pipeline, [numbered(0, 1, 1)]).await;
+        let mut writer = oncesink_test_support::database::Session::open(&pipeline.url).await.unwrap();
         writer.execute("BEGIN IMMEDIATE; DELETE FROM t").await.unwrap();
-        verify(&rig, EQUAL).await;
+        verify(&pipeline, EQUAL).await;
     };
     tokio::join!(with_locked_rows::<Schema>(), with_locked_rows::<Mysql>(), on_sqlite);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_privilege_is_named_with_its_grant() {
-    let mut rig = rig::<Mysql>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
-    load(&rig, [numbered(0, 1, 1)]).await;
-    let database = &rig.schema.database;
+    let mut pipeline = pipeline::<Mysql>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
+    load(&pipeline, [numbered(0, 1, 1)]).await;
+    let database = &pipeline.schema.database;
     let (url, account) = database.stranger().await;
     let grant = |privileges: &str| format!("GRANT {privileges} ON {}.* TO {account}", database.name());
     database.execute_as_root(&grant("SELECT, INSERT")).await;
-    rig.url = url;
-    let (code, out) = command(&rig, "verify --json").await;
+    pipeline.url = url;
+    let (code, out) = command(&pipeline, "verify --json").await;
     assert!(code == 3 && out.contains("GRANT CREATE TEMPORARY TABLES ON"), "{out}");
     database.execute_as_root(&grant("CREATE TEMPORARY TABLES")).await;
-    verify(&rig, EQUAL).await;
+    verify(&pipeline, EQUAL).await;
 }

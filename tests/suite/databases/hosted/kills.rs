@@ -8,8 +8,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::tls::Authority;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::commands::ended;
-use crate::harness::PATIENCE;
+use crate::harness::{PATIENCE, ended};
 
 const TABLES: [&str; 2] = ["x", "y"];
 const ROUNDS: i64 = 12;

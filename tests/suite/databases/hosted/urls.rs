@@ -2,34 +2,35 @@
 
 use std::net::TcpListener;
 
-use crate::commands::ended;
-use crate::harness::{Mysql, PATIENCE, Rig};
+use crate::harness::{Mysql, PATIENCE, TestPipeline, ended};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_url_for_prisma_selects_the_schema_and_pooled_mode() {
-    let mut rig = Rig::new("pasted", 1).await;
-    let (address, _) = rig.schema.url().split_once('?').unwrap();
-    rig.url = format!(
+    let mut pipeline = TestPipeline::new("pasted", 1).await;
+    let (address, _) = pipeline.schema.url().split_once('?').unwrap();
+    pipeline.url = format!(
         "{address}?schema={}&pgbouncer=true&connection_limit=1&connect_timeout=30",
-        rig.schema.name()
+        pipeline.schema.name()
     );
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
     let checked =
-        ended(rig.command(&["check"]).env("PGCHANNELBINDING", "require").run(PATIENCE).await).done();
+        ended(pipeline.command(&["check"]).env("PGCHANNELBINDING", "require").run(PATIENCE).await).done();
     for expected in ["through a pooler", "no effect: connection_limit", "PGCHANNELBINDING. Unset it"] {
         assert!(checked.contains(expected), "{expected}: {checked}");
     }
-    rig.url += "&channel_binding=require";
-    ended(rig.command(&["check"]).run(PATIENCE).await).failed(2, "Remove it, and set sslmode=verify-full");
+    pipeline.url += "&channel_binding=require";
+    ended(pipeline.command(&["check"]).run(PATIENCE).await)
+        .failed(2, "Remove it, and set sslmode=verify-full");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_url_sets_the_connect_timeout() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = silent.local_addr().unwrap();
-    let (mut postgres, mut mysql) = tokio::join!(Rig::new("timeout", 1), Rig::<Mysql>::of("timeout", 1));
+    let (mut postgres, mut mysql) =
+        tokio::join!(TestPipeline::new("timeout", 1), TestPipeline::<Mysql>::of("timeout", 1));
     postgres.url = format!("postgres://app@{address}/shop?connect_timeout=1");
     mysql.url = format!("mysql://app@{address}/shop?connect-timeout=1");
     for command in [postgres.command(&["check"]), mysql.command(&["check"])] {

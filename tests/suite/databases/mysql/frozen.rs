@@ -4,30 +4,30 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point};
 
 use crate::delivery::rebalance::frozen::{PARTITIONS, owner, stands_at, take_over, thaw_and_work};
-use crate::delivery::rebalance::group::{rig, said};
-use crate::harness::{Home, Mysql, PATIENCE, Place};
+use crate::delivery::rebalance::group::{pipeline, said};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer};
 
 /// What runs on the server runs on whatever becomes of its client, here for a minute; only a KILL ends it.
 #[tokio::test(flavor = "multi_thread")]
 async fn c121_frozen_while_its_statement_runs() {
-    let mut rig = rig::<Mysql>("runs", PARTITIONS).await;
-    let topic = rig.topic.clone();
+    let mut pipeline = pipeline::<Mysql>("runs", PARTITIONS).await;
+    let topic = pipeline.topic.clone();
     // Slow as long as a session of the test's holds a lock by this name, which no other transaction waits for.
     let wait = Mysql::wait(60);
     let trigger =
         Mysql::after_insert("dawdle", &topic, &format!("NEW.seq = 700 AND IS_USED_LOCK('{topic}')"), &wait);
-    rig.schema.execute(&trigger).await;
-    let mut slow = rig.schema.foreign().await;
+    pipeline.schema.execute(&trigger).await;
+    let mut slow = pipeline.schema.foreign().await;
     Mysql::run(&mut slow, &format!("DO GET_LOCK('{topic}', 0)")).await;
-    rig.sink_lines = "writers = 1\nbatch = { rows = 2000 }".to_owned();
-    rig.produce(5_000).await;
-    let frozen = rig.run();
-    stands_at(&rig, "active", "SLEEP").await;
+    pipeline.sink_lines = "writers = 1\nbatch = { rows = 2000 }".to_owned();
+    pipeline.produce(5_000).await;
+    let frozen = pipeline.run();
+    stands_at(&pipeline, "active", "SLEEP").await;
     frozen.freeze();
     Mysql::run(&mut slow, &format!("DO RELEASE_LOCK('{topic}')")).await;
-    let successor = take_over(&rig).await;
+    let successor = take_over(&pipeline).await;
     assert!(said(&successor, "terminated a frozen session") > 0, "{}", successor.text());
-    thaw_and_work(rig, frozen, successor).await;
+    thaw_and_work(pipeline, frozen, successor).await;
 }
 
 /// By its own defaults the server would hold the rows for hours.
@@ -35,14 +35,14 @@ async fn c121_frozen_while_its_statement_runs() {
 async fn the_server_frees_what_a_frozen_owner_holds_when_nobody_else_does() {
     for action in [Action::Hold, Action::StallMidway] {
         let fault = |topic: &str| (Point::Statement(Mysql::writing(topic)), action);
-        let (rig, proxy, frozen) = owner::<Mysql>("freed", fault).await;
+        let (pipeline, proxy, frozen) = owner::<Mysql>("freed", fault).await;
         proxy.wait_for(|seen| seen.held + seen.stalls == 1).await;
         frozen.freeze();
-        stands_at(&rig, "idle in transaction", "").await;
-        eventually_within(PATIENCE, || rig.group_transactions(), Vec::is_empty).await;
-        assert_eq!(rig.schema.count(&rig.topic).await, 0);
+        stands_at(&pipeline, "idle in transaction", "").await;
+        eventually_within(PATIENCE, || pipeline.group_transactions(), Vec::is_empty).await;
+        assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
         proxy.cut_sessions();
         frozen.thaw();
-        rig.all_once().await;
+        pipeline.all_once().await;
     }
 }

@@ -6,13 +6,13 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::mysql::MysqlServer;
 
 use crate::delivery::faults::outage;
-use crate::harness::{Home, Mysql, PATIENCE, Rig};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
     let server = MysqlServer::start().await;
-    let rig = Rig::<Mysql>::on_server(&server, "killed", 2).await;
-    outage::server_killed(rig, || server.kill9(), async || server.restart().await).await;
+    let pipeline = TestPipeline::<Mysql>::on_server(&server, "killed", 2).await;
+    outage::server_killed(pipeline, || server.kill9(), async || server.restart().await).await;
 }
 
 /// Its log goes to the disk now and then. What a crash takes is noticed by the process that runs on.
@@ -24,11 +24,11 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
         ("innodb_flush_log_at_timeout", "2700"),
     ];
     let server = MysqlServer::start_with(&lazy).await;
-    let mut rig = Rig::<Mysql>::on_server(&server, "lazy_log", 2).await;
-    rig.sink_lines = "batch = { rows = 50 }".into();
-    let process = rig.run();
-    rig.produce(10).await;
-    rig.all_once().await;
+    let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "lazy_log", 2).await;
+    pipeline.sink_lines = "batch = { rows = 50 }".into();
+    let process = pipeline.run();
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
     // The first rows of a topic are nobody's to lose: a partition without its row stops. One commit that waits for the disk takes all before it there; FLUSH ENGINE LOGS
     // does nothing under this setting.
     for sql in [
@@ -37,46 +37,47 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
         "INSERT INTO kept VALUES (1)",
         "SET GLOBAL innodb_flush_log_at_trx_commit = 0",
     ] {
-        rig.schema.database.execute_as_root(sql).await;
+        pipeline.schema.database.execute_as_root(sql).await;
     }
     let rewound = "SELECT count(*) FROM oncesink_events WHERE kind = 'rewound'";
     let (mut lost, mut was_recorded) = (0, false);
     for _ in 0..5 {
-        rig.produce(1_000).await;
-        rig.rows_reach(rig.expected() - 1_000).await;
-        let before = rig.schema.count(&rig.topic).await;
+        pipeline.produce(1_000).await;
+        pipeline.rows_reach(pipeline.expected() - 1_000).await;
+        let before = pipeline.schema.count(&pipeline.topic).await;
         server.kill9();
         process.freeze();
         server.restart().await;
-        lost += (before - rig.schema.count(&rig.topic).await).max(0);
+        lost += (before - pipeline.schema.count(&pipeline.topic).await).max(0);
         process.thaw();
-        rig.all_once().await;
+        pipeline.all_once().await;
         // The next crash can lose this event too.
-        was_recorded |= rig.schema.number(rewound).await > 0;
+        was_recorded |= pipeline.schema.number(rewound).await > 0;
     }
     assert!(lost > 0, "nothing was lost in five crashes");
-    eventually_within(PATIENCE, || rig.schema.number(rewound), |events| was_recorded || *events > 0).await;
+    eventually_within(PATIENCE, || pipeline.schema.number(rewound), |events| was_recorded || *events > 0)
+        .await;
 }
 
 /// Longer than our timeout of a statement, and than the server's patience with a silent session.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_frozen_and_thawed_again_and_again_keeps_each_row_once() {
     let server = MysqlServer::start().await;
-    let mut rig = Rig::<Mysql>::on_server(&server, "server_frozen", 2).await;
-    rig.sink_lines = "timeout = \"1 s\"\nbatch = { rows = 100 }".into();
-    rig.produce(2_000).await;
-    let process = rig.run();
+    let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "server_frozen", 2).await;
+    pipeline.sink_lines = "timeout = \"1 s\"\nbatch = { rows = 100 }".into();
+    pipeline.produce(2_000).await;
+    let process = pipeline.run();
     for silence in [1, 3, 12] {
-        rig.rows_reach(1).await;
+        pipeline.rows_reach(1).await;
         server.freeze();
         let began = Instant::now();
-        rig.produce(1_000).await;
+        pipeline.produce(1_000).await;
         let silence = Duration::from_secs(silence);
         eventually_within(PATIENCE, async || began.elapsed(), |passed| *passed >= silence).await;
         server.thaw();
-        rig.all_once().await;
-        rig.produce(1_000).await;
+        pipeline.all_once().await;
+        pipeline.produce(1_000).await;
     }
-    rig.all_once().await;
+    pipeline.all_once().await;
     assert!(process.text().contains("committing again after"), "{}", process.text());
 }

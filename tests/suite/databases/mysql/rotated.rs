@@ -1,20 +1,20 @@
 //! A password that is changed while the sink runs needs no restart: what stands in a file is read again at every connect.
 
 use crate::delivery::faults::rotated;
-use crate::harness::{Mysql, Rig};
+use crate::harness::{Mysql, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
-    let rig = Rig::<Mysql>::of("rotated", 2).await;
-    let account = format!("r{}", rig.schema.database.account());
-    rig.schema
+    let pipeline = TestPipeline::<Mysql>::of("rotated", 2).await;
+    let account = format!("r{}", pipeline.schema.database.account());
+    pipeline.schema
         .database
         .execute_as_root(&format!(
             "CREATE USER {account}@'%' IDENTIFIED BY 'first-4711'; GRANT ALL PRIVILEGES ON {}.* TO {account}@'%'",
-            rig.schema.database.name()
+            pipeline.schema.database.name()
         ))
         .await;
-    let (_, place) = rig.url.split_once('@').expect("a URL with an account");
+    let (_, place) = pipeline.url.split_once('@').expect("a URL with an account");
     let url = format!("mysql://{account}@{place}");
     let change = format!("ALTER USER {account}@'%' IDENTIFIED BY 'second-4711'");
     // One after the other until none is left: MySQL has no word for all of an account.
@@ -29,7 +29,7 @@ async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
              UNTIL one IS NULL END REPEAT;
          END"
     );
-    rig.schema.database.execute_as_root(&ends).await;
-    let end = format!("CALL {}.ends_all()", rig.schema.database.name());
-    rotated::rotated(rig, &url, [&change, &end], "1045").await;
+    pipeline.schema.database.execute_as_root(&ends).await;
+    let end = format!("CALL {}.ends_all()", pipeline.schema.database.name());
+    rotated::rotated(pipeline, &url, [&change, &end], "1045").await;
 }

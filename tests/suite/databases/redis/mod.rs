@@ -16,7 +16,7 @@ use oncesink_test_support::{Servers, eventually_within};
 use crate::harness::PATIENCE;
 
 /// A topic of two partitions, and a sink that counts its records by page.
-struct RedisRig {
+struct RedisPipeline {
     kafka: &'static Kafka,
     redis: RedisServer,
     topic: String,
@@ -28,7 +28,7 @@ struct RedisRig {
     operation: &'static str,
 }
 
-impl RedisRig {
+impl RedisPipeline {
     async fn new(stem: &str, sink_lines: &'static str) -> Self {
         Self::with_settings(stem, sink_lines, &[]).await
     }
@@ -90,83 +90,86 @@ async fn wait_for_log(process: &Process, text: &'static str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sink_is_checked_run_watched_and_paused() {
-    let rig = RedisRig::new("redis_run", "").await;
-    rig.produce("home", 0..5_000).await;
-    rig.expect(
-        "check",
-        true,
-        &["appendfsync everysec", "incrby views:${value.page}", "1 of 2 fields are used"],
-    )
-    .await;
-    rig.expect("preview", true, &["key = \"views:home\"", "value += 1"]).await;
-    assert_eq!(rig.redis.query::<i64>(&["DBSIZE"]), 0);
+    let pipeline = RedisPipeline::new("redis_run", "").await;
+    pipeline.produce("home", 0..5_000).await;
+    pipeline
+        .expect(
+            "check",
+            true,
+            &["appendfsync everysec", "incrby views:${value.page}", "1 of 2 fields are used"],
+        )
+        .await;
+    pipeline.expect("preview", true, &["key = \"views:home\"", "value += 1"]).await;
+    assert_eq!(pipeline.redis.query::<i64>(&["DBSIZE"]), 0);
 
-    let process = rig.command("run").start();
-    rig.wait_for_views("home", 5_000).await;
+    let process = pipeline.command("run").start();
+    pipeline.wait_for_views("home", 5_000).await;
     let endpoint = Http::of(&process).await;
     let written = || async { endpoint.scrape().await.sum("oncesink_records_written_total", &[]) };
     eventually_within(PATIENCE, written, |written| *written == 5_000.0).await;
-    let shows_topic = |(code, page): &(u16, String)| *code == 200 && page.contains(&rig.topic);
+    let shows_topic = |(code, page): &(u16, String)| *code == 200 && page.contains(&pipeline.topic);
     eventually_within(PATIENCE, || endpoint.get("/"), shows_topic).await;
-    rig.expect("status", true, &[&rig.topic, "2500"]).await;
+    pipeline.expect("status", true, &[&pipeline.topic, "2500"]).await;
 
-    rig.expect("pause views --reason maintenance", true, &[]).await;
-    rig.produce("home", 0..10).await;
-    rig.expect("status --json", true, &["paused", "maintenance"]).await;
-    assert_eq!(rig.views("home"), 5_000);
-    rig.expect("resume views", true, &[]).await;
-    rig.wait_for_views("home", 5_010).await;
+    pipeline.expect("pause views --reason maintenance", true, &[]).await;
+    pipeline.produce("home", 0..10).await;
+    pipeline.expect("status --json", true, &["paused", "maintenance"]).await;
+    assert_eq!(pipeline.views("home"), 5_000);
+    pipeline.expect("resume views", true, &[]).await;
+    pipeline.wait_for_views("home", 5_010).await;
 
-    rig.redis.kill9();
-    rig.produce("home", 0..10).await;
-    rig.redis.restart();
-    rig.wait_for_views("home", 5_020).await;
+    pipeline.redis.kill9();
+    pipeline.produce("home", 0..10).await;
+    pipeline.redis.restart();
+    pipeline.wait_for_views("home", 5_020).await;
     assert!(!process.text().contains("lost the pause"), "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn duplicates_are_dropped_and_dead_letters_are_replayed() {
     let lines = "on_bad_record = 'dead-letter'\ndedupe = 'value.id'\ninto_rows = 'accept'";
-    let rig = RedisRig::new("redis_letters", lines).await;
-    rig.redis.execute(&["RPUSH", "views:list", "x"]);
-    rig.produce("home", 0..20).await;
-    rig.produce("list", 100..103).await;
-    rig.produce("home", 10..30).await;
-    rig.expect("run --until-end", true, &[]).await;
-    assert_eq!(rig.views("home"), 30);
-    rig.expect("dead-letters list", true, &["wrong_type"]).await;
-    rig.redis.execute(&["DEL", "views:list"]);
+    let pipeline = RedisPipeline::new("redis_letters", lines).await;
+    pipeline.redis.execute(&["RPUSH", "views:list", "x"]);
+    pipeline.produce("home", 0..20).await;
+    pipeline.produce("list", 100..103).await;
+    pipeline.produce("home", 10..30).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+    assert_eq!(pipeline.views("home"), 30);
+    pipeline.expect("dead-letters list", true, &["wrong_type"]).await;
+    pipeline.redis.execute(&["DEL", "views:list"]);
     for _ in 0..2 {
-        rig.expect("dead-letters replay --code wrong_type", true, &[]).await;
-        assert_eq!((rig.views("home"), rig.views("list")), (30, 3));
+        pipeline.expect("dead-letters replay --code wrong_type", true, &[]).await;
+        assert_eq!((pipeline.views("home"), pipeline.views("list")), (30, 3));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_counted_twice_by_a_first_start_or_a_reset() {
-    let rig = RedisRig::new("redis_twice", "").await;
-    rig.produce("home", 0..10).await;
-    rig.redis.execute(&["SET", "views:home", "10"]);
-    rig.expect("run --until-end", false, &["holds rows already", "into_rows"]).await;
-    rig.redis.execute(&["DEL", "views:home"]);
-    rig.expect("run --until-end", true, &[]).await;
-    let reset = format!("reset views {} --to earliest --reason again", rig.topic);
-    rig.expect(&reset, false, &["a second time"]).await;
-    rig.redis.execute(&["DEL", "views:home"]);
-    rig.expect(&reset, true, &[]).await;
-    rig.expect("run --until-end", true, &[]).await;
-    assert_eq!(rig.views("home"), 10);
+    let pipeline = RedisPipeline::new("redis_twice", "").await;
+    pipeline.produce("home", 0..10).await;
+    pipeline.redis.execute(&["SET", "views:home", "10"]);
+    pipeline.expect("run --until-end", false, &["holds rows already", "into_rows"]).await;
+    pipeline.redis.execute(&["DEL", "views:home"]);
+    pipeline.expect("run --until-end", true, &[]).await;
+    let reset = format!("reset views {} --to earliest --reason again", pipeline.topic);
+    pipeline.expect(&reset, false, &["a second time"]).await;
+    pipeline.redis.execute(&["DEL", "views:home"]);
+    pipeline.expect(&reset, true, &[]).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+    assert_eq!(pipeline.views("home"), 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_does_not_apply_is_refused_with_the_reason() {
-    let rig = RedisRig::new("redis_refused", "").await;
-    rig.expect("verify", false, &["compares only the tables"]).await;
-    rig.expect("test --records records.jsonl --print", false, &["supports only sinks that write to"]).await;
-    let init = format!("--config new.toml init --target {} t", rig.redis.url());
-    rig.expect(&init, false, &["supports only these databases"]).await;
-    rig.redis.execute(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]);
+    let pipeline = RedisPipeline::new("redis_refused", "").await;
+    pipeline.expect("verify", false, &["compares only the tables"]).await;
+    pipeline
+        .expect("test --records records.jsonl --print", false, &["supports only sinks that write to"])
+        .await;
+    let init = format!("--config new.toml init --target {} t", pipeline.redis.url());
+    pipeline.expect(&init, false, &["supports only these databases"]).await;
+    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]);
     for command in ["check", "run"] {
-        rig.expect(command, false, &["could evict the offsets"]).await;
+        pipeline.expect(command, false, &["could evict the offsets"]).await;
     }
 }

@@ -2,67 +2,67 @@
 
 use oncesink_test_support::eventually_within;
 
-use super::{RedisRig, wait_for_log};
+use super::{RedisPipeline, wait_for_log};
 use crate::harness::PATIENCE;
 
 const NO_PERSISTENCE: &[(&str, &str)] = &[("appendonly", "no")];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_sink_rebuilds_an_emptied_server() {
-    let rig = RedisRig::with_settings("redis_emptied", "dedupe = 'value.id'", NO_PERSISTENCE).await;
-    rig.produce("home", 0..100).await;
-    let process = rig.command("run").start();
-    rig.wait_for_views("home", 100).await;
-    rig.redis.restart();
+    let pipeline = RedisPipeline::with_settings("redis_emptied", "dedupe = 'value.id'", NO_PERSISTENCE).await;
+    pipeline.produce("home", 0..100).await;
+    let process = pipeline.command("run").start();
+    pipeline.wait_for_views("home", 100).await;
+    pipeline.redis.restart();
     wait_for_log(&process, "Starting over from earliest").await;
-    rig.wait_for_views("home", 100).await;
-    rig.redis.execute(&["FLUSHDB"]);
-    rig.produce("home", 90..110).await;
-    rig.wait_for_views("home", 110).await;
-    let paths = format!("id-paths/{}", rig.group);
-    assert!(rig.redis.query::<bool>(&["HEXISTS", "oncesink:kafka_offsets:entries", &paths]));
-    rig.wait_until_ready(&process).await;
+    pipeline.wait_for_views("home", 100).await;
+    pipeline.redis.execute(&["FLUSHDB"]);
+    pipeline.produce("home", 90..110).await;
+    pipeline.wait_for_views("home", 110).await;
+    let paths = format!("id-paths/{}", pipeline.group);
+    assert!(pipeline.redis.query::<bool>(&["HEXISTS", "oncesink:kafka_offsets:entries", &paths]));
+    pipeline.wait_until_ready(&process).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sink_does_not_start_over_on_its_remaining_data() {
-    let rig = RedisRig::new("redis_no_offsets", "into_rows = 'accept'").await;
-    rig.produce("home", 0..10).await;
-    let process = rig.command("run").start();
-    rig.wait_for_views("home", 10).await;
-    rig.redis.execute(&["DEL", "oncesink:kafka_offsets:entries", "oncesink:kafka_offsets:index"]);
+    let pipeline = RedisPipeline::new("redis_no_offsets", "into_rows = 'accept'").await;
+    pipeline.produce("home", 0..10).await;
+    let process = pipeline.command("run").start();
+    pipeline.wait_for_views("home", 10).await;
+    pipeline.redis.execute(&["DEL", "oncesink:kafka_offsets:entries", "oncesink:kafka_offsets:index"]);
     wait_for_log(&process, "stopped: its offset row is missing").await;
-    assert_eq!(rig.views("home"), 10);
+    assert_eq!(pipeline.views("home"), 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sink_that_starts_at_the_end_stops_with_a_command_that_works() {
-    let rig = RedisRig::with_settings("redis_latest", "start = 'latest'", NO_PERSISTENCE).await;
-    rig.produce("home", 0..10).await;
-    let process = rig.command("run").start();
+    let pipeline = RedisPipeline::with_settings("redis_latest", "start = 'latest'", NO_PERSISTENCE).await;
+    pipeline.produce("home", 0..10).await;
+    let process = pipeline.command("run").start();
     wait_for_log(&process, "skips its existing records").await;
-    rig.produce("home", 0..4).await;
-    rig.wait_for_views("home", 4).await;
-    rig.redis.restart();
+    pipeline.produce("home", 0..4).await;
+    pipeline.wait_for_views("home", 4).await;
+    pipeline.redis.restart();
     let line = wait_for_log(&process, "To rebuild an empty target").await;
     let reset = line.split("run: oncesink ").nth(1).unwrap().split(" --reason").next().unwrap();
-    rig.expect(&format!("{reset} --reason emptied"), true, &[]).await;
-    rig.wait_for_views("home", 14).await;
+    pipeline.expect(&format!("{reset} --reason emptied"), true, &[]).await;
+    pipeline.wait_for_views("home", 14).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pause_that_is_lost_in_a_crash_is_reported() {
-    let rig = RedisRig::with_settings("redis_lost_pause", "", NO_PERSISTENCE).await;
-    rig.produce("home", 0..10).await;
-    let process = rig.command("run").start();
-    rig.wait_for_views("home", 10).await;
-    rig.redis.execute(&["SAVE"]);
-    rig.expect("pause views --reason maintenance", true, &[]).await;
+    let pipeline = RedisPipeline::with_settings("redis_lost_pause", "", NO_PERSISTENCE).await;
+    pipeline.produce("home", 0..10).await;
+    let process = pipeline.command("run").start();
+    pipeline.wait_for_views("home", 10).await;
+    pipeline.redis.execute(&["SAVE"]);
+    pipeline.expect("pause views --reason maintenance", true, &[]).await;
     wait_for_log(&process, "@5 paused").await;
-    rig.redis.kill9();
-    rig.redis.restart();
+    pipeline.redis.kill9();
+    pipeline.redis.restart();
     wait_for_log(&process, "has lost the pause").await;
-    let events = || rig.command("events").run(PATIENCE);
+    let events = || pipeline.command("events").run(PATIENCE);
     eventually_within(PATIENCE, events, |(_, lines)| {
         lines.iter().any(|line| line.text.contains("pause_lost"))
     })
@@ -71,21 +71,21 @@ async fn a_pause_that_is_lost_in_a_crash_is_reported() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sink_waits_until_an_operator_accepts_damage() {
-    let rig = RedisRig::new("redis_damage", "").await;
+    let pipeline = RedisPipeline::new("redis_damage", "").await;
     let accept = "resume views --accept-damage --reason compared";
-    rig.produce("home", 0..10).await;
-    let process = rig.command("run").start();
-    rig.wait_for_views("home", 10).await;
-    rig.expect(accept, false, &["reports no damage"]).await;
-    rig.redis.execute(&["ZINCRBY", "oncesink:kafka_offsets:scripts", "1", "begun"]);
-    rig.redis.restart();
-    rig.produce("home", 0..10).await;
+    pipeline.produce("home", 0..10).await;
+    let process = pipeline.command("run").start();
+    pipeline.wait_for_views("home", 10).await;
+    pipeline.expect(accept, false, &["reports no damage"]).await;
+    pipeline.redis.execute(&["ZINCRBY", "oncesink:kafka_offsets:scripts", "1", "begun"]);
+    pipeline.redis.restart();
+    pipeline.produce("home", 0..10).await;
     wait_for_log(&process, "resume views --accept-damage").await;
     for command in ["check", "status", "run"] {
-        rig.expect(command, false, &["in part or twice"]).await;
+        pipeline.expect(command, false, &["in part or twice"]).await;
     }
-    assert_eq!(rig.views("home"), 10);
-    rig.expect(accept, true, &[]).await;
-    rig.wait_for_views("home", 20).await;
-    rig.expect("events", true, &["damage_accepted", "compared"]).await;
+    assert_eq!(pipeline.views("home"), 10);
+    pipeline.expect(accept, true, &[]).await;
+    pipeline.wait_for_views("home", 20).await;
+    pipeline.expect("events", true, &["damage_accepted", "compared"]).await;
 }

@@ -11,7 +11,7 @@ mod unsupported;
 use oncesink_test_support::kafka::Network;
 use oncesink_test_support::process::Launch;
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// The `client.id` of all of the command's clients.
 const CLIENT: &str = "oncesink";
@@ -32,36 +32,37 @@ async fn succeeds(launch: Launch) -> String {
     text
 }
 
-fn behind_proxy(rig: &mut Rig) -> Network {
-    let network = Network::in_front_of(rig.kafka.bootstrap());
-    rig.brokers = network.bootstrap();
+fn behind_proxy(pipeline: &mut TestPipeline) -> Network {
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    pipeline.brokers = network.bootstrap();
     network
 }
 
-fn output_topic(rig: &Rig) -> String {
-    format!("{}.out", rig.topic)
+fn output_topic(pipeline: &TestPipeline) -> String {
+    format!("{}.out", pipeline.topic)
 }
 
-/// The command with a sink that copies the rig's topic to its output topic.
-fn copy(rig: &Rig, args: &[&str]) -> Launch {
-    let (topic, output) = (&rig.topic, output_topic(rig));
+/// The command with a sink that copies the pipeline's topic to its output topic.
+fn copy(pipeline: &TestPipeline, args: &[&str]) -> Launch {
+    let (topic, output) = (&pipeline.topic, output_topic(pipeline));
     let sink = format!(
         "[sinks.copy]\ntopics = ['{topic}']\ngroup = '{topic}'\ntarget = {{ kind = 'kafka', topic = '{output}' }}"
     );
-    with_section(rig, &sink, args)
+    with_section(pipeline, &sink, args)
 }
 
-/// The command with a relay from the rig's schema to its output topic.
-fn relay(rig: &Rig, args: &[&str]) -> Launch {
-    let (name, output, url) = (&rig.topic, output_topic(rig), &rig.url);
+/// The command with a relay from the pipeline's schema to its output topic.
+fn relay(pipeline: &TestPipeline, args: &[&str]) -> Launch {
+    let (name, output, url) = (&pipeline.topic, output_topic(pipeline), &pipeline.url);
     with_section(
-        rig,
+        pipeline,
         &format!("[relays.{name}]\ntopic = '{output}'\nsource = {{ kind = 'postgres', url = '{url}' }}"),
         args,
     )
 }
 
-fn with_section(rig: &Rig, section: &str, args: &[&str]) -> Launch {
-    let file = format!("[kafka]\nbrokers = '{}'\n[http]\nlisten = '127.0.0.1:0'\n{section}\n", rig.brokers);
-    rig.command(args).file("oncesink.toml", &file)
+fn with_section(pipeline: &TestPipeline, section: &str, args: &[&str]) -> Launch {
+    let file =
+        format!("[kafka]\nbrokers = '{}'\n[http]\nlisten = '127.0.0.1:0'\n{section}\n", pipeline.brokers);
+    pipeline.command(args).file("oncesink.toml", &file)
 }

@@ -5,16 +5,16 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::{ApiKey, Network};
 
 use super::CLIENT;
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
-    let mut rig = Rig::new("permissions", 1).await;
-    let network = Network::in_front_of(rig.kafka.bootstrap());
-    rig.brokers = network.bootstrap();
-    rig.produce(5).await;
-    let process = rig.run();
-    rig.all_once().await;
+    let mut pipeline = TestPipeline::new("permissions", 1).await;
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    pipeline.brokers = network.bootstrap();
+    pipeline.produce(5).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
 
     let idles_without_checks = async || {
         let (checks, polls) = (network.permission_checks(CLIENT), network.requests(CLIENT, ApiKey::Metadata));
@@ -27,8 +27,8 @@ async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
 
     // Once a topic has an ACL, only what ACLs grant is allowed. Write implies Describe, so the topic stays
     // visible.
-    let topic = rig.topic.clone();
-    let kafka = rig.kafka;
+    let topic = pipeline.topic.clone();
+    let kafka = pipeline.kafka;
     let grant = async |operation: &str| {
         kafka
             .acls(&["--allow-principal", "User:ANONYMOUS", "--operation", operation, "--topic", &topic])
@@ -37,7 +37,7 @@ async fn permissions_are_checked_at_the_start_and_after_a_refusal_only() {
     grant("Write").await;
     process.wait_for_line(|line| line.text.contains("--operation Read"), PATIENCE).await;
     grant("Read").await;
-    rig.produce(5).await;
-    rig.all_once().await;
+    pipeline.produce(5).await;
+    pipeline.all_once().await;
     assert!(idles_without_checks().await);
 }

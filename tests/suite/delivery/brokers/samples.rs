@@ -3,34 +3,34 @@
 use oncesink_test_support::kafka::{ApiKey, Record};
 
 use super::{CLIENT, RUN, behind_proxy, outcome, succeeds};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 const SKIPPED: &str = "the check of the first records was skipped";
 
-async fn sampling_rig(partitions: i32) -> Rig {
-    let mut rig = Rig::new("samples", partitions).await;
-    rig.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
-    rig
+async fn sampling_rig(partitions: i32) -> TestPipeline {
+    let mut pipeline = TestPipeline::new("samples", partitions).await;
+    pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
+    pipeline
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_partition_is_sampled_despite_the_backlog_of_the_others() {
-    let rig = sampling_rig(8).await;
-    rig.kafka.fill(&rig.topic, 8, 20_000, |n| format!("not JSON {n:3000}")).await;
-    let (code, text) = outcome(rig.command(RUN)).await;
+    let pipeline = sampling_rig(8).await;
+    pipeline.kafka.fill(&pipeline.topic, 8, 20_000, |n| format!("not JSON {n:3000}")).await;
+    let (code, text) = outcome(pipeline.command(RUN)).await;
     assert!(code == 3 && text.contains("the first 160 records"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_joins_its_group_while_no_fetch_is_answered() {
-    let mut rig = sampling_rig(1).await;
-    rig.produce(5).await;
-    rig.run_until_end().await;
-    rig.produce(5).await;
-    let network = behind_proxy(&mut rig);
+    let mut pipeline = sampling_rig(1).await;
+    pipeline.produce(5).await;
+    pipeline.run_until_end().await;
+    pipeline.produce(5).await;
+    let network = behind_proxy(&mut pipeline);
     // These are the fetches of the sample, of its retry and of the consumer.
     let _held = [(); 3].map(|()| network.hold(CLIENT, ApiKey::Fetch));
-    let process = rig.run();
+    let process = pipeline.run();
     let warning = process.wait_for_line(|line| line.text.contains(SKIPPED), PATIENCE).await;
     assert!(warning.text.contains("WARN"), "{warning:?}");
     assert!(network.requests(CLIENT, ApiKey::Heartbeat) > 2, "{}", process.text());
@@ -38,10 +38,10 @@ async fn a_restart_joins_its_group_while_no_fetch_is_answered() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_short_restart_still_warns_about_its_sample() {
-    let mut rig = sampling_rig(1).await;
-    rig.produce(5).await;
-    rig.run_until_end().await;
-    rig.kafka.produce(&rig.topic, (0..30).map(|_| Record::to(0).value("not JSON"))).await;
-    let text = succeeds(rig.command(RUN)).await;
+    let mut pipeline = sampling_rig(1).await;
+    pipeline.produce(5).await;
+    pipeline.run_until_end().await;
+    pipeline.kafka.produce(&pipeline.topic, (0..30).map(|_| Record::to(0).value("not JSON"))).await;
+    let text = succeeds(pipeline.command(RUN)).await;
     assert!(text.contains("all of its next 20 records are bad") && !text.contains(SKIPPED), "{text}");
 }

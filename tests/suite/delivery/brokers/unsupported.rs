@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::{ApiKey, Loss, Reply};
 use oncesink_test_support::process::Launch;
 
 use super::{CLIENT, RUN, behind_proxy, copy, outcome, output_topic, relay, succeeds, with_section};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// Both `check` and `run` must exit with 3 and print this text.
 async fn is_refused(launch: impl Fn(&[&str]) -> Launch, prints: &str) {
@@ -16,73 +16,73 @@ async fn is_refused(launch: impl Fn(&[&str]) -> Launch, prints: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_consumer_protocol_is_refused_on_older_brokers() {
-    let mut rig = Rig::new("old_protocol", 1).await;
-    rig.kafka_lines = "group.protocol = 'consumer'".to_owned();
+    let mut pipeline = TestPipeline::new("old_protocol", 1).await;
+    pipeline.kafka_lines = "group.protocol = 'consumer'".to_owned();
     // Kafka 2.8 does not know the request, and Kafka 3.9 offers only its preview.
     for highest in [None, Some(0)] {
-        let network = behind_proxy(&mut rig);
+        let network = behind_proxy(&mut pipeline);
         network.limit_versions(CLIENT, ApiKey::ConsumerGroupHeartbeat, highest);
-        is_refused(|args| rig.command(args), "do not support group.protocol = \"consumer\"").await;
+        is_refused(|args| pipeline.command(args), "do not support group.protocol = \"consumer\"").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn brokers_without_transactions_are_refused_where_they_are_written_to() {
-    let mut rig = Rig::new("no_transactions", 1).await;
-    rig.kafka.create_topic(&output_topic(&rig), 1, &[]).await;
-    assert_eq!(outcome(relay(&rig, &["migrate"])).await.0, 0);
-    let network = behind_proxy(&mut rig);
+    let mut pipeline = TestPipeline::new("no_transactions", 1).await;
+    pipeline.kafka.create_topic(&output_topic(&pipeline), 1, &[]).await;
+    assert_eq!(outcome(relay(&pipeline, &["migrate"])).await.0, 0);
+    let network = behind_proxy(&mut pipeline);
     for api in [ApiKey::AddPartitionsToTxn, ApiKey::EndTxn, ApiKey::TxnOffsetCommit] {
         network.limit_versions(CLIENT, api, None);
     }
-    is_refused(|args| copy(&rig, args), "do not implement AddPartitionsToTxn, EndTxn, TxnOffsetCommit.")
+    is_refused(|args| copy(&pipeline, args), "do not implement AddPartitionsToTxn, EndTxn, TxnOffsetCommit.")
         .await;
-    is_refused(|args| relay(&rig, args), "do not implement AddPartitionsToTxn, EndTxn.").await;
+    is_refused(|args| relay(&pipeline, args), "do not implement AddPartitionsToTxn, EndTxn.").await;
 
     // A sink into a database needs no transactions in Kafka.
-    let mut rig = Rig::new("no_transactions", 1).await;
-    rig.brokers = network.bootstrap();
-    rig.produce(5).await;
-    rig.run_until_end().await;
-    rig.each_once().await;
+    let mut pipeline = TestPipeline::new("no_transactions", 1).await;
+    pipeline.brokers = network.bootstrap();
+    pipeline.produce(5).await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unanswered_first_join_is_reported_and_retried_within_a_minute() {
-    let mut rig = Rig::new("silent_join", 1).await;
-    rig.produce(5).await;
-    let network = behind_proxy(&mut rig);
+    let mut pipeline = TestPipeline::new("silent_join", 1).await;
+    pipeline.produce(5).await;
+    let network = behind_proxy(&mut pipeline);
     network.lose_reply(
         CLIENT,
         Reply { api: ApiKey::JoinGroup, containing: Vec::new(), nth: 1 },
         Loss::Swallow,
     );
-    let (process, began) = (rig.run(), std::time::Instant::now());
+    let (process, began) = (pipeline.run(), std::time::Instant::now());
     let is_warning = |text: &str| text.contains("WARN") && text.contains("has not been able to join yet");
     process.wait_for_line(move |line| is_warning(&line.text), PATIENCE).await;
-    rig.all_once().await;
+    pipeline.all_once().await;
     assert!(began.elapsed().as_secs() < 60, "{:?}", began.elapsed());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn brokers_without_describe_configs_can_be_written_to() {
-    let mut rig = Rig::new("no_configs", 1).await;
-    rig.produce(5).await;
-    let network = behind_proxy(&mut rig);
+    let mut pipeline = TestPipeline::new("no_configs", 1).await;
+    pipeline.produce(5).await;
+    let network = behind_proxy(&mut pipeline);
     network.limit_versions(CLIENT, ApiKey::DescribeConfigs, None);
-    let (topic, output) = (&rig.topic, output_topic(&rig));
-    rig.kafka.create_topic(&output, 1, &[]).await;
+    let (topic, output) = (&pipeline.topic, output_topic(&pipeline));
+    pipeline.kafka.create_topic(&output, 1, &[]).await;
     let sink = format!(
         "[sinks.{topic}]\ntopics = ['{topic}']\non_bad_record = 'dead-letter'\n\
          target = {{ kind = 'kafka', topic = '{output}' }}"
     );
-    succeeds(relay(&rig, &["migrate"])).await;
-    succeeds(with_section(&rig, &sink, &["migrate"])).await;
-    for check in [relay(&rig, &["check"]), with_section(&rig, &sink, &["check"])] {
+    succeeds(relay(&pipeline, &["migrate"])).await;
+    succeeds(with_section(&pipeline, &sink, &["migrate"])).await;
+    for check in [relay(&pipeline, &["check"]), with_section(&pipeline, &sink, &["check"])] {
         let text = succeeds(check).await;
         assert!(text.contains("min ISR cannot be read"), "{text}");
     }
-    succeeds(with_section(&rig, &sink, RUN)).await;
-    rig.kafka.wait_decided(&output).await;
-    assert_eq!(rig.kafka.read_committed(&output).await.len(), 5);
+    succeeds(with_section(&pipeline, &sink, RUN)).await;
+    pipeline.kafka.wait_decided(&output).await;
+    assert_eq!(pipeline.kafka.read_committed(&output).await.len(), 5);
 }

@@ -6,8 +6,8 @@ use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Http;
 
-use super::{books, dead, each_once_with, read, rig, rows, with_spoilt};
-use crate::harness::{Home, Mysql, PATIENCE, Place, Rig, row};
+use super::{books, dead, each_once_with, pipeline, read, rows, with_spoilt};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, row};
 
 const LETTER: &str = "SELECT concat_ws(' ', consumer_group = topic, partition_id, record_offset,
     CONVERT(record_key USING utf8mb4), CONVERT(record_value USING utf8mb4), lower(hex(record_headers)),
@@ -17,63 +17,63 @@ const LETTER: &str = "SELECT concat_ws(' ', consumer_group = topic, partition_id
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c065_a_field_that_does_not_fit_is_kept_with_its_reason_and_told_without_its_value() {
-    let mut rig = rig::<Mysql>("misfit", 2, "writers = 1").await;
-    let mut records = rig.records(1, 1_000);
-    let _ = rig.records(1, 1);
+    let mut pipeline = pipeline::<Mysql>("misfit", 2, "writers = 1").await;
+    let mut records = pipeline.records(1, 1_000);
+    let _ = pipeline.records(1, 1);
     let value = "{\"partition_id\":1,\"seq\":\"TOP-SECRET-4711\",\"note\":\"n\",\"amount\":1}";
     let misfit = Record::to(1).key("k-1").value(value).header("trace", Some(b"t")).header("none", None);
     records.insert(500, misfit.timestamp(1_700_000_000_123));
-    rig.kafka.produce(&rig.topic, records).await;
-    let process = rig.run();
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    let process = pipeline.run();
     let http = Http::of(&process).await;
-    let scrape = read(&http, &rig, 1_001).await;
+    let scrape = read(&http, &pipeline, 1_001).await;
 
-    assert_eq!(rig.schema.count(&rig.topic).await, 1_000);
-    let place = format!("{}.{}", rig.schema.database.name(), rig.topic);
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 1_000);
+    let place = format!("{}.{}", pipeline.schema.database.name(), pipeline.topic);
     // Two headers: trace with t, none without a value.
     let headers = "040a7472616365027408".to_owned() + "6e6f6e6501";
     assert_eq!(
-        rig.schema.texts(LETTER).await,
+        pipeline.schema.texts(LETTER).await,
         [format!("1 1 500 k-1 {value} {headers} 1700000000123 value not_a_number - {place} seq 1 new 1")]
     );
-    let reason = [("topic", rig.topic.as_str()), ("reason", "not_a_number")];
+    let reason = [("topic", pipeline.topic.as_str()), ("reason", "not_a_number")];
     assert_eq!(scrape.value("oncesink_records_dead_lettered_total", &reason), Some(1.0));
     assert_eq!(scrape.sum("oncesink_records_written_total", &[]), 1_000.0);
     let line = process.wait_for_line(|line| line.text.contains("dead-lettered: "), PATIENCE).await.text;
-    for told in [&format!("{}/1@500 ", rig.topic), "WARN", "field \\\"seq\\\"", "not_a_number", &place] {
+    for told in [&format!("{}/1@500 ", pipeline.topic), "WARN", "field \\\"seq\\\"", "not_a_number", &place] {
         assert!(line.contains(told), "{told}: {line}");
     }
     assert!(!process.text().contains("TOP-SECRET-4711"), "{}", process.text());
-    let (code, lines) = rig.command(&["status"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["status"]).run(PATIENCE).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
-    let told = format!("{}: 1 new dead letter, see: oncesink dead-letters list", rig.topic);
+    let told = format!("{}: 1 new dead letter, see: oncesink dead-letters list", pipeline.topic);
     assert!(code == 0 && text.contains(&told), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c077_bytes_that_are_no_utf_8_are_kept_as_they_are() {
-    let mut rig = rig::<Mysql>("bytes", 1, "").await;
-    let mut records = rig.records(0, 99);
-    let _ = rig.records(0, 1);
+    let mut pipeline = pipeline::<Mysql>("bytes", 1, "").await;
+    let mut records = pipeline.records(0, 99);
+    let _ = pipeline.records(0, 1);
     records.insert(50, Record::to(0).value(b"{\"n\":\"\xC3\x28\"}".to_vec()));
-    rig.kafka.produce(&rig.topic, records).await;
-    rig.run_until_end().await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 99);
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 99);
     let kept = "SELECT concat(class, lower(hex(record_value))) FROM oncesink_dead_letters";
-    assert_eq!(rig.schema.texts(kept).await, ["decode7b226e223a22c328227d"]);
+    assert_eq!(pipeline.schema.texts(kept).await, ["decode7b226e223a22c328227d"]);
 }
 
 /// Found by the server alone: the search for it blames this record and no other.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_that_a_check_refuses_is_found_and_kept() {
-    let mut rig = rig::<Mysql>("checked", 3, "writers = 1").await;
+    let mut pipeline = pipeline::<Mysql>("checked", 3, "writers = 1").await;
     let check = "ADD CONSTRAINT no_such CHECK (NOT (partition_id = 1 AND seq IN (137, 138)))";
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" {check}", rig.topic)).await;
-    rig.produce(300).await;
-    let process = rig.run();
-    each_once_with(&rig, &[(1, 137), (1, 138)]).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" {check}", pipeline.topic)).await;
+    pipeline.produce(300).await;
+    let process = pipeline.run();
+    each_once_with(&pipeline, &[(1, 137), (1, 138)]).await;
     let told = "SELECT DISTINCT concat_ws(' ', class, reason) FROM oncesink_dead_letters";
-    assert_eq!(rig.schema.texts(told).await, ["constraint check"]);
+    assert_eq!(pipeline.schema.texts(told).await, ["constraint check"]);
     assert!(!process.text().contains("stopped: "), "{}", process.text());
 }
 
@@ -81,61 +81,62 @@ async fn a_record_that_a_check_refuses_is_found_and_kept() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_too_large_to_be_kept_stops_its_partition_until_the_limit_is_raised() {
     let server = MysqlServer::start_with(&[("max-allowed-packet", "128K")]).await;
-    let mut rig = Rig::<Mysql>::on_server(&server, "unkept", 2).await;
-    rig.sink_lines = "on_bad_record = \"dead-letter\"\nwriters = 1".into();
-    let mut records = with_spoilt(&mut rig, 0, 20, &[3, 15]);
-    records.extend(rig.records(1, 20));
+    let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "unkept", 2).await;
+    pipeline.sink_lines = "on_bad_record = \"dead-letter\"\nwriters = 1".into();
+    let mut records = with_spoilt(&mut pipeline, 0, 20, &[3, 15]);
+    records.extend(pipeline.records(1, 20));
     let note = "x".repeat(256 << 10);
     records[10] = Record::to(0).value(row(0, 10).replace("\"note\":\"", &format!("\"note\":\"{note}")));
-    rig.kafka.produce(&rig.topic, records).await;
-    let process = rig.run();
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    let process = pipeline.run();
     let stopped = process.wait_for_line(|line| line.text.contains("stopped: "), PATIENCE).await.text;
-    let place = format!("{}/0", rig.topic);
+    let place = format!("{}/0", pipeline.topic);
     let skip = format!("oncesink skip ledger {place} --expect 10");
     for told in [&format!("{place}@10 stopped"), "cannot be kept", "max_allowed_packet", &skip] {
         assert!(stopped.contains(told), "{told}: {stopped}");
     }
-    eventually_within(PATIENCE, || rig.stored_all(), |stored| stored == &[10, 20]).await;
-    assert_eq!((rows(&rig).await.len(), dead(&rig).await), (29, [(0, 3)].into()));
+    eventually_within(PATIENCE, || pipeline.stored_all(), |stored| stored == &[10, 20]).await;
+    assert_eq!((rows(&pipeline).await.len(), dead(&pipeline).await), (29, [(0, 3)].into()));
 
-    rig.schema.database.execute_as_root("SET GLOBAL max_allowed_packet = 1 << 20").await;
-    let (code, lines) = rig.command(&["resume", "ledger", &place]).run(PATIENCE).await;
+    pipeline.schema.database.execute_as_root("SET GLOBAL max_allowed_packet = 1 << 20").await;
+    let (code, lines) = pipeline.command(&["resume", "ledger", &place]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
-    each_once_with(&rig, &[(0, 3), (0, 10), (0, 15)]).await;
+    each_once_with(&pipeline, &[(0, 3), (0, 10), (0, 15)]).await;
 }
 
 /// A first batch fails by the loss of its connection while the second one waits: last in the log is last in the table.
 #[tokio::test(flavor = "multi_thread")]
 async fn c089_after_a_failed_flush_the_order_holds() {
-    let mut rig = rig::<Mysql>("flush", 1, "batch = { rows = 50 }").await;
+    let mut pipeline = pipeline::<Mysql>("flush", 1, "batch = { rows = 50 }").await;
     let latest = "INSERT INTO latest VALUES (5, NEW.seq) ON DUPLICATE KEY UPDATE v = VALUES(v);";
-    rig.schema
+    pipeline
+        .schema
         .execute(&format!(
             "CREATE TABLE latest (k int PRIMARY KEY, v bigint);
              ALTER TABLE \"{}\" ADD COLUMN arrived bigint NOT NULL AUTO_INCREMENT UNIQUE; {}",
-            rig.topic,
-            Mysql::after_insert("latest", &rig.topic, "NEW.seq >= 0", latest)
+            pipeline.topic,
+            Mysql::after_insert("latest", &pipeline.topic, "NEW.seq >= 0", latest)
         ))
         .await;
-    let proxy = Proxy::start(rig.schema.url());
-    rig.url = proxy.url().to_owned();
-    for point in [Point::CommitOf(rig.topic.clone()), Point::Statement("oncesink_dead_letters".into())] {
+    let proxy = Proxy::start(pipeline.schema.url());
+    pipeline.url = proxy.url().to_owned();
+    for point in [Point::CommitOf(pipeline.topic.clone()), Point::Statement("oncesink_dead_letters".into())] {
         proxy.arm_times(2, point, Action::CutBefore);
     }
     let places: Vec<i64> = (0..500).step_by(49).collect();
-    let records = with_spoilt(&mut rig, 0, 500, &places);
-    rig.kafka.produce(&rig.topic, records).await;
-    let process = rig.run();
+    let records = with_spoilt(&mut pipeline, 0, 500, &places);
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    let process = pipeline.run();
     let bad: Vec<(i32, i64)> = places.iter().map(|place| (0, *place)).collect();
-    each_once_with(&rig, &bad).await;
+    each_once_with(&pipeline, &bad).await;
     assert_eq!(proxy.seen().cuts, 4, "the flushes failed: {}", process.text());
-    assert_eq!(rig.schema.number("SELECT v FROM latest").await, 499);
+    assert_eq!(pipeline.schema.number("SELECT v FROM latest").await, 499);
     let order = format!(
         "SELECT count(*) FROM (SELECT seq - lag(seq) OVER (ORDER BY arrived) AS step FROM \"{}\") AS s WHERE step <= 0",
-        rig.topic
+        pipeline.topic
     );
-    assert_eq!(rig.schema.number(&order).await, 0, "rows were written in the order of their offsets");
+    assert_eq!(pipeline.schema.number(&order).await, 0, "rows were written in the order of their offsets");
     let http = Http::of(&process).await;
-    let scrape = read(&http, &rig, 500).await;
-    assert_eq!(books(&scrape, &rig.topic), (500.0, 500.0));
+    let scrape = read(&http, &pipeline, 500).await;
+    assert_eq!(books(&scrape, &pipeline.topic), (500.0, 500.0));
 }

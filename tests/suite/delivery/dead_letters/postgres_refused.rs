@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use super::{each_once_with, read, rig};
-use crate::harness::{PATIENCE, Rig};
+use super::{each_once_with, pipeline, read};
+use crate::harness::{PATIENCE, TestPipeline};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
@@ -21,14 +21,14 @@ fn refused(bad: &[(i32, i64)], row: &str) -> String {
 
 /// Three partitions through one writer; each dead letter bears `class reason state table? column`.
 async fn set_aside(stem: &str, sabotage: &str, expected: &str) {
-    let mut rig = rig::<Schema>(stem, 3, "writers = 1").await;
-    rig.schema.execute(&sabotage.replace("@t", &format!("\"{}\"", rig.topic))).await;
-    rig.produce(MANY).await;
-    let process = rig.run();
-    each_once_with(&rig, &BAD).await;
-    told(&rig, expected).await;
+    let mut pipeline = pipeline::<Schema>(stem, 3, "writers = 1").await;
+    pipeline.schema.execute(&sabotage.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
+    pipeline.produce(MANY).await;
+    let process = pipeline.run();
+    each_once_with(&pipeline, &BAD).await;
+    told(&pipeline, expected).await;
     let http = Http::of(&process).await;
-    let scrape = read(&http, &rig, 3 * MANY).await;
+    let scrape = read(&http, &pipeline, 3 * MANY).await;
     assert_eq!(scrape.sum("oncesink_records_dead_lettered_total", &[]), BAD.len() as f64);
     // Class 22 and 23 are no illness of the server.
     let retries = |class: &str| scrape.sum("oncesink_retries_total", &[("class", class)]);
@@ -37,10 +37,10 @@ async fn set_aside(stem: &str, sabotage: &str, expected: &str) {
     assert!(!process.text().contains("stopped: "), "{}", process.text());
 }
 
-async fn told(rig: &Rig, expected: &str) {
+async fn told(pipeline: &TestPipeline, expected: &str) {
     let sql = "SELECT DISTINCT concat_ws(' ', class, reason, sql_state, split_part(target_table, '.', 2), target_column) FROM oncesink_dead_letters";
-    let told: Vec<String> = rig.schema.column(sql).await;
-    assert_eq!(told, [expected.replace("@t", &rig.topic)]);
+    let told: Vec<String> = pipeline.schema.column(sql).await;
+    assert_eq!(told, [expected.replace("@t", &pipeline.topic)]);
 }
 
 /// A trigger of this kind that raises this state for the bad rows.
@@ -62,13 +62,13 @@ async fn a_check_constraint() {
 /// The server names the row: no search by halves for each of them.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hundred_in_one_batch_take_some_ten_transactions() {
-    let mut rig = rig::<Schema>("hundred", 1, "batch = { linger = \"1 s\" }").await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 50 <> 7)", rig.topic)).await;
-    rig.produce(5_000).await;
-    let process = rig.run();
+    let mut pipeline = pipeline::<Schema>("hundred", 1, "batch = { linger = \"1 s\" }").await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 50 <> 7)", pipeline.topic)).await;
+    pipeline.produce(5_000).await;
+    let process = pipeline.run();
     let bad: Vec<(i32, i64)> = (0..100).map(|nth| (0, 50 * nth + 7)).collect();
-    each_once_with(&rig, &bad).await;
-    told(&rig, "constraint check 23514 @t").await;
+    each_once_with(&pipeline, &bad).await;
+    told(&pipeline, "constraint check 23514 @t").await;
     let transactions = Http::of(&process).await.scrape().await.sum("oncesink_transactions_total", &[]);
     assert!(transactions < 30.0, "{transactions}");
 }
@@ -76,16 +76,16 @@ async fn a_hundred_in_one_batch_take_some_ten_transactions() {
 /// It is refused twice among others, and the server names it; by itself it is taken.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_that_is_named_and_then_taken_by_itself_is_a_row() {
-    let mut rig = rig::<Schema>("taken_alone", 1, "batch = { linger = \"1 s\" }").await;
+    let mut pipeline = pipeline::<Schema>("taken_alone", 1, "batch = { linger = \"1 s\" }").await;
     let trigger = "CREATE SEQUENCE refusals;
         CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
         BEGIN IF nextval('refusals') <= 2 THEN RAISE EXCEPTION 'not yet'; END IF; RETURN NEW; END $$;
         CREATE TRIGGER refuse BEFORE INSERT ON @t FOR EACH ROW WHEN (NEW.seq = 137) EXECUTE FUNCTION refuse()";
-    rig.schema.execute(&trigger.replace("@t", &format!("\"{}\"", rig.topic))).await;
-    rig.produce(MANY).await;
-    let _process = rig.run();
-    each_once_with(&rig, &[]).await;
-    let refusals: i64 = rig.schema.value("SELECT last_value FROM refusals").await;
+    pipeline.schema.execute(&trigger.replace("@t", &format!("\"{}\"", pipeline.topic))).await;
+    pipeline.produce(MANY).await;
+    let _process = pipeline.run();
+    each_once_with(&pipeline, &[]).await;
+    let refusals: i64 = pipeline.schema.value("SELECT last_value FROM refusals").await;
     assert!(refusals > 2, "{refusals}");
 }
 
@@ -149,42 +149,49 @@ async fn a_refusal_at_commit() {
 /// A record that duplicates an earlier one of its own batch is the bad one; which of the two it is depends on the order.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_later_of_two_that_exclude_each_other() {
-    let mut rig = rig::<Schema>("twice", 1, "").await;
-    rig.schema
-        .execute(&format!("CREATE UNIQUE INDEX just_one ON \"{}\" ((1)) WHERE seq IN (47, 137)", rig.topic))
+    let mut pipeline = pipeline::<Schema>("twice", 1, "").await;
+    pipeline
+        .schema
+        .execute(&format!(
+            "CREATE UNIQUE INDEX just_one ON \"{}\" ((1)) WHERE seq IN (47, 137)",
+            pipeline.topic
+        ))
         .await;
-    rig.produce(MANY).await;
-    let _process = rig.run();
-    each_once_with(&rig, &[(0, 137)]).await;
+    pipeline.produce(MANY).await;
+    let _process = pipeline.run();
+    each_once_with(&pipeline, &[(0, 137)]).await;
 }
 
 /// Refused by the encoder and by the server in one batch.
 #[tokio::test(flavor = "multi_thread")]
 async fn some_that_we_find_and_some_that_the_server_finds() {
-    let mut rig = rig::<Schema>("mixed", 1, "").await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq NOT IN (50, 52, 99))", rig.topic)).await;
-    let records = super::with_spoilt(&mut rig, 0, 100, &[0, 49, 51, 53, 98]);
-    rig.kafka.produce(&rig.topic, records).await;
-    let _process = rig.run();
-    each_once_with(&rig, &[0, 49, 50, 51, 52, 53, 98, 99].map(|seq| (0, seq))).await;
+    let mut pipeline = pipeline::<Schema>("mixed", 1, "").await;
+    pipeline
+        .schema
+        .execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq NOT IN (50, 52, 99))", pipeline.topic))
+        .await;
+    let records = super::with_spoilt(&mut pipeline, 0, 100, &[0, 49, 51, 53, 98]);
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    let _process = pipeline.run();
+    each_once_with(&pipeline, &[0, 49, 50, 51, 52, 53, 98, 99].map(|seq| (0, seq))).await;
 }
 
 /// A hundred among ten thousand, found by the server alone: the cost of the search, told for whoever looks on.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hundred_among_ten_thousand_cost_no_storm() {
-    let mut rig = rig::<Schema>("hundred", 1, "writers = 1\nbatch = { linger = \"1 s\" }").await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 97 <> 5)", rig.topic)).await;
-    rig.produce(10_000).await;
+    let mut pipeline = pipeline::<Schema>("hundred", 1, "writers = 1\nbatch = { linger = \"1 s\" }").await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 97 <> 5)", pipeline.topic)).await;
+    pipeline.produce(10_000).await;
     let bad: Vec<(i32, i64)> = (0..10_000).filter(|seq| seq % 97 == 5).map(|seq| (0, seq)).collect();
-    let proxy = oncesink_test_support::proxy::Proxy::start(rig.schema.url());
-    rig.url = proxy.url().to_owned();
-    let process = rig.run();
+    let proxy = oncesink_test_support::proxy::Proxy::start(pipeline.schema.url());
+    pipeline.url = proxy.url().to_owned();
+    let process = pipeline.run();
     process.wait_for_line(|line| line.text.contains("1 partition claimed"), crate::harness::PATIENCE).await;
     let began = Instant::now();
-    each_once_with(&rig, &bad).await;
+    each_once_with(&pipeline, &bad).await;
     let took = began.elapsed();
     let http = Http::of(&process).await;
-    let scrape = read(&http, &rig, 10_000).await;
+    let scrape = read(&http, &pipeline, 10_000).await;
     let of = |outcome| scrape.sum("oncesink_transactions_total", &[("outcome", outcome)]);
     let (committed, refused, sessions) = (of("committed"), of("rolled_back"), proxy.seen().sessions);
     println!(
@@ -210,24 +217,27 @@ async fn what_was_made_for_the_table_before_an_alter_is_made_anew() {
         ),
     ] {
         let keys = format!("batch = {{ rows = 200 }}\ntable.unknown_fields = \"ignore\"\n{mode}");
-        let rig = rig::<Schema>(stem, 1, &keys).await;
-        let table = format!("\"{}\"", rig.topic);
+        let pipeline = pipeline::<Schema>(stem, 1, &keys).await;
+        let table = format!("\"{}\"", pipeline.topic);
         let prepare = format!("ALTER TABLE {table} ADD UNIQUE (seq), ADD CHECK (seq % 1000 <> 7)");
-        rig.schema.execute(&prepare).await;
-        rig.kafka.produce(&rig.topic, (0..RECORDS).map(|seq| Record::to(0).value(value(seq)))).await;
-        let process = rig.run();
-        rig.rows_reach(1).await;
+        pipeline.schema.execute(&prepare).await;
+        pipeline
+            .kafka
+            .produce(&pipeline.topic, (0..RECORDS).map(|seq| Record::to(0).value(value(seq))))
+            .await;
+        let process = pipeline.run();
+        pipeline.rows_reach(1).await;
         let alter = format!(
             "ALTER TABLE {table} ADD extra text NOT NULL DEFAULT 'none'; ALTER TABLE {table} ALTER extra DROP DEFAULT"
         );
-        rig.schema.execute(&alter).await;
-        let left = rig.schema.count(&rig.topic).await;
+        pipeline.schema.execute(&alter).await;
+        let left = pipeline.schema.count(&pipeline.topic).await;
         assert!(left < RECORDS / 2, "{left} rows were there before the ALTER");
-        eventually_within(PATIENCE, || rig.stored(0), |stored| *stored == RECORDS).await;
+        eventually_within(PATIENCE, || pipeline.stored(0), |stored| *stored == RECORDS).await;
         let letters = "SELECT concat(reason, ' ', target_column, ' ', min(record_offset), '..', max(record_offset)) FROM oncesink_dead_letters
                        WHERE record_offset % 1000 <> 7 GROUP BY reason, target_column";
-        assert_eq!(rig.schema.column::<String>(letters).await, [""; 0], "{}", process.text());
-        assert_eq!(rig.schema.count(&rig.topic).await, RECORDS - RECORDS / 1000);
+        assert_eq!(pipeline.schema.column::<String>(letters).await, [""; 0], "{}", process.text());
+        assert_eq!(pipeline.schema.count(&pipeline.topic).await, RECORDS - RECORDS / 1000);
         process.terminate();
         assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     }

@@ -11,7 +11,7 @@ use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::commit::behind_proxy;
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 const PARTITIONS: i32 = 3;
 const ROUNDS: u64 = 12;
@@ -34,12 +34,12 @@ impl Dice {
 }
 
 /// The operator, who leaves out what stands in the way of a stopped partition.
-async fn leave_out(rig: &Rig, store: &Postgres) -> Vec<(i32, i64)> {
+async fn leave_out(pipeline: &TestPipeline, store: &Postgres) -> Vec<(i32, i64)> {
     let stopped = "SELECT partition_id, last_offset FROM kafka_offsets WHERE state = 'stopped'";
     let mut left_out = Vec::new();
-    for row in rig.schema.rows(stopped).await {
+    for row in pipeline.schema.rows(stopped).await {
         let (partition, offset): (i32, i64) = (row.get(0), row.get(1));
-        let place = TopicPartition::new(rig.topic.as_str(), partition);
+        let place = TopicPartition::new(pipeline.topic.as_str(), partition);
         if store.skip(&place, offset, "chaos").await.is_ok() {
             left_out.push((partition, offset));
         }
@@ -47,7 +47,7 @@ async fn leave_out(rig: &Rig, store: &Postgres) -> Vec<(i32, i64)> {
     left_out
 }
 
-async fn fault(dice: &mut Dice, rig: &Rig, proxy: &Proxy, process: &mut Process) {
+async fn fault(dice: &mut Dice, pipeline: &TestPipeline, proxy: &Proxy, process: &mut Process) {
     let cut = dice.of(&[Action::CutBefore, Action::CutAfter]);
     let statement = dice.of(&[
         "BEGIN",
@@ -57,16 +57,16 @@ async fn fault(dice: &mut Dice, rig: &Rig, proxy: &Proxy, process: &mut Process)
         "FOR UPDATE OF o",
     ]);
     match dice.throw(9) {
-        0 | 1 => proxy.arm(Point::CommitOf(rig.topic.clone()), cut),
+        0 | 1 => proxy.arm(Point::CommitOf(pipeline.topic.clone()), cut),
         2 => proxy.arm(Point::Commit, cut),
         3 => proxy.arm(Point::Statement(statement.into()), cut),
         4 => proxy.cut_sessions(),
         5 => {
             let ours = format!(
                 "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE application_name = 'oncesink {}'",
-                rig.topic
+                pipeline.topic
             );
-            let _: i64 = rig.schema.value(&ours).await;
+            let _: i64 = pipeline.schema.value(&ours).await;
         }
         6 => {
             proxy.refuse();
@@ -80,7 +80,7 @@ async fn fault(dice: &mut Dice, rig: &Rig, proxy: &Proxy, process: &mut Process)
         }
         _ => {
             process.kill9();
-            *process = rig.run();
+            *process = pipeline.run();
         }
     }
 }
@@ -89,18 +89,21 @@ async fn fault(dice: &mut Dice, rig: &Rig, proxy: &Proxy, process: &mut Process)
 async fn whatever_happens_in_whatever_order_each_record_is_there_once_or_left_out_by_a_person() {
     let seed = std::env::var(SEED_VARIABLE).ok().and_then(|seed| seed.parse().ok()).unwrap_or(20_261_130);
     let mut dice = Dice(seed);
-    let (mut rig, proxy) = behind_proxy::<Schema>("chaos", PARTITIONS).await;
-    rig.kafka_lines = "\"session.timeout.ms\" = 6000".into();
-    rig.sink_lines = "batch = { rows = 50 }".into();
+    let (mut pipeline, proxy) = behind_proxy::<Schema>("chaos", PARTITIONS).await;
+    pipeline.kafka_lines = "\"session.timeout.ms\" = 6000".into();
+    pipeline.sink_lines = "batch = { rows = 50 }".into();
     let list = BAD.map(|seq| seq.to_string()).join(", ");
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq NOT IN ({list}))", rig.topic)).await;
-    let store = Postgres::new(PostgresConfig::new(rig.schema.url()), &rig.topic).expect("a store");
+    pipeline
+        .schema
+        .execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq NOT IN ({list}))", pipeline.topic))
+        .await;
+    let store = Postgres::new(PostgresConfig::new(pipeline.schema.url()), &pipeline.topic).expect("a store");
     let mut left_out = BTreeSet::new();
-    let mut process = rig.run();
+    let mut process = pipeline.run();
     for _ in 0..ROUNDS {
-        rig.produce(40).await;
-        fault(&mut dice, &rig, &proxy, &mut process).await;
-        left_out.extend(leave_out(&rig, &store).await);
+        pipeline.produce(40).await;
+        fault(&mut dice, &pipeline, &proxy, &mut process).await;
+        left_out.extend(leave_out(&pipeline, &store).await);
         tokio::time::sleep(Duration::from_millis(dice.throw(150))).await;
     }
     proxy.disarm();
@@ -108,14 +111,14 @@ async fn whatever_happens_in_whatever_order_each_record_is_there_once_or_left_ou
         (0..PARTITIONS).flat_map(|partition| BAD.map(|offset| (partition, offset))).collect();
     let sum = "SELECT sum(last_offset)::bigint FROM kafka_offsets";
     let began = std::time::Instant::now();
-    while rig.schema.value::<Option<i64>>(sum).await.unwrap_or(0) < rig.expected() {
-        left_out.extend(leave_out(&rig, &store).await);
+    while pipeline.schema.value::<Option<i64>>(sum).await.unwrap_or(0) < pipeline.expected() {
+        left_out.extend(leave_out(&pipeline, &store).await);
         assert!(began.elapsed() < PATIENCE, "seed {seed}, left out {left_out:?}: {}", process.text());
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     assert_eq!(left_out, expected, "seed {seed}: {}", process.text());
-    let rows = format!("SELECT count(*), count(DISTINCT (partition_id, seq)) FROM \"{}\"", rig.topic);
-    let rows = &rig.schema.rows(&rows).await[0];
-    let wanted = rig.expected() - expected.len() as i64;
+    let rows = format!("SELECT count(*), count(DISTINCT (partition_id, seq)) FROM \"{}\"", pipeline.topic);
+    let rows = &pipeline.schema.rows(&rows).await[0];
+    let wanted = pipeline.expected() - expected.len() as i64;
     assert_eq!((rows.get::<i64, _>(0), rows.get::<i64, _>(1)), (wanted, wanted), "seed {seed}");
 }

@@ -2,7 +2,7 @@
 
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// By its own clock, in seconds and summed up, how old the records were that were written.
 async fn ages(http: &Http) -> f64 {
@@ -11,26 +11,26 @@ async fn ages(http: &Http) -> f64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_flow_on_while_the_wall_clock_jumps_by_hours() {
-    let mut rig = Rig::new("clock", 2).await;
-    let process = rig.command(&["run"]).with_clock().start();
+    let mut pipeline = TestPipeline::new("clock", 2).await;
+    let process = pipeline.command(&["run"]).with_clock().start();
     let http = Http::of(&process).await;
-    rig.produce(100).await;
-    rig.all_once().await;
+    pipeline.produce(100).await;
+    pipeline.all_once().await;
     for hours in [20, -20] {
         process.set_clock(hours);
         // It notices within a second, and shows it by what it writes: records that are hours old, then such as are not old at all.
         loop {
             let before = ages(&http).await;
-            rig.produce(10).await;
-            rig.all_once().await;
+            pipeline.produce(10).await;
+            pipeline.all_once().await;
             let older = ages(&http).await - before;
             let noticed = if hours > 0 { older > 3_600.0 } else { older == 0.0 };
             if noticed {
                 break;
             }
         }
-        rig.produce(200).await;
-        rig.all_once().await;
+        pipeline.produce(200).await;
+        pipeline.all_once().await;
     }
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());

@@ -9,7 +9,7 @@ use oncesink::{
     SinkOutcome, SinkSettings, SinkTask, Written, async_trait, sqlx,
 };
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// How a connector misbehaves; which one is asked for is its configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
@@ -94,10 +94,10 @@ impl Sink<Postgres> for Crooked {
     }
 }
 
-/// Runs the rig's topic through a crooked sink until it ends by itself.
-async fn ended(rig: &Rig, vice: Vice) -> SinkOutcome {
+/// Runs the pipeline's topic through a crooked sink until it ends by itself.
+async fn ended(pipeline: &TestPipeline, vice: Vice) -> SinkOutcome {
     let settings = SinkSettings {
-        group: rig.topic.as_str().into(),
+        group: pipeline.topic.as_str().into(),
         writers: 1,
         batch: BatchLimits { rows: 1_000, bytes: 1 << 20, linger: Duration::from_millis(5) },
         memory: 1 << 24,
@@ -105,10 +105,10 @@ async fn ended(rig: &Rig, vice: Vice) -> SinkOutcome {
         timeout: Duration::from_secs(10),
         until_end: true,
         owner: "test".into(),
-        ..SinkSettings::of("crooked", rig.kafka.bootstrap(), &[&rig.topic])
+        ..SinkSettings::of("crooked", pipeline.kafka.bootstrap(), &[&pipeline.topic])
     };
-    let store = Postgres::new(PostgresConfig::new(rig.url.as_str()), &rig.topic).expect("a store");
-    let config = Config { vice, table: rig.topic.clone() };
+    let store = Postgres::new(PostgresConfig::new(pipeline.url.as_str()), &pipeline.topic).expect("a store");
+    let config = Config { vice, table: pipeline.topic.clone() };
     let source: ConfigSource<Config> = Arc::new(move || Ok::<_, Failure>(config.clone()));
     let task = SinkTask::new::<Postgres, Crooked>(settings, Arc::new(store), source);
     let running = oncesink::run(vec![task], std::future::pending());
@@ -117,25 +117,25 @@ async fn ended(rig: &Rig, vice: Vice) -> SinkOutcome {
 }
 
 async fn fatal(stem: &str, vice: Vice, told: &str) {
-    let mut rig = Rig::new(stem, 2).await;
-    rig.produce(200).await;
-    let ended = ended(&rig, vice).await;
+    let mut pipeline = TestPipeline::new(stem, 2).await;
+    pipeline.produce(200).await;
+    let ended = ended(&pipeline, vice).await;
     let SinkOutcome::Fatal(failure) = ended else { panic!("{vice:?}: {ended:?}") };
     assert_eq!(failure.class, Class::Fatal);
     assert!(failure.message.contains(told) && failure.message.contains("crooked"), "{vice:?}: {failure}");
     let noted = format!("kafka_offsets WHERE state = 'ended' AND position('{told}' IN state_reason) > 0");
-    assert!(rig.schema.count(&noted).await > 0, "{vice:?}");
+    assert!(pipeline.schema.count(&noted).await > 0, "{vice:?}");
     // Whatever the connector committed by itself, it committed together with the offset: the same records do not come again.
-    let stored = rig.stored(0).await + rig.stored(1).await;
-    assert_eq!(rig.schema.count(&rig.topic).await, stored, "{vice:?}");
-    let again = ended_well(&rig).await;
+    let stored = pipeline.stored(0).await + pipeline.stored(1).await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, stored, "{vice:?}");
+    let again = ended_well(&pipeline).await;
     assert!(matches!(again, SinkOutcome::Reached), "{again:?}");
-    rig.each_once().await;
+    pipeline.each_once().await;
 }
 
 /// A connector without vice takes over.
-async fn ended_well(rig: &Rig) -> SinkOutcome {
-    ended(rig, Vice::None).await
+async fn ended_well(pipeline: &TestPipeline) -> SinkOutcome {
+    ended(pipeline, Vice::None).await
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,23 +3,23 @@
 use oncesink_test_support::disk::Disk;
 use oncesink_test_support::postgres::PostgresServer;
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_wait_for_room_and_come_once() {
     let disk = Disk::new("/data/base/");
     let server = PostgresServer::start_on(&disk, &[]).await;
-    let mut rig = Rig::on(&server, "full", 2).await;
-    let process = rig.run();
-    rig.produce(500).await;
-    rig.all_once().await;
+    let mut pipeline = TestPipeline::on(&server, "full", 2).await;
+    let process = pipeline.run();
+    pipeline.produce(500).await;
+    pipeline.all_once().await;
     disk.fill();
     // More than the last pages have room for, and those that Postgres adds ahead while two writers wait to extend the table.
-    rig.produce(20_000).await;
+    pipeline.produce(20_000).await;
     process.wait_for_line(|line| line.text.contains("No space left on device"), PATIENCE).await;
-    assert!(rig.schema.count(&rig.topic).await < rig.expected(), "there was room for all");
+    assert!(pipeline.schema.count(&pipeline.topic).await < pipeline.expected(), "there was room for all");
     disk.free();
-    rig.all_once().await;
+    pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
 }

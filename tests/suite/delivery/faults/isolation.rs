@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;
 
 use super::metric;
-use crate::harness::{PATIENCE, Place, Rig, on_both, row};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
     a_check_constraint_stops_its_partition_right_there,
@@ -18,64 +18,71 @@ const MANY: i64 = 300;
 const BAD: i64 = 137;
 
 /// Waits for the line of a stop; answers its text.
-async fn stop_of<P: Place>(process: &Process, rig: &Rig<P>, partition: i32, offset: i64) -> String {
-    let place = format!("{}/{partition}@{offset} stopped: ", rig.topic);
+async fn stop_of<P: TestDatabaseServer>(
+    process: &Process,
+    pipeline: &TestPipeline<P>,
+    partition: i32,
+    offset: i64,
+) -> String {
+    let place = format!("{}/{partition}@{offset} stopped: ", pipeline.topic);
     process.wait_for_line(move |line| line.text.contains(&place), PATIENCE).await.text
 }
 
-async fn rows_of<P: Place>(rig: &Rig<P>, partition: i32) -> i64 {
-    let sql = format!("SELECT count(*) FROM \"{}\" WHERE partition_id = {partition}", rig.topic);
-    rig.schema.number(&sql).await
+async fn rows_of<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) -> i64 {
+    let sql = format!("SELECT count(*) FROM \"{}\" WHERE partition_id = {partition}", pipeline.topic);
+    pipeline.schema.number(&sql).await
 }
 
 /// Of this partition the records before `offset` are there, each once, and nothing of it or later.
-async fn stands_at<P: Place>(rig: &Rig<P>, partition: i32, offset: i64) {
+async fn stands_at<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32, offset: i64) {
     let sql = format!(
         "SELECT concat(count(*), ' ', count(DISTINCT seq), ' ', max(seq)) FROM \"{}\" WHERE partition_id = {partition}",
-        rig.topic
+        pipeline.topic
     );
-    assert_eq!(rig.schema.texts(&sql).await, [format!("{offset} {offset} {}", offset - 1)]);
-    assert_eq!(rig.stored(partition).await, offset);
+    assert_eq!(pipeline.schema.texts(&sql).await, [format!("{offset} {offset} {}", offset - 1)]);
+    assert_eq!(pipeline.stored(partition).await, offset);
 }
 
-async fn skip<P: Place>(rig: &Rig<P>, partition: i32, offset: i64) {
-    let (place, expect) = (format!("{}/{partition}", rig.topic), offset.to_string());
+async fn skip<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32, offset: i64) {
+    let (place, expect) = (format!("{}/{partition}", pipeline.topic), offset.to_string());
     let args = ["skip", "ledger", &place, "--expect", &expect, "--reason", "a test"];
-    let (code, lines) = rig.command(&args).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&args).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
 }
 
-async fn resume<P: Place>(rig: &Rig<P>, partition: i32) {
-    let place = format!("{}/{partition}", rig.topic);
-    let (code, lines) = rig.command(&["resume", "ledger", &place]).run(PATIENCE).await;
+async fn resume<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, partition: i32) {
+    let place = format!("{}/{partition}", pipeline.topic);
+    let (code, lines) = pipeline.command(&["resume", "ledger", &place]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");
 }
 
 /// Stops at the bad record, tells how to go on; `skip` goes on without a restart.
-async fn isolated<P: Place>(stem: &str, sabotage: impl Fn(&str) -> String, told: &str) {
-    let mut rig = Rig::<P>::of(stem, 3).await;
-    rig.schema.execute(&sabotage(&rig.topic)).await;
-    rig.produce(MANY).await;
-    let process = rig.run();
-    let line = stop_of(&process, &rig, 1, BAD).await;
+async fn isolated<P: TestDatabaseServer>(stem: &str, sabotage: impl Fn(&str) -> String, told: &str) {
+    let mut pipeline = TestPipeline::<P>::of(stem, 3).await;
+    pipeline.schema.execute(&sabotage(&pipeline.topic)).await;
+    pipeline.produce(MANY).await;
+    let process = pipeline.run();
+    let line = stop_of(&process, &pipeline, 1, BAD).await;
     assert!(line.contains(told), "{line}");
-    let command = format!("oncesink skip ledger {}/1 --expect {BAD} --reason", rig.topic);
+    let command = format!("oncesink skip ledger {}/1 --expect {BAD} --reason", pipeline.topic);
     assert!(line.contains(&command) && line.contains("oncesink resume ledger"), "{line}");
     for partition in [0, 2] {
-        eventually_within(PATIENCE, || rows_of(&rig, partition), |rows| *rows == MANY).await;
+        eventually_within(PATIENCE, || rows_of(&pipeline, partition), |rows| *rows == MANY).await;
     }
-    stands_at(&rig, 1, BAD).await;
-    skip(&rig, 1, BAD).await;
-    eventually_within(PATIENCE, || rows_of(&rig, 1), |rows| *rows == MANY - 1).await;
-    let sql =
-        format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE partition_id = 1 AND seq <> {BAD}", rig.topic);
-    assert_eq!(rig.schema.number(&sql).await, MANY - 1);
-    assert_eq!(rig.stored(1).await, MANY);
+    stands_at(&pipeline, 1, BAD).await;
+    skip(&pipeline, 1, BAD).await;
+    eventually_within(PATIENCE, || rows_of(&pipeline, 1), |rows| *rows == MANY - 1).await;
+    let sql = format!(
+        "SELECT count(DISTINCT seq) FROM \"{}\" WHERE partition_id = 1 AND seq <> {BAD}",
+        pipeline.topic
+    );
+    assert_eq!(pipeline.schema.number(&sql).await, MANY - 1);
+    assert_eq!(pipeline.stored(1).await, MANY);
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
-async fn a_check_constraint_stops_its_partition_right_there<P: Place>() {
+async fn a_check_constraint_stops_its_partition_right_there<P: TestDatabaseServer>() {
     let check = |topic: &str| {
         format!("ALTER TABLE \"{topic}\" ADD CONSTRAINT no_such CHECK (partition_id <> 1 OR seq <> {BAD})")
     };
@@ -123,41 +130,42 @@ async fn a_deferred_constraint_stops_its_partition_right_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn several_bad_records_in_several_partitions_each_stop_their_own() {
-    let mut rig = Rig::new("several", 4).await;
-    let topic = rig.topic.clone();
-    rig.sink_lines = "writers = 1".into();
-    rig.schema
+    let mut pipeline = TestPipeline::new("several", 4).await;
+    let topic = pipeline.topic.clone();
+    pipeline.sink_lines = "writers = 1".into();
+    pipeline
+        .schema
         .execute(&format!(
             "ALTER TABLE \"{topic}\" ADD CONSTRAINT mended_later
              CHECK ((partition_id, seq) NOT IN ((0, 0), (1, 50), (1, 51), (1, 299), (3, 299)))"
         ))
         .await;
-    rig.produce(MANY).await;
-    let process = rig.run();
+    pipeline.produce(MANY).await;
+    let process = pipeline.run();
     let address = metric::address(&process).await;
     for (partition, offset) in [(0, 0), (1, 50), (3, 299)] {
-        stop_of(&process, &rig, partition, offset).await;
+        stop_of(&process, &pipeline, partition, offset).await;
     }
-    eventually_within(PATIENCE, || rows_of(&rig, 2), |rows| *rows == MANY).await;
-    assert_eq!((rows_of(&rig, 0).await, rig.stored(0).await), (0, 0));
-    stands_at(&rig, 1, 50).await;
-    stands_at(&rig, 3, 299).await;
+    eventually_within(PATIENCE, || rows_of(&pipeline, 2), |rows| *rows == MANY).await;
+    assert_eq!((rows_of(&pipeline, 0).await, pipeline.stored(0).await), (0, 0));
+    stands_at(&pipeline, 1, 50).await;
+    stands_at(&pipeline, 3, 299).await;
     // Class 23 is no illness of the server: bounded by the search, then silence.
     let retries = metric::sum(&address, "oncesink_retries_total", &["class=\"bad_record\""]).await;
     let others = metric::sum(&address, "oncesink_retries_total", &[]).await - retries;
     assert!(retries < 60.0 && others == 0.0, "{retries} {others}: {}", process.text());
     assert_eq!(metric::sum(&address, "oncesink_partition_state", &["state=\"stopped\""]).await, 3.0);
     // The next bad record of the same partition stops it again.
-    skip(&rig, 1, 50).await;
-    stop_of(&process, &rig, 1, 51).await;
-    assert_eq!((rows_of(&rig, 1).await, rig.stored(1).await), (50, 51));
-    rig.schema.execute(&format!("ALTER TABLE \"{topic}\" DROP CONSTRAINT mended_later")).await;
+    skip(&pipeline, 1, 50).await;
+    stop_of(&process, &pipeline, 1, 51).await;
+    assert_eq!((rows_of(&pipeline, 1).await, pipeline.stored(1).await), (50, 51));
+    pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" DROP CONSTRAINT mended_later")).await;
     for partition in [0, 1, 3] {
-        resume(&rig, partition).await;
+        resume(&pipeline, partition).await;
     }
-    eventually_within(PATIENCE, || rig.schema.count(&topic), |rows| *rows == 4 * MANY - 1).await;
+    eventually_within(PATIENCE, || pipeline.schema.count(&topic), |rows| *rows == 4 * MANY - 1).await;
     let distinct = format!("SELECT count(DISTINCT (partition_id, seq)) FROM \"{topic}\"");
-    assert_eq!(rig.schema.value::<i64>(&distinct).await, 4 * MANY - 1);
+    assert_eq!(pipeline.schema.value::<i64>(&distinct).await, 4 * MANY - 1);
 }
 
 fn with_colour(partition: i32, seq: i64) -> Record {
@@ -166,39 +174,39 @@ fn with_colour(partition: i32, seq: i64) -> Record {
 }
 
 /// A record that the encoder refuses, without the server.
-async fn a_field_without_a_column_stops_its_partition_until_the_column_is_there<P: Place>() {
-    let mut rig = Rig::<P>::of("field", 2).await;
-    rig.produce(100).await;
-    let process = rig.run();
-    rig.all_once().await;
-    let _ = rig.records(1, 1);
-    rig.kafka.produce(&rig.topic, [with_colour(1, 100)]).await;
-    rig.produce(100).await;
-    let line = stop_of(&process, &rig, 1, 100).await;
+async fn a_field_without_a_column_stops_its_partition_until_the_column_is_there<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("field", 2).await;
+    pipeline.produce(100).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    let _ = pipeline.records(1, 1);
+    pipeline.kafka.produce(&pipeline.topic, [with_colour(1, 100)]).await;
+    pipeline.produce(100).await;
+    let line = stop_of(&process, &pipeline, 1, 100).await;
     assert!(line.contains("colour") && line.contains("has no column"), "{line}");
-    eventually_within(PATIENCE, || rows_of(&rig, 0), |rows| *rows == 200).await;
-    stands_at(&rig, 1, 100).await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", rig.topic)).await;
-    resume(&rig, 1).await;
-    rig.all_once().await;
-    let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", rig.topic);
-    assert_eq!(rig.schema.number(&red).await, 1);
+    eventually_within(PATIENCE, || rows_of(&pipeline, 0), |rows| *rows == 200).await;
+    stands_at(&pipeline, 1, 100).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
+    resume(&pipeline, 1).await;
+    pipeline.all_once().await;
+    let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", pipeline.topic);
+    assert_eq!(pipeline.schema.number(&red).await, 1);
 }
 
 /// The catalog is read once more before a field counts as unknown.
-async fn a_column_added_while_running_is_found_without_a_stop<P: Place>() {
-    let mut rig = Rig::<P>::of("column", 2).await;
-    rig.produce(100).await;
-    let process = rig.run();
-    rig.all_once().await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", rig.topic)).await;
+async fn a_column_added_while_running_is_found_without_a_stop<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("column", 2).await;
+    pipeline.produce(100).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN colour text", pipeline.topic)).await;
     for partition in 0..2 {
-        let _ = rig.records(partition, 1);
-        rig.kafka.produce(&rig.topic, [with_colour(partition, 100)]).await;
+        let _ = pipeline.records(partition, 1);
+        pipeline.kafka.produce(&pipeline.topic, [with_colour(partition, 100)]).await;
     }
-    rig.produce(50).await;
-    rig.all_once().await;
-    let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", rig.topic);
-    assert_eq!(rig.schema.number(&red).await, 2);
+    pipeline.produce(50).await;
+    pipeline.all_once().await;
+    let red = format!("SELECT count(*) FROM \"{}\" WHERE colour = 'red'", pipeline.topic);
+    assert_eq!(pipeline.schema.number(&red).await, 2);
     assert!(!process.text().contains("stopped"), "{}", process.text());
 }

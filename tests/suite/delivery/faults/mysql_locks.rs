@@ -15,16 +15,16 @@ use oncesink_test_support::process::Process;
 use crate::delivery::faults::metric;
 use crate::delivery::rebalance::group::SESSION;
 use crate::delivery::rebalance::load::Load;
-use crate::harness::{Home, Mysql, PATIENCE, Rig};
+use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline};
 
 const PARTITIONS: i32 = 4;
 const ROUNDS: usize = 6;
 
-async fn rig(server: &MysqlServer) -> Rig<Mysql> {
-    let mut rig = Rig::on_server(server, "locks", PARTITIONS).await;
-    rig.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
-    let topic = &rig.topic;
-    rig.schema
+async fn pipeline(server: &MysqlServer) -> TestPipeline<Mysql> {
+    let mut pipeline = TestPipeline::on_server(server, "locks", PARTITIONS).await;
+    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
+    let topic = &pipeline.topic;
+    pipeline.schema
         .execute(&format!(
             "ALTER TABLE \"{topic}\" ADD PRIMARY KEY (partition_id, seq);
              CREATE TABLE counts (partition_id int PRIMARY KEY, n bigint NOT NULL);
@@ -34,15 +34,15 @@ async fn rig(server: &MysqlServer) -> Rig<Mysql> {
              CREATE TRIGGER count_old AFTER UPDATE ON \"{topic}\" FOR EACH ROW UPDATE counts SET n = n + 1 WHERE partition_id = NEW.partition_id"
         ))
         .await;
-    rig.sink_lines = "writers = 2\nbatch = { rows = 200 }\ntable = { mode = \"upsert\", key = [\"partition_id\", \"seq\"], key_from = \"value\", delete = \"none\" }"
+    pipeline.sink_lines = "writers = 2\nbatch = { rows = 200 }\ntable = { mode = \"upsert\", key = [\"partition_id\", \"seq\"], key_from = \"value\", delete = \"none\" }"
         .to_owned();
-    rig
+    pipeline
 }
 
-async fn deadlocks(rig: &Rig<Mysql>) -> i64 {
+async fn deadlocks(pipeline: &TestPipeline<Mysql>) -> i64 {
     let count =
         "SELECT CAST(count AS SIGNED) FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks'";
-    let mut root = rig.schema.database.root().await;
+    let mut root = pipeline.schema.database.root().await;
     sqlx::query_scalar(count).fetch_one(&mut root).await.expect("the server's count")
 }
 
@@ -55,15 +55,15 @@ async fn retries(addresses: &[String], class: &str) -> f64 {
 }
 
 /// Begins, and holds the count of a partition until a transaction of the sink waits for it.
-async fn met(rig: &Rig<Mysql>, partition: usize) -> MySqlConnection {
-    let mut foreign = rig.schema.database.root().await;
+async fn met(pipeline: &TestPipeline<Mysql>, partition: usize) -> MySqlConnection {
+    let mut foreign = pipeline.schema.database.root().await;
     let rows = vec!["('heavy')"; 3_000].join(", ");
     let hold = format!(
         "START TRANSACTION; INSERT INTO ballast (text) VALUES {rows}; SELECT n FROM counts WHERE partition_id = {partition} FOR UPDATE"
     );
     foreign.execute(sqlx::raw_sql(&hold)).await.expect("the lock");
     let waits = |open: &Vec<Transaction>| open.iter().any(|open| open.waits);
-    eventually_within(PATIENCE, || rig.schema.database.transactions(), waits).await;
+    eventually_within(PATIENCE, || pipeline.schema.database.transactions(), waits).await;
     foreign
 }
 
@@ -74,20 +74,20 @@ fn has_said(processes: &[Process], words: &str) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn c167_lock_timeouts_and_deadlocks_under_load_neither_lose_nor_double_upserts_on_mysql() {
     let server = MysqlServer::start().await;
-    let mut rig = rig(&server).await;
-    rig.produce(200).await;
-    let processes = [rig.run(), rig.run()];
+    let mut pipeline = pipeline(&server).await;
+    pipeline.produce(200).await;
+    let processes = [pipeline.run(), pipeline.run()];
     let mut addresses = Vec::new();
     for process in &processes {
         addresses.push(metric::address(process).await);
     }
-    rig.shared_by(&[&processes[0], &processes[1]]).await;
-    let load = Load::start(&rig, 20, Duration::from_millis(20));
+    pipeline.shared_by(&[&processes[0], &processes[1]]).await;
+    let load = Load::start(&pipeline, 20, Duration::from_millis(20));
     let (mut timeouts, mut victims) = (0, 0);
     for round in 0..10 * ROUNDS {
         let partition = round % PARTITIONS as usize;
-        let before = (deadlocks(&rig).await, retries(&addresses, "sick_object").await);
-        let mut foreign = met(&rig, partition).await;
+        let before = (deadlocks(&pipeline).await, retries(&addresses, "sick_object").await);
+        let mut foreign = met(&pipeline, partition).await;
         if round % 2 == 0 {
             let longer = async || retries(&addresses, "sick_object").await;
             eventually_within(PATIENCE, longer, |now| *now > before.1).await;
@@ -96,26 +96,27 @@ async fn c167_lock_timeouts_and_deadlocks_under_load_neither_lose_nor_double_ups
             let offset = format!(
                 "SELECT last_offset FROM kafka_offsets
                  WHERE consumer_group = '{topic}' AND topic = '{topic}' AND partition_id = {partition} FOR UPDATE",
-                topic = rig.topic
+                topic = pipeline.topic
             );
             // Ours goes on: the other transaction was rolled back, or had waited for too long before.
             let went_on = foreign.execute(&*offset).await.is_ok();
-            victims += usize::from(went_on && deadlocks(&rig).await > before.0);
+            victims += usize::from(went_on && deadlocks(&pipeline).await > before.0);
         }
         foreign.execute("ROLLBACK").await.expect("letting go");
         if timeouts >= ROUNDS && victims >= ROUNDS {
             break;
         }
     }
-    load.stop(&mut rig).await;
-    rig.all_once().await;
+    load.stop(&mut pipeline).await;
+    pipeline.all_once().await;
     let both = format!("{timeouts} lock timeouts, {victims} deadlocks: {}", processes[0].text());
     assert!(timeouts >= ROUNDS && victims >= ROUNDS, "{both}");
     assert!(has_said(&processes, "(error 1205)") && has_said(&processes, "(error 1213)"), "{both}");
     assert!(retries(&addresses, "transient").await > 0.0, "{both}");
     // Nothing was written that was not rolled back with its offset.
-    let counts: Vec<i64> = rig.schema.database.column("SELECT n FROM counts ORDER BY partition_id").await;
-    assert_eq!(counts, rig.produced_each(), "{both}");
+    let counts: Vec<i64> =
+        pipeline.schema.database.column("SELECT n FROM counts ORDER BY partition_id").await;
+    assert_eq!(counts, pipeline.produced_each(), "{both}");
     for process in processes {
         process.terminate();
         assert_eq!(process.wait_exit(PATIENCE).await, 0);

@@ -3,13 +3,13 @@
 use oncesink_test_support::postgres::Schema;
 
 use super::unexplained::{dead_letters, reaches, skip};
-use crate::harness::{Home, Mysql, Rig, on_both};
+use crate::harness::{Mysql, TestDatabase, TestPipeline, on_both};
 
 on_both!(a_missing_partition_is_waited_for, an_operator_can_skip_a_row_without_a_partition);
 
 const COLUMNS: &str = "partition_id integer, seq bigint, note text, amount numeric(12,2)";
 
-trait Partitioned: Home {
+trait Partitioned: TestDatabase {
     /// Creates the table with a partition for the rows whose `seq` is below 40.
     fn create(table: &str) -> String;
 
@@ -42,34 +42,37 @@ impl Partitioned for Mysql {
     }
 }
 
-async fn partitioned<P: Partitioned>(policy: &str) -> Rig<P> {
-    let mut rig = Rig::<P>::of("partitioned", 1).await;
-    rig.sink_lines = format!("on_bad_record = \"{policy}\"");
-    rig.schema.execute(&format!("DROP TABLE \"{}\"; {}", rig.topic, P::create(&rig.topic))).await;
-    rig
+async fn partitioned<P: Partitioned>(policy: &str) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of("partitioned", 1).await;
+    pipeline.sink_lines = format!("on_bad_record = \"{policy}\"");
+    pipeline
+        .schema
+        .execute(&format!("DROP TABLE \"{}\"; {}", pipeline.topic, P::create(&pipeline.topic)))
+        .await;
+    pipeline
 }
 
 async fn a_missing_partition_is_waited_for<P: Partitioned>() {
-    let mut rig = partitioned::<P>("skip").await;
-    rig.produce(500).await;
-    let _process = rig.run();
-    let reason = reaches(&rig, "blocked", 40).await;
+    let mut pipeline = partitioned::<P>("skip").await;
+    pipeline.produce(500).await;
+    let _process = pipeline.run();
+    let reason = reaches(&pipeline, "blocked", 40).await;
     assert!(reason.contains("no partition for the row") && !reason.contains("check"), "{reason}");
-    rig.schema.execute(&P::extend(&rig.topic)).await;
-    rig.all_once().await;
+    pipeline.schema.execute(&P::extend(&pipeline.topic)).await;
+    pipeline.all_once().await;
 }
 
 async fn an_operator_can_skip_a_row_without_a_partition<P: Partitioned>() {
-    let mut rig = partitioned::<P>("dead-letter").await;
-    let mut records = rig.records(0, 30);
+    let mut pipeline = partitioned::<P>("dead-letter").await;
+    let mut records = pipeline.records(0, 30);
     let absurd = crate::harness::row(0, 9_999);
     records.insert(10, oncesink_test_support::kafka::Record::to(0).value(absurd));
-    rig.kafka.produce(&rig.topic, records).await;
-    let _process = rig.run();
-    reaches(&rig, "blocked", 10).await;
-    assert_ne!(skip(&rig, 11).await.0, 0, "the partition waits at another offset");
-    let (code, said) = skip(&rig, 10).await;
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    let _process = pipeline.run();
+    reaches(&pipeline, "blocked", 10).await;
+    assert_ne!(skip(&pipeline, 11).await.0, 0, "the partition waits at another offset");
+    let (code, said) = skip(&pipeline, 10).await;
     assert_eq!(code, 0, "{said}");
-    rig.all_once().await;
-    assert!(dead_letters(&rig).await.is_empty());
+    pipeline.all_once().await;
+    assert!(dead_letters(&pipeline).await.is_empty());
 }

@@ -4,7 +4,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::PostgresServer;
 
 use super::metric;
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// Lifted for our own session, whatever the default is.
 const WRITABLE: &str = "SET default_transaction_read_only = off";
@@ -20,11 +20,11 @@ async fn order(server: &PostgresServer, statements: &[&str]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_read_only_server_is_waited_for_and_work_goes_on() {
     let server = PostgresServer::start().await;
-    let mut rig = Rig::on(&server, "readonly", 1).await;
-    rig.produce(100).await;
-    let process = rig.run();
+    let mut pipeline = TestPipeline::on(&server, "readonly", 1).await;
+    pipeline.produce(100).await;
+    let process = pipeline.run();
     let address = metric::address(&process).await;
-    rig.all_once().await;
+    pipeline.all_once().await;
     let wrong = async || metric::sum(&address, "oncesink_retries_total", &["class=\"wrong_server\""]).await;
     let mut before = 0.0;
     let ways = [
@@ -42,13 +42,13 @@ async fn a_read_only_server_is_waited_for_and_work_goes_on() {
     ];
     for (close, open) in ways {
         order(&server, close).await;
-        let rows = rig.schema.count(&rig.topic).await;
-        rig.produce(100).await;
+        let rows = pipeline.schema.count(&pipeline.topic).await;
+        pipeline.produce(100).await;
         // Several times: it does not come back to a session that may not write.
         eventually_within(PATIENCE, wrong, |count| *count >= before + 3.0).await;
-        assert_eq!(rig.schema.count(&rig.topic).await, rows, "{}", process.text());
+        assert_eq!(pipeline.schema.count(&pipeline.topic).await, rows, "{}", process.text());
         order(&server, open).await;
-        rig.all_once().await;
+        pipeline.all_once().await;
         before = wrong().await;
     }
     assert!(!process.text().contains("stopped"), "{}", process.text());

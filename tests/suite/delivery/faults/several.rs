@@ -2,21 +2,21 @@
 
 use oncesink_test_support::process::{Launch, Process};
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// Two sinks over one topic, each with a group and a table of its own; the first table may be another one.
-fn file(rig: &Rig, first_table: &str) -> String {
-    let topic = &rig.topic;
+fn file(pipeline: &TestPipeline, first_table: &str) -> String {
+    let topic = &pipeline.topic;
     let sink = |name: &str, group: &str, table: &str| {
         format!(
             "[sinks.{name}]\ntopics = [\"{topic}\"]\ngroup = \"{group}\"\ntable = {{ table = \"{table}\" }}\ntarget = {{ kind = \"postgres\", url = \"{}\" }}\n",
-            rig.url
+            pipeline.url
         )
     };
     format!(
         "[kafka]\nbrokers = \"{}\"\n{}\n[http]\nlisten = \"127.0.0.1:0\"\n{}{}",
-        rig.kafka.bootstrap(),
-        rig.kafka_lines,
+        pipeline.kafka.bootstrap(),
+        pipeline.kafka_lines,
         sink("first", &format!("{topic}-first"), first_table),
         sink("second", topic, topic)
     )
@@ -40,16 +40,16 @@ async fn end(process: Process) -> i32 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_waits_for_its_table_and_the_other_flows_on() {
-    let mut rig = Rig::new("several_table", 2).await;
-    rig.produce(10).await;
-    let list = file(&rig, "nowhere");
+    let mut pipeline = TestPipeline::new("several_table", 2).await;
+    pipeline.produce(10).await;
+    let list = file(&pipeline, "nowhere");
     let process = launch(&list, &["run"]).start();
     says(&process, &["\"level\":\"WARN\"", "first: ", "no table nowhere", "Create it"]).await;
-    rig.all_once().await;
+    pipeline.all_once().await;
     assert!(process.is_running());
     assert_eq!(end(process).await, 3, "one of the two did nothing");
     // Until the end nobody is waited for.
-    let both = list.replace(&format!("table = \"{}\"", rig.topic), "table = \"nowhere\"");
+    let both = list.replace(&format!("table = \"{}\"", pipeline.topic), "table = \"nowhere\"");
     let (code, lines) = launch(&both, &["run", "--until-end"]).run(PATIENCE).await;
     assert_eq!(code, 3, "{lines:?}");
     for name in ["first: ", "second: "] {
@@ -66,29 +66,29 @@ async fn one_waits_for_its_table_and_the_other_flows_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_fails_later_does_not_end_the_other_and_4_is_for_all_of_them() {
-    let mut rig = Rig::new("several_later", 2).await;
-    rig.kafka_lines = format!("group.instance.id = \"{}\"\n", rig.topic);
-    rig.schema.execute(&format!("CREATE TABLE copy (LIKE \"{}\")", rig.topic)).await;
-    let list = file(&rig, "copy");
+    let mut pipeline = TestPipeline::new("several_later", 2).await;
+    pipeline.kafka_lines = format!("group.instance.id = \"{}\"\n", pipeline.topic);
+    pipeline.schema.execute(&format!("CREATE TABLE copy (LIKE \"{}\")", pipeline.topic)).await;
+    let list = file(&pipeline, "copy");
     let process = launch(&list, &["run"]).start();
-    rig.produce(10).await;
-    rig.rows_reach_in("copy", 20).await;
-    rig.all_once().await;
+    pipeline.produce(10).await;
+    pipeline.rows_reach_in("copy", 20).await;
+    pipeline.all_once().await;
 
     // Another process bears the same name in the group of the first sink only.
     let (head, second) = list.split_once("[sinks.second]").expect("two sinks");
     let usurper = launch(head, &["run"]).start();
     says(&process, &["first: ended: ", "group.instance.id", "the other sink continues"]).await;
-    rig.produce(10).await;
-    rig.all_once().await;
-    rig.rows_reach_in("copy", 40).await;
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
+    pipeline.rows_reach_in("copy", 40).await;
     let (kafka, _) = head.split_once("[sinks.first]").expect("a sink");
     let other = launch(&format!("{kafka}[sinks.second]{second}"), &["run"]).start();
     assert_eq!(process.wait_exit(PATIENCE).await, 4, "{}", process.text());
-    rig.produce(10).await;
-    rig.all_once().await;
-    rig.rows_reach_in("copy", 60).await;
-    assert_eq!(rig.schema.count("copy").await, 60);
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
+    pipeline.rows_reach_in("copy", 60).await;
+    assert_eq!(pipeline.schema.count("copy").await, 60);
     assert_eq!((end(usurper).await, end(other).await), (0, 0));
 }
 
@@ -100,14 +100,14 @@ mod reports {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn one_of_two_without_its_table_is_seen_everywhere_and_begins_when_it_is_there() {
-        let mut rig = Rig::new("several_seen", 2).await;
-        rig.produce(10).await;
-        let file = file(&rig, "late");
+        let mut pipeline = TestPipeline::new("several_seen", 2).await;
+        pipeline.produce(10).await;
+        let file = file(&pipeline, "late");
         let process = launch(&file, &["run"]).start();
         let http = Http::of(&process).await;
         let why = "no table late";
         says(&process, &["first: ", why]).await;
-        rig.all_once().await;
+        pipeline.all_once().await;
         let up = async |sink| http.scrape().await.value("oncesink_sink_up", &[("sink", sink)]);
         let only_the_first = async || {
             let (status, text) = http.get("/readyz").await;
@@ -118,11 +118,11 @@ mod reports {
         let (_, lines) = launch(&file, &["status"]).run(PATIENCE).await;
         assert!(lines.iter().any(|line| line.text.contains("first") && line.text.contains(why)), "{lines:?}");
 
-        rig.schema.execute(&format!("CREATE TABLE late (LIKE \"{}\")", rig.topic)).await;
-        rig.rows_reach_in("late", rig.expected()).await;
+        pipeline.schema.execute(&format!("CREATE TABLE late (LIKE \"{}\")", pipeline.topic)).await;
+        pipeline.rows_reach_in("late", pipeline.expected()).await;
         eventually(PATIENCE, || async { (http.get("/readyz").await.0 == 200).then_some(()) }).await;
         assert_eq!(up("first").await, Some(1.0));
         assert_eq!(end(process).await, 0);
-        assert_eq!(rig.schema.count("late").await, rig.expected());
+        assert_eq!(pipeline.schema.count("late").await, pipeline.expected());
     }
 }

@@ -6,7 +6,7 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{eventually_within, unique};
 
 use super::metric;
-use crate::harness::{PATIENCE, Place, Rig, on_both, row};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(a_locked_offset_row_holds_up_its_own_partition_alone);
 
@@ -14,22 +14,23 @@ const EACH: i64 = 200;
 
 /// A second topic with a table like the first one's, through one writer.
 struct Two {
-    rig: Rig,
+    pipeline: TestPipeline,
     second: String,
     produced: i64,
 }
 
 impl Two {
     async fn new(stem: &str) -> Self {
-        let mut rig = Rig::new(stem, 2).await;
+        let mut pipeline = TestPipeline::new(stem, 2).await;
         let second = unique(&format!("{stem}_second"));
-        rig.kafka.create_topic(&second, 1, &[]).await;
-        rig.schema
-            .execute(&format!("CREATE TABLE \"{second}\" (LIKE \"{}\" INCLUDING ALL)", rig.topic))
+        pipeline.kafka.create_topic(&second, 1, &[]).await;
+        pipeline
+            .schema
+            .execute(&format!("CREATE TABLE \"{second}\" (LIKE \"{}\" INCLUDING ALL)", pipeline.topic))
             .await;
-        rig.more_topics = format!(", \"{second}\"");
-        rig.sink_lines = "writers = 1".into();
-        Self { rig, second, produced: 0 }
+        pipeline.more_topics = format!(", \"{second}\"");
+        pipeline.sink_lines = "writers = 1".into();
+        Self { pipeline, second, produced: 0 }
     }
 
     /// More records for both topics.
@@ -39,20 +40,24 @@ impl Two {
 
     async fn produce_each(&mut self, count: i64) {
         let records = (self.produced..self.produced + count).map(|seq| Record::to(0).value(row(0, seq)));
-        self.rig.kafka.produce(&self.second, records).await;
+        self.pipeline.kafka.produce(&self.second, records).await;
         self.produced += count;
-        self.rig.produce(count).await;
+        self.pipeline.produce(count).await;
     }
 
     async fn second_is_whole(&self) {
-        eventually_within(PATIENCE, || self.rig.schema.count(&self.second), |rows| *rows >= self.produced)
-            .await;
+        eventually_within(
+            PATIENCE,
+            || self.pipeline.schema.count(&self.second),
+            |rows| *rows >= self.produced,
+        )
+        .await;
         let sql = format!(
             "SELECT format('%s %s %s %s', count(*), count(DISTINCT seq), min(seq), max(seq)) FROM \"{}\"",
             self.second
         );
         let (rows, last) = (self.produced, self.produced - 1);
-        assert_eq!(self.rig.schema.value::<String>(&sql).await, format!("{rows} {rows} 0 {last}"));
+        assert_eq!(self.pipeline.schema.value::<String>(&sql).await, format!("{rows} {rows} 0 {last}"));
     }
 }
 
@@ -60,19 +65,19 @@ impl Two {
 async fn a_locked_table_holds_up_its_own_topic_alone() {
     let mut two = Two::new("locked").await;
     two.produce().await;
-    let process = two.rig.run();
+    let process = two.pipeline.run();
     let address = metric::address(&process).await;
-    two.rig.all_once().await;
+    two.pipeline.all_once().await;
     two.second_is_whole().await;
     let began = Instant::now();
-    let mut foreign = two.rig.schema.connection().await;
+    let mut foreign = two.pipeline.schema.connection().await;
     let lock = format!("BEGIN; LOCK TABLE \"{}\" IN ACCESS EXCLUSIVE MODE", two.second);
     oncesink::sqlx::Executor::execute(&mut foreign, &*lock).await.expect("the lock");
     let sick = async || metric::sum(&address, "oncesink_retries_total", &["class=\"sick_object\""]).await;
     while sick().await < 5.0 {
         assert!(began.elapsed() < PATIENCE, "{}", process.text());
         two.produce().await;
-        two.rig.all_once().await;
+        two.pipeline.all_once().await;
     }
     oncesink::sqlx::Executor::execute(&mut foreign, "COMMIT").await.expect("the end of the lock");
     two.second_is_whole().await;
@@ -80,7 +85,7 @@ async fn a_locked_table_holds_up_its_own_topic_alone() {
     let said = |text: &str| process.lines().iter().filter(|line| line.text.contains(text)).count();
     assert_eq!(said("trying again"), 1, "{}", process.text());
     assert_eq!((said("recovered after"), said(" claimed from ")), (1, 1), "{}", process.text());
-    two.rig.each_once().await;
+    two.pipeline.each_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
@@ -89,18 +94,18 @@ async fn a_locked_table_holds_up_its_own_topic_alone() {
 async fn a_dropped_table_holds_up_its_own_topic_alone() {
     let mut two = Two::new("dropped").await;
     two.produce().await;
-    let process = two.rig.run();
-    two.rig.all_once().await;
+    let process = two.pipeline.run();
+    two.pipeline.all_once().await;
     two.second_is_whole().await;
-    two.rig.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO elsewhere", two.second)).await;
+    two.pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO elsewhere", two.second)).await;
     for _ in 0..2 {
         two.produce().await;
-        two.rig.all_once().await;
+        two.pipeline.all_once().await;
     }
     assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
-    two.rig.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{}\"", two.second)).await;
+    two.pipeline.schema.execute(&format!("ALTER TABLE elsewhere RENAME TO \"{}\"", two.second)).await;
     two.second_is_whole().await;
-    two.rig.each_once().await;
+    two.pipeline.each_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
@@ -111,8 +116,8 @@ async fn a_table_that_would_lose_rows_holds_up_its_own_topic_until_it_is_mended(
     const FEW: i64 = 5;
     let mut two = Two::new("losing").await;
     two.produce_each(FEW).await;
-    let process = two.rig.run();
-    two.rig.all_once().await;
+    let process = two.pipeline.run();
+    two.pipeline.all_once().await;
     two.second_is_whole().await;
     let table = two.second.clone();
     for (loses, keeps, told) in [
@@ -127,24 +132,24 @@ async fn a_table_that_would_lose_rows_holds_up_its_own_topic_until_it_is_mended(
             "is unlogged",
         ),
     ] {
-        two.rig.schema.execute(&loses).await;
+        two.pipeline.schema.execute(&loses).await;
         two.produce_each(FEW).await;
-        two.rig.all_once().await;
+        two.pipeline.all_once().await;
         process.wait_for_line(move |line| line.text.contains(told), PATIENCE).await;
-        two.rig.schema.execute(&keeps).await;
+        two.pipeline.schema.execute(&keeps).await;
         two.second_is_whole().await;
         two.produce_each(FEW).await;
         two.second_is_whole().await;
     }
-    two.rig.all_once().await;
+    two.pipeline.all_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revoked_grant_holds_up_its_own_topic_alone() {
     let mut two = Two::new("revoked").await;
-    let (schema, role) = (two.rig.schema.name().to_owned(), unique("writer"));
-    two.rig
+    let (schema, role) = (two.pipeline.schema.name().to_owned(), unique("writer"));
+    two.pipeline
         .schema
         .execute(&format!(
             "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA {schema} TO {role};
@@ -152,48 +157,48 @@ async fn a_revoked_grant_holds_up_its_own_topic_alone() {
              GRANT USAGE ON ALL SEQUENCES IN SCHEMA {schema} TO {role}"
         ))
         .await;
-    two.rig.url = two.rig.url.replace("//postgres@", &format!("//{role}@"));
-    assert!(two.rig.url.contains(&role), "{}", two.rig.url);
+    two.pipeline.url = two.pipeline.url.replace("//postgres@", &format!("//{role}@"));
+    assert!(two.pipeline.url.contains(&role), "{}", two.pipeline.url);
     two.produce().await;
-    let process = two.rig.run();
-    two.rig.all_once().await;
+    let process = two.pipeline.run();
+    two.pipeline.all_once().await;
     two.second_is_whole().await;
-    two.rig.schema.execute(&format!("REVOKE INSERT ON \"{}\" FROM {role}", two.second)).await;
+    two.pipeline.schema.execute(&format!("REVOKE INSERT ON \"{}\" FROM {role}", two.second)).await;
     for _ in 0..2 {
         two.produce().await;
-        two.rig.all_once().await;
+        two.pipeline.all_once().await;
     }
     assert!(process.text().contains("trying again, other partitions continue"), "{}", process.text());
-    two.rig.schema.execute(&format!("GRANT INSERT ON \"{}\" TO {role}", two.second)).await;
+    two.pipeline.schema.execute(&format!("GRANT INSERT ON \"{}\" TO {role}", two.second)).await;
     two.second_is_whole().await;
-    two.rig.each_once().await;
+    two.pipeline.each_once().await;
     assert!(process.is_running() && !process.text().contains("stopped"), "{}", process.text());
 }
 
 /// Somebody looks at one row of the offsets table and goes to lunch.
-async fn a_locked_offset_row_holds_up_its_own_partition_alone<P: Place>() {
-    let mut rig = Rig::<P>::of("lunch", 3).await;
-    rig.sink_lines = "writers = 1".into();
-    rig.produce(EACH).await;
-    let process = rig.run();
-    rig.all_once().await;
-    let mut foreign = rig.schema.foreign().await;
+async fn a_locked_offset_row_holds_up_its_own_partition_alone<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("lunch", 3).await;
+    pipeline.sink_lines = "writers = 1".into();
+    pipeline.produce(EACH).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    let mut foreign = pipeline.schema.foreign().await;
     // One row by its whole key, which no server takes for more.
     let lock = format!(
         "BEGIN; SELECT last_offset FROM kafka_offsets
          WHERE consumer_group = '{topic}' AND topic = '{topic}' AND partition_id = 1 FOR UPDATE",
-        topic = rig.topic
+        topic = pipeline.topic
     );
     P::run(&mut foreign, &lock).await;
-    rig.produce(EACH).await;
-    let others = format!("{} WHERE partition_id <> 1", rig.topic);
-    eventually_within(PATIENCE, || rig.schema.count(&others), |rows| *rows == 4 * EACH).await;
-    assert_eq!((rig.stored(1).await, rig.schema.count(&rig.topic).await), (EACH, 5 * EACH));
+    pipeline.produce(EACH).await;
+    let others = format!("{} WHERE partition_id <> 1", pipeline.topic);
+    eventually_within(PATIENCE, || pipeline.schema.count(&others), |rows| *rows == 4 * EACH).await;
+    assert_eq!((pipeline.stored(1).await, pipeline.schema.count(&pipeline.topic).await), (EACH, 5 * EACH));
     let line = "is locked by another transaction";
     process.wait_for_line(move |text| text.text.contains(line), PATIENCE).await;
     // A foreign session is never ended, however long it takes.
     let said = "has been locked by another transaction for";
     process.wait_for_line(move |line| line.text.contains(said), PATIENCE).await;
     P::run(&mut foreign, "COMMIT").await;
-    rig.all_once().await;
+    pipeline.all_once().await;
 }

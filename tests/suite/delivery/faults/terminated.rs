@@ -2,57 +2,60 @@
 
 use oncesink_test_support::eventually_within;
 
-use crate::harness::{PATIENCE, Place, Rig, on_both, on_pooler};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(c003_a_trigger_fires_once_for_each_record_through_crashes);
 on_pooler!(c003_a_trigger_fires_once_for_each_record_through_crashes);
 
 /// Ends one backend of the sink that holds a transaction now; answers how many were ended.
-async fn terminate(rig: &Rig) -> i64 {
+async fn terminate(pipeline: &TestPipeline) -> i64 {
     let sql = format!(
         "SELECT count(*) FILTER (WHERE pg_terminate_backend(pid)) FROM pg_stat_activity
          WHERE application_name = 'oncesink {}' AND xact_start IS NOT NULL",
-        rig.topic
+        pipeline.topic
     );
-    rig.schema.value(&sql).await
+    pipeline.schema.value(&sql).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sessions_ended_again_and_again_cost_no_row() {
-    let mut rig = Rig::new("ended", 3).await;
-    rig.sink_lines = "batch = { rows = 100 }".into();
-    rig.produce(2_000).await;
-    let process = rig.run();
-    rig.rows_reach(1).await;
+    let mut pipeline = TestPipeline::new("ended", 3).await;
+    pipeline.sink_lines = "batch = { rows = 100 }".into();
+    pipeline.produce(2_000).await;
+    let process = pipeline.run();
+    pipeline.rows_reach(1).await;
     let mut ended = 0;
-    while ended < 15 && rig.schema.count(&rig.topic).await < rig.expected() - 500 {
-        ended += terminate(&rig).await;
+    while ended < 15 && pipeline.schema.count(&pipeline.topic).await < pipeline.expected() - 500 {
+        ended += terminate(&pipeline).await;
     }
     assert!(ended > 0, "a transaction was ended");
-    rig.all_once().await;
+    pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
 /// Idempotent upserts alone do not pass this: the trigger would fire for a replay.
-async fn c003_a_trigger_fires_once_for_each_record_through_crashes<P: Place>() {
-    let mut rig = Rig::<P>::of("audit", 2).await;
-    rig.sink_lines = "batch = { rows = 50 }".into();
+async fn c003_a_trigger_fires_once_for_each_record_through_crashes<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::of("audit", 2).await;
+    pipeline.sink_lines = "batch = { rows = 50 }".into();
     let note = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";
-    let trigger = P::after_insert("note", &rig.topic, "NEW.seq >= 0", note);
-    rig.schema.execute(&format!("CREATE TABLE audit (partition_id integer, seq bigint); {trigger}")).await;
-    rig.produce(3_000).await;
+    let trigger = P::after_insert("note", &pipeline.topic, "NEW.seq >= 0", note);
+    pipeline
+        .schema
+        .execute(&format!("CREATE TABLE audit (partition_id integer, seq bigint); {trigger}"))
+        .await;
+    pipeline.produce(3_000).await;
     for crash in 1..=3 {
-        let process = rig.run();
+        let process = pipeline.run();
         let enough = crash * 500;
-        eventually_within(PATIENCE, || rig.schema.count("audit"), |count| *count >= enough).await;
+        eventually_within(PATIENCE, || pipeline.schema.count("audit"), |count| *count >= enough).await;
         process.kill9();
     }
-    assert!(rig.schema.count("audit").await < rig.expected(), "the crashes came in the middle");
-    rig.run_until_end().await;
-    rig.each_once().await;
-    let audited: i64 = rig.schema.count("audit").await;
+    assert!(pipeline.schema.count("audit").await < pipeline.expected(), "the crashes came in the middle");
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
+    let audited: i64 = pipeline.schema.count("audit").await;
     let distinct = "SELECT count(*) FROM (SELECT DISTINCT partition_id, seq FROM audit) AS once";
-    let distinct = rig.schema.number(distinct).await;
-    assert_eq!((audited, distinct), (rig.expected(), rig.expected()));
+    let distinct = pipeline.schema.number(distinct).await;
+    assert_eq!((audited, distinct), (pipeline.expected(), pipeline.expected()));
 }

@@ -10,7 +10,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::{Servers, unique};
 
 use super::{RUN, ends, with_file};
-use crate::harness::{Home, Mysql, PATIENCE, Sqlite};
+use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase};
 
 fn connector(name: &str) -> String {
     fs::read_to_string(root().join("tests/connectors").join(name)).unwrap()
@@ -51,7 +51,12 @@ async fn a_refusal_writes_nothing_and_no_file_is_written_over() {
 type Sent<'s> = (&'s str, &'s str);
 
 /// Runs the imported file in a place of the test's own. `shop` is made a name of its own everywhere.
-async fn rows<P: Home>(name: &str, tables: &str, topics: &[(&str, &[Sent<'_>])], query: &str) -> Vec<String> {
+async fn rows<P: TestDatabase>(
+    name: &str,
+    tables: &str,
+    topics: &[(&str, &[Sent<'_>])],
+    query: &str,
+) -> Vec<String> {
     let (kafka, home, shop) = (Servers::shared().await.kafka(), P::make("import").await, unique("shop"));
     let own = |text: &str| text.replace("shop", &shop);
     let mut file: toml::Table =

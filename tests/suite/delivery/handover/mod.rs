@@ -10,7 +10,7 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::process::Launch;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 fn with_file(file: &str, args: &[&str]) -> Launch {
     Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(args.iter().copied())
@@ -31,26 +31,27 @@ async fn ends(launch: Launch, code: i32, says: &[&str]) {
 }
 
 /// Another program writes these records of a partition, and commits behind them.
-pub(crate) async fn written_by<P: Home>(
-    rig: &Rig<P>,
+pub(crate) async fn written_by<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
     group: &str,
     partition: i32,
     seqs: std::ops::Range<i64>,
 ) {
     let rows: Vec<String> = seqs.clone().map(|seq| format!("({partition}, {seq})")).collect();
-    rig.schema
-        .execute(&format!("INSERT INTO \"{}\" (partition_id, seq) VALUES {}", rig.topic, rows.join(",")))
+    pipeline
+        .schema
+        .execute(&format!("INSERT INTO \"{}\" (partition_id, seq) VALUES {}", pipeline.topic, rows.join(",")))
         .await;
-    rig.kafka.commit_offsets(group, &rig.topic, &[(partition, seqs.end)]).await;
+    pipeline.kafka.commit_offsets(group, &pipeline.topic, &[(partition, seqs.end)]).await;
 }
 
 /// A member with partitions that commits nothing, named as Connect names them.
-pub(crate) async fn member(rig: &Rig, group: &str, protocol: &str) -> BaseConsumer {
-    let mut config = rig.kafka.client_config();
+pub(crate) async fn member(pipeline: &TestPipeline, group: &str, protocol: &str) -> BaseConsumer {
+    let mut config = pipeline.kafka.client_config();
     config.set("group.id", group).set("group.protocol", protocol);
     config.set("enable.auto.commit", "false").set("client.id", "connector-consumer-old-0");
     let consumer: BaseConsumer = config.create().unwrap();
-    consumer.subscribe(&[&rig.topic]).unwrap();
+    consumer.subscribe(&[&pipeline.topic]).unwrap();
     let joined = async || {
         consumer.poll(Duration::ZERO);
         (consumer.assignment().unwrap().count() > 0).then_some(())

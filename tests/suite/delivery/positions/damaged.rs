@@ -7,39 +7,39 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::{end, numbered, says, seqs, stands_at, stops};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_flipped_byte_ends_the_intake_of_its_partition_until_it_is_mended() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "damaged", 2).await;
-    let batches = [rig.records(0, 50), rig.records(0, 10)];
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "damaged", 2).await;
+    let batches = [pipeline.records(0, 50), pipeline.records(0, 10)];
     for batch in batches {
-        rig.kafka.produce(&rig.topic, batch).await;
+        pipeline.kafka.produce(&pipeline.topic, batch).await;
     }
     // In the value of the last record.
-    let flipped = cluster.broker(1).flip_bit(&rig.topic, 0, 9);
-    let behind = [rig.records(0, 20), rig.records(1, 100)].concat();
-    rig.kafka.produce(&rig.topic, behind).await;
+    let flipped = cluster.broker(1).flip_bit(&pipeline.topic, 0, 9);
+    let behind = [pipeline.records(0, 20), pipeline.records(1, 100)].concat();
+    pipeline.kafka.produce(&pipeline.topic, behind).await;
 
-    let process = rig.run();
-    stands_at(&rig, &rig.topic, 1, 100).await;
-    stands_at(&rig, &rig.topic, 0, 50).await;
+    let process = pipeline.run();
+    stands_at(&pipeline, &pipeline.topic, 1, 100).await;
+    stands_at(&pipeline, &pipeline.topic, 0, 50).await;
     // Read again, and again in vain: told once, and then wherever somebody asks.
-    says(&process, &[&format!("{}/0: ", rig.topic), "reading again from the stored offset"]).await;
+    says(&process, &[&format!("{}/0: ", pipeline.topic), "reading again from the stored offset"]).await;
     let http = Http::of(&process).await;
     let stands =
-        async || http.get("/readyz").await.1.contains(&format!("{}/0: Error on its queue", rig.topic));
+        async || http.get("/readyz").await.1.contains(&format!("{}/0: Error on its queue", pipeline.topic));
     eventually_within(PATIENCE, stands, |stands| *stands).await;
-    assert_eq!(seqs(&rig, &rig.topic, 0).await, (0..50).collect::<Vec<i64>>());
-    assert_eq!(rig.stored(0).await, 50);
-    let more = rig.records(1, 10);
-    rig.kafka.produce(&rig.topic, more).await;
-    stands_at(&rig, &rig.topic, 1, 110).await;
+    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..50).collect::<Vec<i64>>());
+    assert_eq!(pipeline.stored(0).await, 50);
+    let more = pipeline.records(1, 10);
+    pipeline.kafka.produce(&pipeline.topic, more).await;
+    stands_at(&pipeline, &pipeline.topic, 1, 110).await;
 
     flipped.mend();
-    rig.all_once().await;
+    pipeline.all_once().await;
     says(&process, &["metrics and health"]).await;
     end(process).await;
 }
@@ -50,23 +50,23 @@ async fn a_flipped_byte_ends_the_intake_of_its_partition_until_it_is_mended() {
 async fn a_damaged_batch_that_ends_the_process_costs_no_row() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "asserted", 1).await;
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "asserted", 1).await;
     for count in [50, 1] {
-        let batch = rig.records(0, count);
-        rig.send_idempotently(batch).await;
+        let batch = pipeline.records(0, count);
+        pipeline.send_idempotently(batch).await;
     }
-    let flipped = cluster.broker(1).flip_bit(&rig.topic, 0, 9);
-    let behind = rig.records(0, 20);
-    rig.kafka.produce(&rig.topic, behind).await;
+    let flipped = cluster.broker(1).flip_bit(&pipeline.topic, 0, 9);
+    let behind = pipeline.records(0, 20);
+    pipeline.kafka.produce(&pipeline.topic, behind).await;
 
-    let process = rig.run();
+    let process = pipeline.run();
     // A librdkafka without this flaw reads again, as above.
     let came_to_it = || async { !process.is_running() || process.text().contains("reading again") };
     eventually_within(PATIENCE, came_to_it, |came| *came).await;
-    assert!(rig.schema.count(&rig.topic).await <= 50);
+    assert!(pipeline.schema.count(&pipeline.topic).await <= 50);
     flipped.mend();
-    let _next = (!process.is_running()).then(|| rig.run());
-    rig.all_once().await;
+    let _next = (!process.is_running()).then(|| pipeline.run());
+    pipeline.all_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -82,16 +82,16 @@ async fn a_log_that_loses_its_tail_while_it_is_read_stops_its_partition() {
 async fn lost_tail(running: bool) {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "lost_tail", 2).await;
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "lost_tail", 2).await;
     let broker = cluster.broker(1);
-    let segment = broker.segment(&rig.topic, 0);
-    let kept = rig.records(0, 60);
-    rig.kafka.produce(&rig.topic, kept).await;
+    let segment = broker.segment(&pipeline.topic, 0);
+    let kept = pipeline.records(0, 60);
+    pipeline.kafka.produce(&pipeline.topic, kept).await;
     let length = std::fs::metadata(&segment).expect("a segment").len();
-    let lost = [rig.records(0, 40), rig.records(1, 100)].concat();
-    rig.kafka.produce(&rig.topic, lost).await;
-    rig.run_until_end().await;
-    let early = running.then(|| rig.run());
+    let lost = [pipeline.records(0, 40), pipeline.records(1, 100)].concat();
+    pipeline.kafka.produce(&pipeline.topic, lost).await;
+    pipeline.run_until_end().await;
+    let early = running.then(|| pipeline.run());
     if let Some(process) = &early {
         says(process, &["2 partitions claimed"]).await;
     }
@@ -105,15 +105,15 @@ async fn lost_tail(running: bool) {
         .set_len(length)
         .expect("cutting a segment");
     broker.restart().await;
-    assert_eq!(rig.kafka.produce(&rig.topic, numbered(0, 1000..1100)).await[0], 60);
+    assert_eq!(pipeline.kafka.produce(&pipeline.topic, numbered(0, 1000..1100)).await[0], 60);
 
-    let process = early.unwrap_or_else(|| rig.run());
-    let reason = stops(&rig, &rig.topic, 0).await;
+    let process = early.unwrap_or_else(|| pipeline.run());
+    let reason = stops(&pipeline, &pipeline.topic, 0).await;
     assert!(reason.contains("the log was truncated below the stored offset"), "{reason}");
-    assert_eq!(seqs(&rig, &rig.topic, 0).await, (0..100).collect::<Vec<i64>>());
-    assert_eq!(rig.stored(0).await, 100);
-    let more = rig.records(1, 10);
-    rig.kafka.produce(&rig.topic, more).await;
-    stands_at(&rig, &rig.topic, 1, 110).await;
+    assert_eq!(seqs(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
+    assert_eq!(pipeline.stored(0).await, 100);
+    let more = pipeline.records(1, 10);
+    pipeline.kafka.produce(&pipeline.topic, more).await;
+    stands_at(&pipeline, &pipeline.topic, 1, 110).await;
     end(process).await;
 }

@@ -27,12 +27,12 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Launch, Line, Process};
 
-use crate::harness::{PATIENCE, Place, Rig, row};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, row};
 
 /// New partitions and topics are found within a second.
 const QUICK_METADATA: &str = "\"topic.metadata.refresh.interval.ms\" = \"1000\"\n";
 
-/// The command with another file than the rig's.
+/// The command with another file than the pipeline's.
 fn command_with(config: &str, args: &[&str]) -> Launch {
     let mut all = vec!["--config", "oncesink.toml"];
     all.extend(args);
@@ -42,16 +42,19 @@ fn command_with(config: &str, args: &[&str]) -> Launch {
         .env("RUST_LOG", "info")
 }
 
-/// The rig's file with one more topic.
-fn with_topic<P: Place>(rig: &Rig<P>, other: &str) -> String {
-    let (one, two) =
-        (format!("topics = [\"{}\"]", rig.topic), format!("topics = [\"{}\", \"{other}\"]", rig.topic));
-    rig.config().replace(&one, &two)
+/// The pipeline's file with one more topic.
+fn with_topic<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, other: &str) -> String {
+    let (one, two) = (
+        format!("topics = [\"{}\"]", pipeline.topic),
+        format!("topics = [\"{}\", \"{other}\"]", pipeline.topic),
+    );
+    pipeline.config().replace(&one, &two)
 }
 
 /// A ledger table of this name.
-async fn ledger<P: Place>(rig: &Rig<P>, name: &str) {
-    rig.schema
+async fn ledger<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, name: &str) {
+    pipeline
+        .schema
         .execute(&format!(
             "CREATE TABLE \"{name}\" (partition_id integer, seq bigint, note text, amount numeric(12,2))"
         ))
@@ -59,8 +62,8 @@ async fn ledger<P: Place>(rig: &Rig<P>, name: &str) {
 }
 
 /// Runs a verb and expects success.
-async fn verb<P: Place>(rig: &Rig<P>, args: &[&str]) -> String {
-    let (code, lines) = rig.command(args).run(PATIENCE).await;
+async fn verb<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, args: &[&str]) -> String {
+    let (code, lines) = pipeline.command(args).run(PATIENCE).await;
     assert_eq!(code, 0, "{args:?}: {lines:#?}");
     lines.into_iter().map(|line| line.text + "\n").collect()
 }
@@ -71,45 +74,59 @@ fn numbered(partition: i32, seqs: std::ops::Range<i64>) -> Vec<Record> {
 }
 
 /// One column of an offset row, as text; none without the row.
-async fn column<P: Place>(rig: &Rig<P>, topic: &str, partition: i32, column: &str) -> Option<String> {
+async fn column<P: TestDatabaseServer>(
+    pipeline: &TestPipeline<P>,
+    topic: &str,
+    partition: i32,
+    column: &str,
+) -> Option<String> {
     let sql = format!(
         "SELECT concat({column}) FROM kafka_offsets
          WHERE topic = '{topic}' AND partition_id = {partition} AND {column} IS NOT NULL"
     );
-    rig.schema.texts(&sql).await.pop()
+    pipeline.schema.texts(&sql).await.pop()
 }
 
 /// Waits until a partition stands at this offset.
-async fn stands_at<P: Place>(rig: &Rig<P>, topic: &str, partition: i32, offset: i64) {
+async fn stands_at<P: TestDatabaseServer>(
+    pipeline: &TestPipeline<P>,
+    topic: &str,
+    partition: i32,
+    offset: i64,
+) {
     let wanted = Some(offset.to_string());
-    eventually_within(PATIENCE, || column(rig, topic, partition, "last_offset"), |found| *found == wanted)
-        .await;
+    eventually_within(
+        PATIENCE,
+        || column(pipeline, topic, partition, "last_offset"),
+        |found| *found == wanted,
+    )
+    .await;
 }
 
 /// Waits until the row of a partition says that it stopped; gives the reason.
-async fn stops<P: Place>(rig: &Rig<P>, topic: &str, partition: i32) -> String {
+async fn stops<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, topic: &str, partition: i32) -> String {
     let stopped = |state: &Option<String>| matches!(state.as_deref(), Some("stopped" | "stuck"));
-    eventually_within(PATIENCE, || column(rig, topic, partition, "state"), stopped).await;
-    column(rig, topic, partition, "state_reason").await.expect("a stopped partition has a reason")
+    eventually_within(PATIENCE, || column(pipeline, topic, partition, "state"), stopped).await;
+    column(pipeline, topic, partition, "state_reason").await.expect("a stopped partition has a reason")
 }
 
 /// The numbers in a ledger, in order, doubles included.
-async fn seqs<P: Place>(rig: &Rig<P>, table: &str, partition: i32) -> Vec<i64> {
+async fn seqs<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, table: &str, partition: i32) -> Vec<i64> {
     let sql = format!("SELECT concat(seq) FROM \"{table}\" WHERE partition_id = {partition} ORDER BY seq");
-    rig.schema.texts(&sql).await.iter().map(|seq| seq.parse().expect("a number")).collect()
+    pipeline.schema.texts(&sql).await.iter().map(|seq| seq.parse().expect("a number")).collect()
 }
 
 /// Waits for a number of rows in a ledger.
-async fn rows_reach<P: Place>(rig: &Rig<P>, table: &str, rows: i64) {
+async fn rows_reach<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, table: &str, rows: i64) {
     let table = format!("\"{table}\"");
-    eventually_within(PATIENCE, || rig.schema.count(&table), |count| *count >= rows).await;
+    eventually_within(PATIENCE, || pipeline.schema.count(&table), |count| *count >= rows).await;
 }
 
 /// Event rows: kind, old and new offset.
-async fn events<P: Place>(rig: &Rig<P>) -> Vec<String> {
+async fn events<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> Vec<String> {
     let sql = "SELECT concat(kind, ' ', topic, '/', partition_id, ' ', old_offset, '->', new_offset) FROM oncesink_events ORDER BY id";
-    let all = rig.schema.texts(sql).await;
-    all.into_iter().map(|event| event.replace(&rig.topic, "T")).collect()
+    let all = pipeline.schema.texts(sql).await;
+    all.into_iter().map(|event| event.replace(&pipeline.topic, "T")).collect()
 }
 
 /// Waits for an error or information line that contains all of these.

@@ -6,24 +6,24 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::{Fetches, Kafka, KafkaCluster, KafkaOptions};
 
 use super::{end, metric, says};
-use crate::harness::Rig;
+use crate::harness::TestPipeline;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c143_a_client_that_brings_nothing_of_a_new_assignment_is_replaced() {
     let fetches = Fetches::relay().await;
     let cluster = KafkaCluster::start(KafkaOptions::one().behind(&fetches)).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "starved", 2).await;
-    rig.brokers = fetches.bootstrap();
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "starved", 2).await;
+    pipeline.brokers = fetches.bootstrap();
     // Twice as long a partition may get nothing.
-    rig.kafka_lines = "\"socket.timeout.ms\" = \"8000\"\n".to_owned();
-    let process = rig.run();
+    pipeline.kafka_lines = "\"socket.timeout.ms\" = \"8000\"\n".to_owned();
+    let process = pipeline.run();
     says(&process, &["2 partitions claimed"]).await;
     fetches.empty().await;
-    rig.produce(10).await;
+    pipeline.produce(10).await;
 
     says(&process, &["has lag", "creating a new client"]).await;
-    rig.all_once().await;
+    pipeline.all_once().await;
     assert!(fetches.emptied() > 0);
     let replaced = metric(&process, &["oncesink_clients_replaced_total", "starved"]).await;
     assert_eq!(replaced, Some(1.0), "the new one brings everything, and stays");
@@ -38,13 +38,13 @@ async fn a_broker_that_answers_slowly_is_fetched_from_on_one_connection() {
     fetches.delay(Duration::from_millis(1500));
     let cluster = KafkaCluster::start(KafkaOptions::one().behind(&fetches)).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "slowly", 2).await;
-    rig.brokers = fetches.bootstrap();
-    let process = rig.run();
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "slowly", 2).await;
+    pipeline.brokers = fetches.bootstrap();
+    let process = pipeline.run();
     says(&process, &["2 partitions claimed"]).await;
-    rig.produce(10).await;
+    pipeline.produce(10).await;
 
-    rig.all_once().await;
+    pipeline.all_once().await;
     assert_eq!(fetches.connections(), 1);
     end(process).await;
 }

@@ -11,7 +11,7 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Outcome, P
 use oncesink_test_support::{Servers, eventually, eventually_within};
 
 use super::{end, metric, seqs, stands_at};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 const TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -21,20 +21,20 @@ async fn records_whose_marker_the_brokers_forgot_wait_for_the_next_one_and_share
         KafkaOptions::three().set("default.replication.factor", "1").set("min.insync.replicas", "1");
     let cluster = KafkaCluster::start(options).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "undecided", 4).await;
-    let (leader, [kept, dropped]) = led_by_one(&rig).await;
-    let process = rig.run();
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "undecided", 4).await;
+    let (leader, [kept, dropped]) = led_by_one(&pipeline).await;
+    let process = pipeline.run();
 
     let mut producer = kafka.transactional("forgotten", TIMEOUT, PATIENCE);
-    let first = [rig.records(kept, 3), rig.records(dropped, 3)].concat();
-    producer = writes(producer, &rig.topic, first).await;
+    let first = [pipeline.records(kept, 3), pipeline.records(dropped, 3)].concat();
+    producer = writes(producer, &pipeline.topic, first).await;
     cluster.broker(leader).kill9();
-    kafka.wait_leaderless(&rig.topic, kept).await;
+    kafka.wait_leaderless(&pipeline.topic, kept).await;
     producer = ends(producer, Outcome::Committed).await;
     cluster.broker(leader).restart().await;
 
     for partition in [kept, dropped] {
-        let ends = kafka.watermarks(&rig.topic, partition).await;
+        let ends = kafka.watermarks(&pipeline.topic, partition).await;
         assert_eq!((ends.last_stable, ends.high), (0, 3), "the coordinator has written no marker");
         let place = format!("partition=\"{partition}\"");
         eventually(PATIENCE, || async {
@@ -44,30 +44,30 @@ async fn records_whose_marker_the_brokers_forgot_wait_for_the_next_one_and_share
         })
         .await;
     }
-    assert_eq!(rig.schema.count(&rig.topic).await, 0);
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
     for (partition, outcome) in [(kept, Outcome::Committed), (dropped, Outcome::Aborted)] {
-        let one_more = rig.records(partition, 1);
-        producer = writes(producer, &rig.topic, one_more).await;
+        let one_more = pipeline.records(partition, 1);
+        producer = writes(producer, &pipeline.topic, one_more).await;
         producer = ends(producer, outcome).await;
         // Four records and the marker. First in the log, which tells a marker that was forgotten again from a sink that stands.
-        let readable = async || kafka.watermarks(&rig.topic, partition).await.last_stable;
+        let readable = async || kafka.watermarks(&pipeline.topic, partition).await.last_stable;
         eventually_within(PATIENCE, readable, |end| *end == 5).await;
-        stands_at(&rig, &rig.topic, partition, 5).await;
-        let ended = cluster.broker(leader).ended(&rig.topic, partition);
+        stands_at(&pipeline, &pipeline.topic, partition, 5).await;
+        let ended = cluster.broker(leader).ended(&pipeline.topic, partition);
         let counts: Vec<bool> = ended.iter().map(|record| record.counts).collect();
         assert_eq!(counts, [outcome == Outcome::Committed; 4], "one marker ends both transactions");
     }
-    assert_eq!(seqs(&rig, &rig.topic, kept).await, [0, 1, 2, 3]);
-    assert_eq!(seqs(&rig, &rig.topic, dropped).await, [0; 0]);
+    assert_eq!(seqs(&pipeline, &pipeline.topic, kept).await, [0, 1, 2, 3]);
+    assert_eq!(seqs(&pipeline, &pipeline.topic, dropped).await, [0; 0]);
     end(process).await;
 }
 
 /// A broker and two partitions that it leads: of four on three brokers there are such.
-async fn led_by_one(rig: &Rig) -> (i32, [i32; 2]) {
+async fn led_by_one(pipeline: &TestPipeline) -> (i32, [i32; 2]) {
     let mut led = BTreeMap::<i32, i32>::new();
     for partition in 0..4 {
-        let leader = rig.kafka.leader(&rig.topic, partition).await;
+        let leader = pipeline.kafka.leader(&pipeline.topic, partition).await;
         if let Some(other) = led.insert(leader, partition) {
             return (leader, [other, partition]);
         }

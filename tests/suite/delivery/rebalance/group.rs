@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::{eventually_within, tcp_ports};
 
-use crate::harness::{Home, Open, PATIENCE, Place, Rig};
+use crate::harness::{OpenTransaction, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline};
 
 /// The shortest session timeout that still survives a machine under load: a dead owner's partitions are given to others after it.
 pub(crate) const SESSION: Duration = Duration::from_secs(3);
@@ -13,15 +13,15 @@ pub(crate) const SESSION: Duration = Duration::from_secs(3);
 /// Both group protocols, as lines for `[kafka]`.
 pub(crate) const PROTOCOLS: [&str; 2] = ["group.protocol = \"classic\"", "group.protocol = \"consumer\""];
 
-/// A rig whose owners are given up soon after they die.
-pub(crate) async fn rig<P: Place>(stem: &str, partitions: i32) -> Rig<P> {
-    let mut rig = Rig::<P>::of(stem, partitions).await;
-    rig.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
-    rig
+/// A pipeline whose owners are given up soon after they die.
+pub(crate) async fn pipeline<P: TestDatabaseServer>(stem: &str, partitions: i32) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of(stem, partitions).await;
+    pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION.as_millis());
+    pipeline
 }
 
 /// What a test asks about the owners of its topic.
-impl<P: Home> Rig<P> {
+impl<P: TestDatabase> TestPipeline<P> {
     /// A running sink that finds the database at another address, such as a proxy's.
     pub(crate) fn run_through(&self, url: &str) -> Process {
         Launch::new(env!("CARGO_BIN_EXE_oncesink"))
@@ -83,15 +83,15 @@ impl<P: Home> Rig<P> {
     }
 }
 
-impl<P: Place> Rig<P> {
-    /// The sessions of this rig's group that hold a transaction; also those that came by way of a proxy.
-    pub(crate) async fn group_transactions(&self) -> Vec<Open> {
+impl<P: TestDatabaseServer> TestPipeline<P> {
+    /// The sessions of this pipeline's group that hold a transaction; also those that came by way of a proxy.
+    pub(crate) async fn group_transactions(&self) -> Vec<OpenTransaction> {
         self.schema.transactions(&self.topic).await
     }
 }
 
 /// What Postgres tells of sessions.
-impl Rig {
+impl TestPipeline {
     /// The states of this process's open transactions on the server, with the statement of each.
     pub(crate) async fn open_transactions(&self, pid: u32) -> Vec<(String, String)> {
         let ports: Vec<String> = tcp_ports(pid).iter().map(u16::to_string).collect();

@@ -6,54 +6,54 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions};
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::delivery::rebalance::group::{rig, said};
+use crate::delivery::rebalance::group::{pipeline, said};
 use crate::delivery::rebalance::load::Load;
-use crate::harness::{PATIENCE, Place, Rig, on_both};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(sigterm_finishes_the_transaction_in_flight, a_second_signal_aborts);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn kill_9_ten_times_while_rows_flow() {
-    let mut rig = Rig::new("kill9", 3).await;
+    let mut pipeline = TestPipeline::new("kill9", 3).await;
     // A bearer of the same name has its partitions back at once, so that there is time for many kills.
-    rig.kafka_lines = "group.instance.id = \"one\"".to_owned();
-    rig.sink_lines = "batch = { rows = 300 }".to_owned();
-    rig.produce(2_000).await;
-    let load = Load::start(&rig, 200, Duration::from_millis(20));
+    pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
+    pipeline.sink_lines = "batch = { rows = 300 }".to_owned();
+    pipeline.produce(2_000).await;
+    let load = Load::start(&pipeline, 200, Duration::from_millis(20));
     let mut in_transaction = 0;
     for _ in 0..10 {
-        let process = rig.run();
-        rig.flows(&[0, 1, 2], 300).await;
+        let process = pipeline.run();
+        pipeline.flows(&[0, 1, 2], 300).await;
         let open = |open: &Vec<(String, String)>| !open.is_empty();
-        eventually_within(PATIENCE, || rig.open_transactions(process.pid()), open).await;
+        eventually_within(PATIENCE, || pipeline.open_transactions(process.pid()), open).await;
         process.kill9();
         in_transaction += 1;
     }
-    load.stop(&mut rig).await;
-    let _last = rig.run();
-    rig.all_once().await;
+    load.stop(&mut pipeline).await;
+    let _last = pipeline.run();
+    pipeline.all_once().await;
     assert_eq!(in_transaction, 10);
 }
 
-async fn sigterm_finishes_the_transaction_in_flight<P: Place>() {
-    let mut rig = rig::<P>("graceful", 2).await;
-    rig.sink_lines = "writers = 1".to_owned();
-    rig.produce(2_000).await;
-    let proxy = Proxy::start(rig.schema.url());
+async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
+    let mut pipeline = pipeline::<P>("graceful", 2).await;
+    pipeline.sink_lines = "writers = 1".to_owned();
+    pipeline.produce(2_000).await;
+    let proxy = Proxy::start(pipeline.schema.url());
     proxy.arm(Point::Statement("RELEASE SAVEPOINT".into()), Action::Hold);
-    let process = rig.run_through(proxy.url());
+    let process = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.held == 1).await;
     process.terminate();
     process.wait_for_line(|line| line.text.contains("SIGTERM: stopping"), PATIENCE).await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 0);
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
     proxy.release();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
-    let written = rig.schema.count(&rig.topic).await;
+    let written = pipeline.schema.count(&pipeline.topic).await;
     assert!(written > 0, "the transaction in flight was not finished: {}", process.text());
-    let stored: i64 = rig.stored_all().await.iter().sum();
+    let stored: i64 = pipeline.stored_all().await.iter().sum();
     assert_eq!(written, stored);
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
 /// What the exit code is then is no matter; that nothing is lost or written twice is.
@@ -62,12 +62,12 @@ async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let broker = cluster.broker(1);
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "gone", 2).await;
-    rig.kafka_lines = "\"session.timeout.ms\" = 3000".to_owned();
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "gone", 2).await;
+    pipeline.kafka_lines = "\"session.timeout.ms\" = 3000".to_owned();
     for frozen in [true, false] {
-        rig.produce_idempotently(500).await;
-        let process = rig.run();
-        rig.all_once().await;
+        pipeline.produce_idempotently(500).await;
+        let process = pipeline.run();
+        pipeline.all_once().await;
         if frozen {
             broker.freeze()
         } else {
@@ -75,20 +75,20 @@ async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
         }
         process.terminate();
         process.wait_exit(PATIENCE).await;
-        rig.each_once().await;
+        pipeline.each_once().await;
         if frozen { broker.thaw() } else { broker.restart().await }
     }
-    rig.produce_idempotently(500).await;
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.produce_idempotently(500).await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
-async fn a_second_signal_aborts<P: Place>() {
-    let mut rig = rig::<P>("abort", 2).await;
-    rig.produce(2_000).await;
-    let proxy = Proxy::start(rig.schema.url());
+async fn a_second_signal_aborts<P: TestDatabaseServer>() {
+    let mut pipeline = pipeline::<P>("abort", 2).await;
+    pipeline.produce(2_000).await;
+    let proxy = Proxy::start(pipeline.schema.url());
     proxy.arm(Point::Statement("RELEASE SAVEPOINT".into()), Action::StallBefore);
-    let process = rig.run_through(proxy.url());
+    let process = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.stalls == 1).await;
     process.terminate();
     process.wait_for_line(|line| line.text.contains("SIGTERM: stopping"), PATIENCE).await;
@@ -97,6 +97,6 @@ async fn a_second_signal_aborts<P: Place>() {
     assert_eq!(process.wait_exit(Duration::from_secs(5)).await, 134, "{}", process.text());
     assert_eq!(said(&process, "SIGINT again"), 1);
     proxy.cut_sessions();
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }

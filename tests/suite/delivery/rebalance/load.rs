@@ -9,7 +9,7 @@ use std::time::Duration;
 use oncesink_test_support::kafka::Record;
 use tokio::task::JoinHandle;
 
-use crate::harness::{Place, Rig, row};
+use crate::harness::{TestDatabaseServer, TestPipeline, row};
 
 /// A producer that goes on until it is stopped.
 pub(crate) struct Load {
@@ -18,11 +18,15 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// Sends `step` records to each partition every `pause`, behind those that the rig has sent.
-    pub(crate) fn start<P: Place>(rig: &Rig<P>, step: i64, pause: Duration) -> Self {
+    /// Sends `step` records to each partition every `pause`, behind those that the pipeline has sent.
+    pub(crate) fn start<P: TestDatabaseServer>(
+        pipeline: &TestPipeline<P>,
+        step: i64,
+        pause: Duration,
+    ) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let (stopped, topic, kafka) = (Arc::clone(&stop), rig.topic.clone(), rig.kafka);
-        let first = rig.produced_each();
+        let (stopped, topic, kafka) = (Arc::clone(&stop), pipeline.topic.clone(), pipeline.kafka);
+        let first = pipeline.produced_each();
         let task = tokio::spawn(async move {
             let mut sent = 0;
             while !stopped.load(Ordering::Relaxed) {
@@ -43,10 +47,10 @@ impl Load {
         Self { stop, task }
     }
 
-    /// Stops, and tells the rig how much there is.
-    pub(crate) async fn stop<P: Place>(self, rig: &mut Rig<P>) {
+    /// Stops, and tells the pipeline how much there is.
+    pub(crate) async fn stop<P: TestDatabaseServer>(self, pipeline: &mut TestPipeline<P>) {
         self.stop.store(true, Ordering::Relaxed);
         let each = self.task.await.expect("the load");
-        rig.add_produced(each);
+        pipeline.add_produced(each);
     }
 }

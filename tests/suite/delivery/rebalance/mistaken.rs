@@ -1,10 +1,12 @@
 //! A group that forgets a member and takes him, coming back, for another one with his name: he is alone, and goes on.
 
-use crate::harness::{Mocked, PATIENCE};
+use oncesink_test_support::postgres::Schema;
+
+use crate::harness::{MockPipeline, PATIENCE};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_was_fenced_by_what_it_had_sent_before_joins_again() {
-    let mut mocked = Mocked::new("mistaken").await;
+    let mut mocked = MockPipeline::<Schema>::new("mistaken", 0).await;
     mocked.kafka_lines = "group.instance.id = \"one\"";
     mocked.produce(0..100);
     let process = mocked.launch(&["run"]).start();

@@ -6,34 +6,34 @@ use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions};
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::{Servers, eventually_within};
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_process_without_its_brokers_is_replaced_and_comes_back() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "apart", 2).await;
-    rig.brokers = cluster.network().bootstrap();
-    rig.kafka_lines = "client.id = \"${env:CLIENT}\"\nsession.timeout.ms = 6000\n".into();
-    let start = |client: &str| rig.command(&["run"]).env("CLIENT", client).start();
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "apart", 2).await;
+    pipeline.brokers = cluster.network().bootstrap();
+    pipeline.kafka_lines = "client.id = \"${env:CLIENT}\"\nsession.timeout.ms = 6000\n".into();
+    let start = |client: &str| pipeline.command(&["run"]).env("CLIENT", client).start();
     let (first, second) = (start("first"), start("second"));
-    rig.produce(500).await;
-    rig.all_once().await;
+    pipeline.produce(500).await;
+    pipeline.all_once().await;
 
     cluster.network().silence("first");
-    rig.produce(500).await;
+    pipeline.produce(500).await;
     // What the first one had, the second one takes over; `kafka_black_hole` of the torture harness looks at that.
-    rig.all_once().await;
+    pipeline.all_once().await;
     cluster.network().pass("first");
 
     for client in ["first", "second"] {
         let before = cluster.network().seen(client);
         cluster.network().cut(client);
-        rig.produce(500).await;
-        rig.all_once().await;
+        pipeline.produce(500).await;
+        pipeline.all_once().await;
         cluster.network().half_open(client);
-        rig.produce(500).await;
-        rig.all_once().await;
+        pipeline.produce(500).await;
+        pipeline.all_once().await;
         assert!(cluster.network().seen(client).broken > before.broken, "nothing was broken");
     }
     for process in [first, second] {
@@ -46,13 +46,13 @@ async fn a_process_without_its_brokers_is_replaced_and_comes_back() {
 async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), "outside", 1).await;
-    rig.brokers = cluster.network().bootstrap();
-    rig.kafka_lines = "client.id = \"sink\"\nsession.timeout.ms = 6000\n".into();
-    let process = rig.run();
+    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "outside", 1).await;
+    pipeline.brokers = cluster.network().bootstrap();
+    pipeline.kafka_lines = "client.id = \"sink\"\nsession.timeout.ms = 6000\n".into();
+    let process = pipeline.run();
     let http = Http::of(&process).await;
-    rig.produce(10).await;
-    rig.all_once().await;
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
 
     let heartbeat = cluster.network().hold("sink", ApiKey::Heartbeat);
     let join = cluster.network().hold("sink", ApiKey::JoinGroup);
@@ -64,8 +64,8 @@ async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
     process.wait_for_line(move |line| line.text.contains(why), PATIENCE).await;
 
     join.release();
-    rig.produce(10).await;
-    rig.all_once().await;
+    pipeline.produce(10).await;
+    pipeline.all_once().await;
     eventually_within(PATIENCE, || http.get("/readyz"), |said| said.0 == 200).await;
 }
 
@@ -75,19 +75,20 @@ async fn a_process_that_is_back_without_partitions_is_ready() {
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let protocols = [("spare", "session.timeout.ms = 6000"), ("spare_848", "group.protocol = \"consumer\"")];
     for (name, protocol) in protocols {
-        let mut rig = Rig::between(kafka, Servers::shared().await.postgres(), name, 1).await;
-        rig.brokers = cluster.network().bootstrap();
-        rig.kafka_lines = format!("client.id = \"${{env:CLIENT}}\"\n{protocol}\n");
-        let start = |rig: &Rig, client: &str| rig.command(&["run"]).env("CLIENT", client).start();
-        let first = start(&rig, name);
+        let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), name, 1).await;
+        pipeline.brokers = cluster.network().bootstrap();
+        pipeline.kafka_lines = format!("client.id = \"${{env:CLIENT}}\"\n{protocol}\n");
+        let start =
+            |pipeline: &TestPipeline, client: &str| pipeline.command(&["run"]).env("CLIENT", client).start();
+        let first = start(&pipeline, name);
         let http = Http::of(&first).await;
-        rig.produce(10).await;
-        rig.all_once().await;
+        pipeline.produce(10).await;
+        pipeline.all_once().await;
 
         cluster.network().silence(name);
-        let _second = start(&rig, "heir");
-        rig.produce(10).await;
-        rig.all_once().await;
+        let _second = start(&pipeline, "heir");
+        pipeline.produce(10).await;
+        pipeline.all_once().await;
         cluster.network().pass(name);
         first.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), PATIENCE).await;
 

@@ -7,8 +7,8 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::delivery::rebalance::group::{rig, said};
-use crate::harness::{PATIENCE, Place, Rig, on_both};
+use crate::delivery::rebalance::group::{pipeline, said};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
     c001_an_owner_that_others_have_overtaken_writes_nothing_of_theirs,
@@ -43,12 +43,12 @@ const STORED: i64 = 5_000;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c053_reading_begins_at_the_stored_offset_and_at_none_below() {
-    let mut rig = rig::<Schema>("c053", 2).await;
-    rig.produce(STORED).await;
-    rig.run_until_end().await;
-    rig.produce(100).await;
-    let process = rig.run();
-    rig.all_once().await;
+    let mut pipeline = pipeline::<Schema>("c053", 2).await;
+    pipeline.produce(STORED).await;
+    pipeline.run_until_end().await;
+    pipeline.produce(100).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
     let below = read_below(&process).await;
     assert!(below < 1_000, "{below} records below the stored offset were read");
 }
@@ -57,49 +57,53 @@ async fn c053_reading_begins_at_the_stored_offset_and_at_none_below() {
 async fn c107_a_partition_given_back_goes_on_at_the_stored_offset_whatever_kafka_has() {
     // Below and above the stored offset.
     for committed in [40, STORED + 50] {
-        let mut rig = rig::<Schema>("c107", 2).await;
-        rig.produce(STORED).await;
-        rig.run_until_end().await;
-        rig.kafka.commit_offsets(&rig.topic, &rig.topic, &[(0, committed), (1, committed)]).await;
-        rig.produce(100).await;
-        let first = rig.run();
-        rig.all_once().await;
-        let second = rig.run();
-        rig.shared_by(&[&first, &second]).await;
+        let mut pipeline = pipeline::<Schema>("c107", 2).await;
+        pipeline.produce(STORED).await;
+        pipeline.run_until_end().await;
+        pipeline
+            .kafka
+            .commit_offsets(&pipeline.topic, &pipeline.topic, &[(0, committed), (1, committed)])
+            .await;
+        pipeline.produce(100).await;
+        let first = pipeline.run();
+        pipeline.all_once().await;
+        let second = pipeline.run();
+        pipeline.shared_by(&[&first, &second]).await;
         second.terminate();
         assert_eq!(second.wait_exit(PATIENCE).await, 0, "{}", second.text());
-        rig.owns(&first, |owned| owned == 2).await;
-        rig.produce(100).await;
-        rig.all_once().await;
+        pipeline.owns(&first, |owned| owned == 2).await;
+        pipeline.produce(100).await;
+        pipeline.all_once().await;
         let below = read_below(&first).await;
         assert!(below < 1_000, "{below} records below the stored offset were read");
     }
 }
 
 /// An idle owner that has written 12 records.
-async fn at_12<P: Place>(stem: &str) -> (Rig<P>, Process) {
-    let mut rig = rig::<P>(stem, 1).await;
-    rig.produce(12).await;
-    let process = rig.run();
-    rig.all_once().await;
-    (rig, process)
+async fn at_12<P: TestDatabaseServer>(stem: &str) -> (TestPipeline<P>, Process) {
+    let mut pipeline = pipeline::<P>(stem, 1).await;
+    pipeline.produce(12).await;
+    let process = pipeline.run();
+    pipeline.all_once().await;
+    (pipeline, process)
 }
 
-async fn c001_an_owner_that_others_have_overtaken_writes_nothing_of_theirs<P: Place>() {
-    let (mut rig, process) = at_12::<P>("c001_ahead").await;
+async fn c001_an_owner_that_others_have_overtaken_writes_nothing_of_theirs<P: TestDatabaseServer>() {
+    let (mut pipeline, process) = at_12::<P>("c001_ahead").await;
     // Another owner has written the next two records before this one sees them.
-    rig.schema
+    pipeline
+        .schema
         .execute(&format!(
             "BEGIN;
              INSERT INTO \"{}\" (partition_id, seq) VALUES (0, 12), (0, 13);
              UPDATE kafka_offsets SET last_offset = 14, owner_epoch = owner_epoch + 1, owner_token = {};
              COMMIT",
-            rig.topic,
+            pipeline.topic,
             P::SOME_TOKEN
         ))
         .await;
-    rig.produce(4).await;
-    rig.all_once().await;
+    pipeline.produce(4).await;
+    pipeline.all_once().await;
     assert!(
         said(&process, "another process claimed it") + said(&process, "changed from outside") > 0,
         "{}",
@@ -107,35 +111,36 @@ async fn c001_an_owner_that_others_have_overtaken_writes_nothing_of_theirs<P: Pl
     );
 }
 
-async fn c001_an_owner_whose_row_has_gone_back_reads_again_from_there<P: Place>() {
-    let (mut rig, process) = at_12::<P>("c001_back").await;
+async fn c001_an_owner_whose_row_has_gone_back_reads_again_from_there<P: TestDatabaseServer>() {
+    let (mut pipeline, process) = at_12::<P>("c001_back").await;
     // A failover has lost the last commits: rows and offset together.
-    rig.schema
+    pipeline
+        .schema
         .execute_unguarded(&format!(
             "DELETE FROM \"{}\" WHERE seq >= 8; UPDATE kafka_offsets SET last_offset = 8",
-            rig.topic
+            pipeline.topic
         ))
         .await;
-    rig.produce(2).await;
-    rig.all_once().await;
-    assert_eq!(rig.stored(0).await, 14);
+    pipeline.produce(2).await;
+    pipeline.all_once().await;
+    assert_eq!(pipeline.stored(0).await, 14);
     assert!(said(&process, "reading again from there") > 0, "{}", process.text());
     let told = "SELECT count(*) FROM oncesink_events WHERE kind = 'rewound' AND new_offset = 8";
-    eventually_within(PATIENCE, || rig.schema.number(told), |count| *count > 0).await;
+    eventually_within(PATIENCE, || pipeline.schema.number(told), |count| *count > 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c059_what_was_buffered_behind_a_failed_batch_is_not_taken_for_done() {
     for action in [Action::CutBefore, Action::CutAfter] {
-        let mut rig = rig::<Schema>("c059", 1).await;
-        rig.sink_lines = "writers = 1\nbatch = { rows = 36 }".to_owned();
-        let proxy = Proxy::start(rig.schema.url());
+        let mut pipeline = pipeline::<Schema>("c059", 1).await;
+        pipeline.sink_lines = "writers = 1\nbatch = { rows = 36 }".to_owned();
+        let proxy = Proxy::start(pipeline.schema.url());
         // The first batch, and two attempts or batches after it, fail with more behind them.
-        proxy.arm_times(3, Point::CommitOf(rig.topic.clone()), action);
-        rig.produce(536).await;
-        let _process = rig.run_through(proxy.url());
-        rig.all_once().await;
+        proxy.arm_times(3, Point::CommitOf(pipeline.topic.clone()), action);
+        pipeline.produce(536).await;
+        let _process = pipeline.run_through(proxy.url());
+        pipeline.all_once().await;
         assert_eq!(proxy.seen().cuts, 3);
-        assert_eq!(rig.stored(0).await, 536);
+        assert_eq!(pipeline.stored(0).await, 536);
     }
 }

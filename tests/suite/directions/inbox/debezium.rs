@@ -2,8 +2,8 @@
 
 use oncesink_test_support::kafka::Record;
 
-use super::{PLAIN, rig, rows_after, verb, with_id};
-use crate::harness::{Home, on_all};
+use super::{PLAIN, pipeline, rows_after, verb, with_id};
+use crate::harness::{TestDatabase, on_all};
 
 on_all!(records_of_the_outbox_router_are_written_once);
 
@@ -20,13 +20,13 @@ fn routed(id: i64, v: i64, with_schema: bool) -> Record {
     }
 }
 
-async fn records_of_the_outbox_router_are_written_once<P: Home>() {
+async fn records_of_the_outbox_router_are_written_once<P: TestDatabase>() {
     for path in ["header:id", "value.id"] {
-        let mut rig = rig::<P>("router", PLAIN, "").await;
-        rig.sink_lines = format!("dedupe = '{path}'");
+        let mut pipeline = pipeline::<P>("router", PLAIN, "").await;
+        pipeline.sink_lines = format!("dedupe = '{path}'");
         let records = [routed(1, 1, true), routed(2, 1, false), routed(1, 2, false), routed(2, 2, true)];
-        assert_eq!(rows_after(&rig, records).await, "1=1 2=1", "{path}");
-        let said = verb(&rig, "check", 0).await;
+        assert_eq!(rows_after(&pipeline, records).await, "1=1 2=1", "{path}");
+        let said = verb(&pipeline, "check", 0).await;
         assert!(said.contains("2 of 2 fields have a column") && !said.contains("of them bad"), "{said}");
     }
 }

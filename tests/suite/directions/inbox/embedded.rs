@@ -8,7 +8,7 @@ use oncesink::{Batch, Sink, SinkError, SinkOutcome, SinkSettings, SinkTask, Writ
 use serde::de::IgnoredAny;
 
 use super::event;
-use crate::harness::{self, Home, PATIENCE, Rig};
+use crate::harness::{self, PATIENCE, TestDatabase, TestPipeline};
 
 struct Offsets;
 
@@ -35,34 +35,35 @@ impl Sink<Mysql> for Offsets {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_of_two_groups_is_given_each_event_once() {
-    let rig = Rig::<harness::Mysql>::of("own", 1).await;
-    rig.schema.execute("CREATE TABLE given (n bigint)").await;
-    rig.kafka.produce(&rig.topic, [1, 1, 1, 2].map(|id| event(0, id, 1))).await;
+    let pipeline = TestPipeline::<harness::Mysql>::of("own", 1).await;
+    pipeline.schema.execute("CREATE TABLE given (n bigint)").await;
+    pipeline.kafka.produce(&pipeline.topic, [1, 1, 1, 2].map(|id| event(0, id, 1))).await;
     let mut tasks = Vec::new();
     for name in ["a", "b"] {
-        let mut settings = SinkSettings::of(&format!("{name}_{}", rig.topic), &rig.brokers, &[&rig.topic]);
+        let mut settings =
+            SinkSettings::of(&format!("{name}_{}", pipeline.topic), &pipeline.brokers, &[&pipeline.topic]);
         (settings.until_end, settings.batch.rows) = (true, 2);
-        let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &settings.group).unwrap();
+        let store = Mysql::new(MysqlConfig::new(pipeline.url.clone()), &settings.group).unwrap();
         inbox::of(&store).unwrap().migrate().await.unwrap();
         let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(IgnoredAny)));
         tasks.push(task.dedupe(DedupeOptions::by("header:id").unwrap()));
     }
     let ended = oncesink::run(tasks, tokio::time::sleep(PATIENCE)).await;
     assert!(ended.iter().all(|(_, ended)| matches!(ended, SinkOutcome::Reached)), "{ended:?}");
-    assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
-    assert_eq!(rig.schema.count("oncesink_seen").await, 4);
+    assert_eq!(pipeline.schema.texts("SELECT n FROM given ORDER BY n").await, ["0", "0", "3", "3"]);
+    assert_eq!(pipeline.schema.count("oncesink_seen").await, 4);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_task_made_from_a_section_has_all_of_its_settings() {
     use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, SupportedKindsAndProperties};
 
-    let mut rig = Rig::<harness::Mysql>::of("section", 1).await;
-    rig.schema.execute("CREATE TABLE given (n bigint)").await;
-    rig.kafka.produce(&rig.topic, [7, 1, 1, 2].map(|id| event(0, id, 1))).await;
-    let old = format!("old_{}", rig.topic);
-    rig.kafka.commit_offsets(&old, &rig.topic, &[(0, 1)]).await;
-    rig.sink_lines = format!("dedupe = 'header:id'\nstart = 'group:{old}'\nmirror_offsets = true");
+    let mut pipeline = TestPipeline::<harness::Mysql>::of("section", 1).await;
+    pipeline.schema.execute("CREATE TABLE given (n bigint)").await;
+    pipeline.kafka.produce(&pipeline.topic, [7, 1, 1, 2].map(|id| event(0, id, 1))).await;
+    let old = format!("old_{}", pipeline.topic);
+    pipeline.kafka.commit_offsets(&old, &pipeline.topic, &[(0, 1)]).await;
+    pipeline.sink_lines = format!("dedupe = 'header:id'\nstart = 'group:{old}'\nmirror_offsets = true");
     let kinds = [SinkKind {
         name: "mysql",
         schemes: &["mysql"],
@@ -72,14 +73,14 @@ async fn a_task_made_from_a_section_has_all_of_its_settings() {
         refuses: |_| None,
     }];
     let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
-    let config = Config::parse(&rig.config(), "oncesink.toml", &Environment::default(), &known).unwrap();
+    let config = Config::parse(&pipeline.config(), "oncesink.toml", &Environment::default(), &known).unwrap();
 
-    let store = Mysql::new(MysqlConfig::new(rig.url.clone()), &rig.topic).unwrap();
+    let store = Mysql::new(MysqlConfig::new(pipeline.url.clone()), &pipeline.topic).unwrap();
     inbox::of(&store).unwrap().migrate().await.unwrap();
     let task = SinkTask::from_section::<Mysql, Offsets>(&config.kafka, &config.sinks[0], Arc::new(store));
     let ended = oncesink::run(vec![task.until_end(true)], tokio::time::sleep(PATIENCE)).await;
     assert!(matches!(ended[..], [(_, SinkOutcome::Reached)]), "{ended:?}");
     // The old group has read offset 0, and offset 2 is a duplicate.
-    assert_eq!(rig.schema.texts("SELECT n FROM given ORDER BY n").await, ["1", "3"]);
-    assert_eq!(rig.kafka.group_offsets(&rig.topic).of(&rig.topic, 1).await, Some(vec![4]));
+    assert_eq!(pipeline.schema.texts("SELECT n FROM given ORDER BY n").await, ["1", "3"]);
+    assert_eq!(pipeline.kafka.group_offsets(&pipeline.topic).of(&pipeline.topic, 1).await, Some(vec![4]));
 }

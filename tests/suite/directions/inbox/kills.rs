@@ -3,8 +3,8 @@
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
-use super::{PLAIN, event, passed, rig, rows, rows_after, verb};
-use crate::harness::{Home, PATIENCE, Place, on_both};
+use super::{PLAIN, event, passed, pipeline, rows, rows_after, verb};
+use crate::harness::{PATIENCE, TestDatabase, TestDatabaseServer, on_both};
 
 on_both!(an_id_goes_with_the_rows_of_a_killed_process, commits_in_doubt_and_two_writers_of_one_id);
 
@@ -16,42 +16,42 @@ fn commit() -> Point {
     Point::CommitOf("SET last_offset".to_owned())
 }
 
-async fn an_id_goes_with_the_rows_of_a_killed_process<P: Place>() {
-    let mut rig = rig::<P>("killed", PLAIN, "").await;
-    let proxy = Proxy::start(rig.schema.url());
-    (rig.url, rig.kafka_lines) = (proxy.url().to_owned(), STATIC.to_owned());
+async fn an_id_goes_with_the_rows_of_a_killed_process<P: TestDatabaseServer>() {
+    let mut pipeline = pipeline::<P>("killed", PLAIN, "").await;
+    let proxy = Proxy::start(pipeline.schema.url());
+    (pipeline.url, pipeline.kafka_lines) = (proxy.url().to_owned(), STATIC.to_owned());
     proxy.arm(commit(), Action::StallBefore);
-    rig.kafka.produce(&rig.topic, [event(0, 1, 1)]).await;
-    let sink = rig.run();
+    pipeline.kafka.produce(&pipeline.topic, [event(0, 1, 1)]).await;
+    let sink = pipeline.run();
     proxy.wait_for(|seen| seen.stalls == 1).await;
     sink.kill9();
     proxy.cut_sessions();
-    assert_eq!(rig.schema.count("oncesink_seen").await, 0);
+    assert_eq!(pipeline.schema.count("oncesink_seen").await, 0);
     // The first record never comes again, so that its copy is all there is.
-    verb(&rig, "reset @ --to latest --reason gone", 0).await;
-    assert_eq!(rows_after(&rig, [event(1, 1, 2)]).await, "1=2");
+    verb(&pipeline, "reset @ --to latest --reason gone", 0).await;
+    assert_eq!(rows_after(&pipeline, [event(1, 1, 2)]).await, "1=2");
 }
 
-async fn commits_in_doubt_and_two_writers_of_one_id<P: Place>() {
-    let mut rig = rig::<P>("doubt", PLAIN, "").await;
-    let proxy = Proxy::start(rig.schema.url());
-    rig.url = proxy.url().to_owned();
-    let _sink = rig.run();
+async fn commits_in_doubt_and_two_writers_of_one_id<P: TestDatabaseServer>() {
+    let mut pipeline = pipeline::<P>("doubt", PLAIN, "").await;
+    let proxy = Proxy::start(pipeline.schema.url());
+    pipeline.url = proxy.url().to_owned();
+    let _sink = pipeline.run();
     for (id, cut) in [(1, Action::CutBefore), (2, Action::CutAfter)] {
         proxy.arm(commit(), cut);
-        rig.kafka.produce(&rig.topic, [event(0, id, 1), event(0, id, 2)]).await;
+        pipeline.kafka.produce(&pipeline.topic, [event(0, id, 1), event(0, id, 2)]).await;
         proxy.wait_for(|seen| seen.cuts == id as u64).await;
-        passed(&rig, 2 * id).await;
+        passed(&pipeline, 2 * id).await;
     }
     proxy.arm(commit(), Action::Hold);
-    rig.kafka.produce(&rig.topic, [event(0, 3, 1)]).await;
+    pipeline.kafka.produce(&pipeline.topic, [event(0, 3, 1)]).await;
     proxy.wait_for(|seen| seen.held == 1).await;
-    rig.kafka.produce(&rig.topic, [event(1, 3, 2)]).await;
-    let open = || rig.schema.transactions(&rig.topic);
+    pipeline.kafka.produce(&pipeline.topic, [event(1, 3, 2)]).await;
+    let open = || pipeline.schema.transactions(&pipeline.topic);
     eventually_within(PATIENCE, open, |open| open.iter().any(|one| one.state == "waiting")).await;
     proxy.release();
-    passed(&rig, 6).await;
-    assert_eq!(rows(&rig).await, "1=1 2=1 3=1");
+    passed(&pipeline, 6).await;
+    assert_eq!(rows(&pipeline).await, "1=1 2=1 3=1");
 }
 
 mod flowing {
@@ -59,19 +59,19 @@ mod flowing {
 
     crate::harness::on_all!(each_event_once_through_kills);
 
-    async fn each_event_once_through_kills<P: Home>() {
-        let mut rig = rig::<P>("kills", PLAIN, "batch.rows = 20").await;
-        rig.kafka_lines = STATIC.to_owned();
+    async fn each_event_once_through_kills<P: TestDatabase>() {
+        let mut pipeline = pipeline::<P>("kills", PLAIN, "batch.rows = 20").await;
+        pipeline.kafka_lines = STATIC.to_owned();
         for from in [0, 500, 1_000] {
             let copies = |id| [event(0, id, 1), event(1, id, 1), event(1, id / 2, 1)];
-            rig.kafka.produce(&rig.topic, (from..from + 500).flat_map(copies)).await;
-            let before = rig.schema.count(&rig.topic).await;
-            let sink = rig.run();
-            rig.rows_reach(before + 50).await;
+            pipeline.kafka.produce(&pipeline.topic, (from..from + 500).flat_map(copies)).await;
+            let before = pipeline.schema.count(&pipeline.topic).await;
+            let sink = pipeline.run();
+            pipeline.rows_reach(before + 50).await;
             sink.kill9();
         }
-        rig.run_until_end().await;
-        assert_eq!(rows(&rig).await, Vec::from_iter((0..1_500).map(|id| format!("{id}=1"))).join(" "));
-        assert_eq!(rig.schema.count("oncesink_seen").await, 1_500);
+        pipeline.run_until_end().await;
+        assert_eq!(rows(&pipeline).await, Vec::from_iter((0..1_500).map(|id| format!("{id}=1"))).join(" "));
+        assert_eq!(pipeline.schema.count("oncesink_seen").await, 1_500);
     }
 }

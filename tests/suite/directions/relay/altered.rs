@@ -5,7 +5,7 @@ use crate::harness::on_both;
 
 on_both!(a_new_column_and_a_new_type_apply_to_the_next_event);
 
-async fn a_new_column_and_a_new_type_apply_to_the_next_event<P: Home>() {
+async fn a_new_column_and_a_new_type_apply_to_the_next_event<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("altered").await;
     shop.lines = "on_bad_event = 'dead-letter'";
     let (to_bytes, bytes) = match P::KIND {

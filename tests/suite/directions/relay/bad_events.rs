@@ -7,7 +7,7 @@ use crate::harness::on_both;
 
 on_both!(too_large_stops_the_relay_until_it_is_skipped, dead_events_are_kept_whole_and_the_others_flow);
 
-async fn too_large_stops_the_relay_until_it_is_skipped<P: Home>() {
+async fn too_large_stops_the_relay_until_it_is_skipped<P: TestDatabase>() {
     let shop = Shop::<P>::new("large").await;
     shop.write(1..=2).await;
     shop.db.execute(&format!("{INSERT} VALUES ('order', '3', 'paid', repeat('secret', 200000))")).await;
@@ -51,7 +51,7 @@ async fn too_large_stops_the_relay_until_it_is_skipped<P: Home>() {
     assert!(relay.text().matches(why).count() == 2 && !relay.text().contains("secret"), "{}", relay.text());
 }
 
-async fn dead_events_are_kept_whole_and_the_others_flow<P: Home>() {
+async fn dead_events_are_kept_whole_and_the_others_flow<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("dead").await;
     let nullable =
         if P::KIND == "mysql" { "MODIFY aggregate_id text" } else { "ALTER aggregate_id DROP NOT NULL" };

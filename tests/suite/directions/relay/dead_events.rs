@@ -5,7 +5,7 @@ use crate::harness::on_both;
 
 on_both!(a_replay_keeps_order_ids_and_bytes, a_replay_restores_the_column_types_of_a_custom_table);
 
-async fn a_replay_keeps_order_ids_and_bytes<P: Home>() {
+async fn a_replay_keeps_order_ids_and_bytes<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("replay").await;
     shop.lines = "on_bad_event = 'dead-letter'";
     let (name, small) = (shop.name.clone(), format!("{}.small", shop.name));
@@ -63,7 +63,7 @@ async fn a_replay_keeps_order_ids_and_bytes<P: Home>() {
     assert_eq!(shop.db.count("oncesink_dead_events").await, 1);
 }
 
-async fn a_replay_restores_the_column_types_of_a_custom_table<P: Home>() {
+async fn a_replay_restores_the_column_types_of_a_custom_table<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("types").await;
     shop.lines = "on_bad_event = 'dead-letter'\noutbox = 'outbox'\ncolumns.event_id = 'id'";
     let id = "0a1b2c3d-4e5f-4a6a-8a6a-6a6a6a6a6a6f";

@@ -14,7 +14,7 @@ async fn the_same_on_mysql() {
 }
 
 /// Under the running relay five deletes are lost, and the fifth event too, whose position another one gets.
-async fn lose_commits<P: Home>(by_hand: &str) {
+async fn lose_commits<P: TestDatabase>(by_hand: &str) {
     let mut shop = Shop::<P>::new("failover").await;
     shop.write(1..=5).await;
     let standby = format!(

@@ -1,14 +1,14 @@
 //! Applications that delete their own events, as those written for Debezium do.
 
 use super::*;
-use crate::harness::{Place, on_both};
+use crate::harness::{TestDatabaseServer, on_both};
 
 on_both!(the_printed_trigger_publishes_events_that_the_application_deletes);
 
 const COLUMNS: &str = "columns = { event_id = 'id', aggregate_type = 'aggregatetype', aggregate_id = 'aggregateid', event_type = 'type' }";
 
 /// A relay that reads a copy of Debezium's table, set up with the statements that `check` prints.
-async fn with_trigger<P: Home>(stem: &str) -> Shop<P> {
+async fn with_trigger<P: TestDatabase>(stem: &str) -> Shop<P> {
     let mut shop = Shop::<P>::new(stem).await;
     let (uuid, json) = if P::KIND == "mysql" { ("char(36)", "json") } else { ("uuid", "jsonb") };
     let table = format!(
@@ -32,7 +32,7 @@ fn insert_and_delete(id: oncesink::Uuid, payload: &str) -> String {
     )
 }
 
-async fn the_printed_trigger_publishes_events_that_the_application_deletes<P: Home>() {
+async fn the_printed_trigger_publishes_events_that_the_application_deletes<P: TestDatabase>() {
     let shop = with_trigger::<P>("trigger").await;
     let events = ["'1'", "'2'", "NULL"].map(|payload| (oncesink::Uuid::new_v4(), payload));
     for (id, payload) in events {

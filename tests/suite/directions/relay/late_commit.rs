@@ -5,7 +5,7 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Http;
 
 use super::*;
-use crate::harness::{Mysql, Place};
+use crate::harness::{Mysql, TestDatabaseServer};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn on_postgres() {
@@ -25,7 +25,7 @@ async fn on_mysql() {
     commit_late(shop, "").await;
 }
 
-async fn commit_late<P: Place>(mut shop: Shop<P>, by_hand: &str) {
+async fn commit_late<P: TestDatabaseServer>(mut shop: Shop<P>, by_hand: &str) {
     let proxy = Proxy::start(&shop.url);
     shop.url = proxy.url().to_owned();
     let mut slow = shop.db.foreign().await;

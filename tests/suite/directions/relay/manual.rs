@@ -13,7 +13,7 @@ fn block(language: &str, with: &str) -> String {
     page.blocks(language).into_iter().find(|block| block.contains(with)).expect("the block").to_owned()
 }
 
-async fn application<P: Home>(shop: &Shop<P>, launch: Launch) {
+async fn application<P: TestDatabase>(shop: &Shop<P>, launch: Launch) {
     shop.db.execute(&block("sql", "CREATE TABLE orders")).await;
     let (code, lines) = launch.run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:?}");

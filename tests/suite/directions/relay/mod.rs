@@ -29,7 +29,7 @@ use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::{Servers, eventually_within, unique};
 
-use crate::harness::Home;
+use crate::harness::TestDatabase;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const PREFLIGHT: i32 = Exit::Preflight as i32;
@@ -48,7 +48,7 @@ struct Shop<P = Schema> {
     lines: &'static str,
 }
 
-impl<P: Home> Shop<P> {
+impl<P: TestDatabase> Shop<P> {
     async fn new(stem: &str) -> Self {
         Self::on(Servers::shared().await.kafka(), P::make(stem).await, stem).await
     }

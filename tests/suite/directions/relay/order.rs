@@ -1,7 +1,7 @@
 //! Nor are the ids of transactions taken in the order of commits.
 
 use super::*;
-use crate::harness::Place;
+use crate::harness::TestDatabaseServer;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn by_aggregate() {

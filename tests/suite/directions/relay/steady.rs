@@ -41,7 +41,7 @@ async fn no_event_twice() {
     shop.says(&["status", "--json"], 0, "\"lag_records\":0").await;
 }
 
-async fn a_row_becomes_its_record<P: Home>() {
+async fn a_row_becomes_its_record<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("record").await;
     shop.lines = "batch.bytes = '1 KiB'";
     let id = "0a6a6a6a-6a6a-4a6a-8a6a-6a6a6a6a6a6a";
@@ -67,23 +67,24 @@ async fn a_row_becomes_its_record<P: Home>() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_relay_and_a_sink_share_a_process_and_only_the_relay_asks_for_its_tables() {
-    let mut rig = crate::harness::Rig::new("beside", 1).await;
-    rig.produce(3).await;
-    rig.run_until_end().await;
-    assert!(rig.schema.value::<bool>("SELECT to_regclass('oncesink_relays') IS NULL").await);
-    let (topic, url) = (&rig.topic, &rig.url);
+    let mut pipeline = crate::harness::TestPipeline::new("beside", 1).await;
+    pipeline.produce(3).await;
+    pipeline.run_until_end().await;
+    assert!(pipeline.schema.value::<bool>("SELECT to_regclass('oncesink_relays') IS NULL").await);
+    let (topic, url) = (&pipeline.topic, &pipeline.url);
     let file = format!(
         "{}[relays.{topic}]\ntopic = '{topic}'\nsource = {{ kind = 'postgres', url = '{url}' }}",
-        rig.config()
+        pipeline.config()
     );
-    let command = |verb| rig.command(&[verb]).file("oncesink.toml", &file);
+    let command = |verb| pipeline.command(&[verb]).file("oncesink.toml", &file);
     let both = command("run").start();
     logs(&both, "Run: oncesink migrate").await;
     assert_eq!(command("migrate").run(PATIENCE).await.0, 0);
-    rig.schema
+    pipeline
+        .schema
         .execute(&format!("{INSERT} VALUES ('order', '1', 'paid', '{}')", crate::harness::row(0, 3)))
         .await;
-    rig.add_produced(1);
-    rig.all_once().await;
+    pipeline.add_produced(1);
+    pipeline.all_once().await;
     ends(&both).await;
 }

@@ -1,7 +1,7 @@
 //! Outboxes that the application has made.
 
 use super::*;
-use crate::harness::{Mysql, Place, on_both};
+use crate::harness::{Mysql, TestDatabaseServer, on_both};
 
 on_both!(
     a_table_with_a_counter_alone_gets_event_ids,
@@ -15,7 +15,7 @@ fn statement<'t>(text: &'t str, begin: &str) -> &'t str {
     text[text.find(begin).unwrap_or_else(|| panic!("{begin}: {text}"))..].split(';').next().unwrap()
 }
 
-async fn the_usual_table_gets_its_position_by_what_check_prints<P: Home>() {
+async fn the_usual_table_gets_its_position_by_what_check_prints<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("usual").await;
     shop.lines = "outbox = 'outbox'";
     shop.says(&["check"], PREFLIGHT, "outbox: no such table").await;
@@ -42,7 +42,7 @@ async fn the_usual_table_gets_its_position_by_what_check_prints<P: Home>() {
     assert_eq!(shop.db.count("outbox").await, 0);
 }
 
-async fn a_partitioned_table_is_an_outbox<P: Place>() {
+async fn a_partitioned_table_is_an_outbox<P: TestDatabaseServer>() {
     let shop = Shop::<P>::new("partitioned").await;
     let (id, partitions) = match P::KIND {
         "mysql" => (
@@ -79,7 +79,7 @@ async fn a_partitioned_table_is_an_outbox<P: Place>() {
     shop.once(1..=9).await;
 }
 
-async fn a_table_with_a_counter_alone_gets_event_ids<P: Home>() {
+async fn a_table_with_a_counter_alone_gets_event_ids<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("counter").await;
     shop.lines = "outbox = 'outbox'\ncolumns = { position = 'id', event_type = '' }";
     let table = "CREATE TABLE outbox (id serial UNIQUE, aggregate_type text, aggregate_id text, payload text, sent char(1));
@@ -105,14 +105,14 @@ async fn the_outbox_of_a_relay_in_another_schema_is_refused() {
     tokio::join!(on_postgres, on_mysql);
 }
 
-async fn is_taken<P: Home>(first: Shop<P>, mut second: Shop<P>) {
+async fn is_taken<P: TestDatabase>(first: Shop<P>, mut second: Shop<P>) {
     first.run_until_end().await;
     let outbox = first.db.texts("SELECT outbox FROM oncesink_relays").await.remove(0);
     second.lines = format!("outbox = '{outbox}'").leak();
     second.says(&["run", "--until-end"], PREFLIGHT, &format!("is the outbox of relay {}", first.name)).await;
 }
 
-async fn other_columns_are_named_in_the_file<P: Home>() {
+async fn other_columns_are_named_in_the_file<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("named").await;
     let id = "0a1b2c3d-4e5f-4a6a-8a6a-6a6a6a6a6a6f";
     let (types, values) = match P::KIND {
@@ -172,7 +172,7 @@ async fn tables_that_would_lose_or_reorder_events_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_migrate_prints_is_all_that_a_dba_must_do_on_postgres() {
     let mut shop = Shop { db: Schema::make("dba").await, ..<Shop>::new("dba").await };
-    shop.url = Place::account(&shop.db, "ordinary").await;
+    shop.url = TestDatabaseServer::account(&shop.db, "ordinary").await;
     shop.db.execute(&shop.says(&["migrate", "--print"], 0, "kafka-topics.sh").await).await;
     shop.write(1..=3).await;
     shop.run_until_end().await;

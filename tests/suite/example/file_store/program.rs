@@ -10,11 +10,10 @@ use oncesink_test_support::{Servers, eventually_within};
 
 use super::directory::Directory;
 use super::lines::offsets;
-use crate::commands::{Ended, ended};
-use crate::harness::PATIENCE;
+use crate::harness::{CommandOutput, PATIENCE, ended};
 
 /// A topic, a directory and the program between them.
-pub(super) struct Stage {
+pub(super) struct FileStorePipeline {
     pub(super) kafka: &'static Kafka,
     pub(super) topic: String,
     folder: tempfile::TempDir,
@@ -26,7 +25,7 @@ pub(super) struct Stage {
     pub(super) produced: i64,
 }
 
-impl Stage {
+impl FileStorePipeline {
     pub(super) async fn new(stem: &str, partitions: i32) -> Self {
         let kafka = Servers::shared().await.kafka();
         let topic = kafka.topic(stem, partitions).await;
@@ -57,7 +56,7 @@ impl Stage {
     }
 
     /// Runs the program with this line to its end. An `@` at the start of a word stands for the topic.
-    pub(super) async fn command(&self, line: &str) -> Ended {
+    pub(super) async fn command(&self, line: &str) -> CommandOutput {
         let line = line.replace(" @", &format!(" {}", self.topic));
         ended(self.launch().args(line.split(' ')).run(PATIENCE).await)
     }
@@ -109,124 +108,124 @@ async fn the_configuration_in_the_guide_is_valid() {
 #[tokio::test(flavor = "multi_thread")]
 async fn lines_are_there_once_through_kills() {
     const KILLS: usize = 8;
-    let mut stage = Stage::new("filekills", 3).await;
+    let mut fixture = FileStorePipeline::new("filekills", 3).await;
     // A bearer of the same name has its partitions back at once, so that there is time for many kills.
-    stage.kafka_lines = "group.instance.id = \"one\"";
-    stage.sink_lines = "batch = { rows = 100 }";
+    fixture.kafka_lines = "group.instance.id = \"one\"";
+    fixture.sink_lines = "batch = { rows = 100 }";
     for _ in 0..KILLS {
-        stage.produce(2_000).await;
-        let (before, process) = (stage.count(), stage.run());
-        stage.count_reaches(before + 1).await;
+        fixture.produce(2_000).await;
+        let (before, process) = (fixture.count(), fixture.run());
+        fixture.count_reaches(before + 1).await;
         process.kill9();
     }
-    stage.command("run --until-end").await.done();
-    stage.each_once();
+    fixture.command("run --until-end").await.done();
+    fixture.each_once();
 }
 
 /// Two processes share the topic; one is stopped in its tracks, replaced, and woken up.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
-    let mut stage = Stage::new("filefrozen", 4).await;
-    stage.kafka_lines = "session.timeout.ms = 6000";
-    stage.sink_lines = "batch = { rows = 50 }";
-    stage.produce(3_000).await;
-    let first = stage.run();
-    stage.count_reaches(500).await;
+    let mut fixture = FileStorePipeline::new("filefrozen", 4).await;
+    fixture.kafka_lines = "session.timeout.ms = 6000";
+    fixture.sink_lines = "batch = { rows = 50 }";
+    fixture.produce(3_000).await;
+    let first = fixture.run();
+    fixture.count_reaches(500).await;
     first.freeze();
-    let frozen_at = stage.count();
+    let frozen_at = fixture.count();
     assert!(frozen_at < 12_000, "it was done before it could be frozen");
-    let second = stage.run();
-    stage.count_reaches(12_000).await;
-    stage.each_once();
+    let second = fixture.run();
+    fixture.count_reaches(12_000).await;
+    fixture.each_once();
     first.thaw();
     // Both share the topic again, and write.
     let shared = async || {
-        let store = EntryStore::new(Directory::at(stage.directory()), &stage.topic, "test");
-        let rows = store.entries().status(&stage.topic).await.expect("the status");
+        let store = EntryStore::new(Directory::at(fixture.directory()), &fixture.topic, "test");
+        let rows = store.entries().status(&fixture.topic).await.expect("the status");
         std::collections::BTreeSet::from_iter(rows.into_iter().map(|row| row.owner)).len()
     };
     eventually_within(PATIENCE, shared, |owners| *owners == 2).await;
-    stage.produce(500).await;
-    stage.count_reaches(14_000).await;
+    fixture.produce(500).await;
+    fixture.count_reaches(14_000).await;
     assert!(first.is_running() && second.is_running(), "{}\n{}", first.text(), second.text());
-    stage.each_once();
+    fixture.each_once();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_third_partys_program_has_every_command() {
-    let mut stage = Stage::new("fileverbs", 1).await;
+    let mut fixture = FileStorePipeline::new("fileverbs", 1).await;
     // The bundled kinds are there as well, and its own keys are read like theirs.
-    stage.target = ", larges_line = 5";
-    stage.command("check").await.failed(
+    fixture.target = ", larges_line = 5";
+    fixture.command("check").await.failed(
         2,
         "unknown option \"larges_line\" in [sinks.archive.target]; did you mean \"largest_line\"?",
     );
-    stage.target = ", largest_line = 100";
+    fixture.target = ", largest_line = 100";
     let unknown = Launch::new(super::super::example("file_store"))
-        .file("oncesink.toml", &stage.config().replace("kind = \"lines\"", "kind = \"linse\""));
+        .file("oncesink.toml", &fixture.config().replace("kind = \"lines\"", "kind = \"linse\""));
     let unknown = unknown.args(["check"]).run(PATIENCE).await;
     ended(unknown).failed(2, "did you mean \"lines\"?");
 
-    let missing = stage.config().replace("lines:///", "lines:///missing/");
+    let missing = fixture.config().replace("lines:///", "lines:///missing/");
     let missing = Launch::new(super::super::example("file_store")).file("oncesink.toml", &missing);
     ended(missing.args(["check"]).run(PATIENCE).await).failed(3, "is not a directory; create it");
-    assert!(stage.command("migrate").await.done().contains("nothing to do"));
+    assert!(fixture.command("migrate").await.done().contains("nothing to do"));
 
     let long = format!("{{\"n\":\"{}\"}}", "x".repeat(100));
     let records = ["{\"n\":0}", "{\"n\":\n1.00}", &long, "{\"n\":3}", "no JSON", "{\"n\":5}"];
-    stage.kafka.produce(&stage.topic, records.map(|value| Record::to(0).value(value))).await;
-    let well = stage.command("check").await.done();
+    fixture.kafka.produce(&fixture.topic, records.map(|value| Record::to(0).value(value))).await;
+    let well = fixture.command("check").await.done();
     assert!(well.contains("archive: exactly once into ") && well.contains("a directory of lines"), "{well}");
-    let shown = stage.command("preview").await.done();
+    let shown = fixture.command("preview").await.done();
     assert!(
         shown.contains("-> lines\n       line = ") && shown.contains("longer than largest_line"),
         "{shown}"
     );
-    assert_eq!(stage.count(), 0, "nothing was written by looking");
+    assert_eq!(fixture.count(), 0, "nothing was written by looking");
 
-    let process = stage.run();
-    says(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", stage.topic)).await;
+    let process = fixture.run();
+    says(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", fixture.topic)).await;
     let http = Http::of(&process).await;
     let scraped = http.scrape().await;
     let stored = scraped.samples.iter().find(|sample| sample.name == "oncesink_stored_offset");
     assert_eq!(stored.map(|sample| sample.value), Some(2.0));
-    let status = async || stage.command("status").await.done();
+    let status = async || fixture.command("status").await.done();
     let stopped = |status: &String| status.contains("stopped") && status.contains("largest_line");
     eventually_within(PATIENCE, status, stopped).await;
-    stage.command("skip @/0 --expect 1 --reason no").await.failed(1, "is at offset 2, not at 1");
-    stage.command("skip @/0 --expect 2 --reason known").await.done();
-    says(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", stage.topic)).await;
+    fixture.command("skip @/0 --expect 1 --reason no").await.failed(1, "is at offset 2, not at 1");
+    fixture.command("skip @/0 --expect 2 --reason known").await.done();
+    says(&process, &format!("file_store skip archive {}/0 --expect 4 --reason", fixture.topic)).await;
     // The line in the log comes before the word in the store.
-    let status = async || stage.command("status").await.done();
+    let status = async || fixture.command("status").await.done();
     eventually_within(PATIENCE, status, |status: &String| status.contains("stopped")).await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
-    assert_eq!(offsets(&stage.directory())[&0], [0, 1, 3]);
+    assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3]);
 
-    stage.command("resume @/0 --reason again").await.done();
-    stage.sink_lines = "on_bad_record = \"dead-letter\"";
-    stage.command("run --until-end").await.done();
-    assert_eq!(offsets(&stage.directory())[&0], [0, 1, 3, 5]);
-    assert!(stage.command("status").await.done().contains("1 new dead letter"));
-    stage.command("reset @/0 --to 5 --expect 6 --write-again --reason back").await.done();
-    stage.command("run --until-end").await.done();
-    assert_eq!(offsets(&stage.directory())[&0], [0, 1, 3, 5, 5], "again, as ordered");
-    stage.command("reset @ --to latest --reason on").await.done();
-    let events = stage.command("events").await.done();
+    fixture.command("resume @/0 --reason again").await.done();
+    fixture.sink_lines = "on_bad_record = \"dead-letter\"";
+    fixture.command("run --until-end").await.done();
+    assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3, 5]);
+    assert!(fixture.command("status").await.done().contains("1 new dead letter"));
+    fixture.command("reset @/0 --to 5 --expect 6 --write-again --reason back").await.done();
+    fixture.command("run --until-end").await.done();
+    assert_eq!(offsets(&fixture.directory())[&0], [0, 1, 3, 5, 5], "again, as ordered");
+    fixture.command("reset @ --to latest --reason on").await.done();
+    let events = fixture.command("events").await.done();
     for kind in ["skipped", "resumed", "reset"] {
         assert!(events.contains(kind), "{kind}: {events}");
     }
-    let line = super::lines::lines(&stage.directory()).swap_remove(1);
+    let line = super::lines::lines(&fixture.directory()).swap_remove(1);
     assert!(line.ends_with("\"value\":{\"n\": 1.00}}"), "the value is as it was written: {line}");
 }
 
 /// A directory that has lines which no offset of this group accounts for is not filled without a word.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_group_needs_a_word_before_it_writes_everything_again() {
-    let mut stage = Stage::new("fileagain", 1).await;
-    stage.produce(5).await;
-    stage.command("run --until-end").await.done();
-    let renamed = stage.config().replace(&format!("group = \"{}\"", stage.topic), "group = \"another\"");
+    let mut fixture = FileStorePipeline::new("fileagain", 1).await;
+    fixture.produce(5).await;
+    fixture.command("run --until-end").await.done();
+    let renamed = fixture.config().replace(&format!("group = \"{}\"", fixture.topic), "group = \"another\"");
     let launch = |file: &str| {
         let launch = Launch::new(super::super::example("file_store")).file("oncesink.toml", file);
         launch.args(["run", "--until-end"]).run(PATIENCE)
@@ -234,5 +233,5 @@ async fn another_group_needs_a_word_before_it_writes_everything_again() {
     ended(launch(&renamed).await).failed(3, "lines holds rows already");
     let accepted = renamed.replace("group = ", "into_rows = \"accept\"\ngroup = ");
     ended(launch(&accepted).await).done();
-    assert_eq!(stage.count(), 10);
+    assert_eq!(fixture.count(), 10);
 }

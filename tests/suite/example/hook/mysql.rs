@@ -1,13 +1,11 @@
 //! On MariaDB: whatever a hook does that would part rows from offset changes nothing in the target, and ends the sink by name.
 
 use oncesink::sqlx::{Connection, Executor, MySqlConnection};
-use oncesink_test_support::kafka::{Kafka, Record};
-use oncesink_test_support::mysql::Database;
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
-use oncesink_test_support::{Servers, eventually_within};
 
-use crate::commands::{Ended, ended};
-use crate::harness::PATIENCE;
+use crate::harness::{CommandOutput, Mysql, PATIENCE, TestPipeline, ended};
 
 const TABLES: &str = "
     CREATE TABLE bookings (account bigint, cents bigint);
@@ -26,60 +24,51 @@ const CROSSES: &str = "
     WHILE (SELECT count(*) FROM told) = 0 DO DO SLEEP(0.02); END WHILE;
     UPDATE locks SET n = n + 1 WHERE id = 2;";
 
-struct Stage {
-    kafka: &'static Kafka,
-    database: Database,
-    topic: String,
-    kafka_lines: &'static str,
+struct HookPipeline {
+    pipeline: TestPipeline<Mysql>,
     /// Keys of the target beside the connection.
     keys: String,
 }
 
-impl Stage {
+impl HookPipeline {
     async fn new(stem: &str, records: i32, keys: &str) -> Self {
-        let servers = Servers::shared().await;
-        let database = servers.mysql().await.database(stem).await;
-        let (kafka, topic) = (servers.kafka(), servers.kafka().topic(stem, 2).await);
-        database.execute(TABLES).await;
-        let stage = Self { kafka, database, topic, kafka_lines: "", keys: keys.to_owned() };
-        stage
+        let mut pipeline = TestPipeline::<Mysql>::of(stem, 2).await;
+        pipeline.sink_lines = "writers = 1\nbatch = { rows = 200 }".to_owned();
+        pipeline.schema.database.execute(TABLES).await;
+        let fixture = Self { pipeline, keys: keys.to_owned() };
+        fixture
             .procedure(
                 "booked(n bigint, c bigint)",
                 "UPDATE totals SET bookings = bookings + n, cents = cents + c;",
             )
             .await;
         let booking = |n: i32| format!("{{\"account\":{},\"cents\":{n}}}", n % 7);
-        kafka.produce(&stage.topic, (0..records).map(|n| Record::to(n % 2).value(booking(n)))).await;
-        ended(stage.launch().args(["migrate"]).run(PATIENCE).await).done();
-        stage
+        fixture
+            .pipeline
+            .kafka
+            .produce(&fixture.pipeline.topic, (0..records).map(|n| Record::to(n % 2).value(booking(n))))
+            .await;
+        fixture
     }
 
     async fn procedure(&self, head: &str, body: &str) {
-        self.database.execute(&format!("CREATE PROCEDURE {head} BEGIN {body} END")).await;
+        self.pipeline.schema.database.execute(&format!("CREATE PROCEDURE {head} BEGIN {body} END")).await;
     }
 
     fn launch(&self) -> Launch {
-        let config = format!(
-            "[kafka]\nbrokers = \"{}\"\n{}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.s]\ntopics = [\"{}\"]\ngroup = \"{}\"\nwriters = 1\nbatch = {{ rows = 200 }}\n\
-             target = {{ kind = \"bookings-mysql\", url = \"{}\", {} }}\n",
-            self.kafka.bootstrap(),
-            self.kafka_lines,
-            self.topic,
-            self.topic,
-            self.database.url(),
-            self.keys
-        );
+        let config =
+            self.pipeline.config().replace("\"mysql\"", &format!("\"bookings-mysql\", {}", self.keys));
         Launch::new(super::super::example("transaction_hook")).file("oncesink.toml", &config)
     }
 
-    async fn until_end(&self) -> Ended {
+    async fn until_end(&self) -> CommandOutput {
         ended(self.launch().args(["run", "--until-end"]).run(PATIENCE).await)
     }
 
     /// Bookings, and what the procedure and the events make of them: by one statement, since the last COMMIT of a killed process may still be under way.
     async fn sums(&self) -> [String; 3] {
         let text: String = self
-            .database
+            .pipeline.schema.database
             .value(
                 "SELECT concat(b.n, ' ', b.cents, ',', t.bookings, ' ', t.cents, ',', e.n, ' ', e.cents)
                  FROM (SELECT count(*) AS n, COALESCE(sum(cents), 0) AS cents FROM bookings) AS b, totals AS t,
@@ -93,13 +82,13 @@ impl Stage {
     async fn stored(&self) -> i64 {
         let sql = format!(
             "SELECT CAST(COALESCE(sum(last_offset), 0) AS SIGNED) FROM kafka_offsets WHERE consumer_group = '{}'",
-            self.topic
+            self.pipeline.topic
         );
-        self.database.value(&sql).await
+        self.pipeline.schema.database.value(&sql).await
     }
 
     /// Ended with 4, the connector named, and nothing changed; and it goes on well with a hook that behaves.
-    async fn broke(mut self, ended: Ended, told: &str) {
+    async fn broke(mut self, ended: CommandOutput, told: &str) {
         assert!(ended.err.contains("bookings-mysql"), "{}", ended.err);
         ended.failed(4, told);
         assert_eq!((self.sums().await, self.stored().await), (["0 0"; 3].map(str::to_owned), 0));
@@ -111,18 +100,23 @@ impl Stage {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
-    let mut stage = Stage::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
-    stage.kafka_lines = "group.instance.id = \"one\"";
+    let mut fixture = HookPipeline::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
+    fixture.pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
     for _ in 0..3 {
-        let before = stage.database.count("bookings").await;
-        let process = stage.launch().args(["run"]).start();
+        let before = fixture.pipeline.schema.database.count("bookings").await;
+        let process = fixture.launch().args(["run"]).start();
         let wanted = (before + 1).min(6_000);
-        eventually_within(PATIENCE, || stage.database.count("bookings"), |rows| *rows >= wanted).await;
+        eventually_within(
+            PATIENCE,
+            || fixture.pipeline.schema.database.count("bookings"),
+            |rows| *rows >= wanted,
+        )
+        .await;
         process.kill9();
     }
-    stage.until_end().await.done();
+    fixture.until_end().await.done();
     let sum = (0..6_000).sum::<i64>();
-    assert_eq!(stage.sums().await, [(); 3].map(|()| format!("6000 {sum}")));
+    assert_eq!(fixture.sums().await, [(); 3].map(|()| format!("6000 {sum}")));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -133,32 +127,32 @@ async fn one_that_ends_the_transaction_is_refused_before_anything_is_committed_o
         ("hookddl", "CREATE TABLE made (n int)"),
         ("hookalter", "ALTER TABLE bookings ADD COLUMN made int"),
     ] {
-        let stage = Stage::new(stem, 200, &format!("hook = \"{hook}\"")).await;
-        let ended = stage.until_end().await;
-        stage.broke(ended, "XA").await;
+        let fixture = HookPipeline::new(stem, 200, &format!("hook = \"{hook}\"")).await;
+        let ended = fixture.until_end().await;
+        fixture.broke(ended, "XA").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_procedure_that_commits_or_runs_ddl_is_refused_before_anything_is_committed_on_mysql() {
     for (stem, body) in [("proccommit", "COMMIT;"), ("procddl", "CREATE TABLE made (n int);")] {
-        let stage = Stage::new(stem, 200, "hook = \"CALL ends()\"").await;
-        stage.procedure("ends()", body).await;
-        let ended = stage.until_end().await;
-        stage.broke(ended, "XA").await;
+        let fixture = HookPipeline::new(stem, 200, "hook = \"CALL ends()\"").await;
+        fixture.procedure("ends()", body).await;
+        let ended = fixture.until_end().await;
+        fixture.broke(ended, "XA").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_swallowed_refusal_to_commit_changes_nothing_either_on_mysql() {
-    let stage = Stage::new("hookwallow", 200, "hook = \"COMMIT\", ignore_errors = true").await;
-    let ended = stage.until_end().await;
-    stage.broke(ended, "swallowed an error").await;
+    let fixture = HookPipeline::new("hookwallow", 200, "hook = \"COMMIT\", ignore_errors = true").await;
+    let ended = fixture.until_end().await;
+    fixture.broke(ended, "swallowed an error").await;
 }
 
 /// Holds row 2 in a transaction that has written more than the sink's, so that a deadlock ends the other one.
-async fn holds(stage: &Stage) -> MySqlConnection {
-    let mut holder = stage.database.connection().await;
+async fn holds(fixture: &HookPipeline) -> MySqlConnection {
+    let mut holder = fixture.pipeline.schema.database.connection().await;
     holder.execute("BEGIN").await.unwrap();
     holder.execute("UPDATE filler SET n = n + 1").await.unwrap();
     holder.execute("UPDATE locks SET n = n + 1 WHERE id = 2").await.unwrap();
@@ -166,13 +160,13 @@ async fn holds(stage: &Stage) -> MySqlConnection {
 }
 
 async fn timed_out(stem: &str, keys: &str, told: &str) {
-    let stage = Stage::new(stem, 200, keys).await;
+    let fixture = HookPipeline::new(stem, 200, keys).await;
     let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
-    stage.procedure("swallows()", &format!("{handler} UPDATE locks SET n = n + 1 WHERE id = 2;")).await;
-    let holder = holds(&stage).await;
-    let ended = stage.until_end().await;
+    fixture.procedure("swallows()", &format!("{handler} UPDATE locks SET n = n + 1 WHERE id = 2;")).await;
+    let holder = holds(&fixture).await;
+    let ended = fixture.until_end().await;
     holder.close().await.unwrap();
-    stage.broke(ended, told).await;
+    fixture.broke(ended, told).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -188,35 +182,38 @@ async fn a_lock_timeout_that_the_procedure_swallows_changes_nothing_and_is_named
 
 /// The sink's transaction is the victim of a deadlock within the hook, which passes over it.
 async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
-    let stage = Stage::new(stem, 200, keys).await;
-    stage.procedure("crosses()", &format!("{handler} {CROSSES}")).await;
-    let mut holder = holds(&stage).await;
-    let running = stage.launch().args(["run", "--until-end"]).start();
+    let fixture = HookPipeline::new(stem, 200, keys).await;
+    fixture.procedure("crosses()", &format!("{handler} {CROSSES}")).await;
+    let mut holder = holds(&fixture).await;
+    let running = fixture.launch().args(["run", "--until-end"]).start();
     // The procedure has row 1.
     let free = "SELECT id FROM locks WHERE id = 1 FOR UPDATE SKIP LOCKED";
-    let taken = async || stage.database.rows(free).await.is_empty();
+    let taken = async || fixture.pipeline.schema.database.rows(free).await.is_empty();
     eventually_within(PATIENCE, taken, |taken| *taken).await;
     let crossing = tokio::spawn(async move {
         holder.execute("UPDATE locks SET n = n + 1 WHERE id = 1").await.unwrap();
         holder.execute("ROLLBACK").await.unwrap();
     });
     let blocked = async || {
-        let open = stage.database.transactions().await;
+        let open = fixture.pipeline.schema.database.transactions().await;
         open.iter().any(|one| one.waits && one.statement.ends_with("locks SET n = n + 1 WHERE id = 1"))
     };
     eventually_within(PATIENCE, blocked, |blocked| *blocked).await;
-    stage.database.execute("INSERT INTO told VALUES (1)").await;
+    fixture.pipeline.schema.database.execute("INSERT INTO told VALUES (1)").await;
     let code = running.wait_exit(PATIENCE).await;
     crossing.await.expect("the deadlock has ended the sink's transaction, not this one");
     let ended = ended((code, running.lines()));
-    let version: String = stage.database.value("SELECT VERSION()").await;
+    let version: String = fixture.pipeline.schema.database.value("SELECT VERSION()").await;
     if !handler.is_empty() && !version.contains("MariaDB") {
         // MySQL says with the next statement that all was rolled back: it is run again, and the deadlock has gone.
         ended.done();
-        assert_eq!((stage.database.count("bookings").await, stage.stored().await), (200, 200));
+        assert_eq!(
+            (fixture.pipeline.schema.database.count("bookings").await, fixture.stored().await),
+            (200, 200)
+        );
         return;
     }
-    stage.broke(ended, told).await;
+    fixture.broke(ended, told).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,8 +3,7 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 
-use crate::commands::{Ended, ended};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{CommandOutput, PATIENCE, TestPipeline, ended};
 
 const TABLES: &str = "
     CREATE TABLE bookings (account bigint, cents bigint);
@@ -12,42 +11,46 @@ const TABLES: &str = "
     CREATE TABLE totals (bookings bigint, cents bigint);
     INSERT INTO totals VALUES (0, 0)";
 
-struct Stage {
-    rig: Rig,
+struct HookPipeline {
+    pipeline: TestPipeline,
     /// Keys of the target beside the connection.
     keys: String,
 }
 
-impl Stage {
+impl HookPipeline {
     async fn new(stem: &str, records: i32, keys: &str) -> Self {
-        let rig = Rig::new(stem, 2).await;
+        let pipeline = TestPipeline::new(stem, 2).await;
         for statement in TABLES.split(';') {
-            rig.schema.execute(statement).await;
+            pipeline.schema.execute(statement).await;
         }
-        rig.schema
+        pipeline
+            .schema
             .execute(
                 "CREATE PROCEDURE booked(n bigint, c bigint) LANGUAGE sql AS
                  'UPDATE totals SET bookings = bookings + n, cents = cents + c'",
             )
             .await;
         let booking = |n: i32| format!("{{\"account\":{},\"cents\":{n}}}", n % 7);
-        rig.kafka.produce(&rig.topic, (0..records).map(|n| Record::to(n % 2).value(booking(n)))).await;
-        Self { rig, keys: keys.to_owned() }
+        pipeline
+            .kafka
+            .produce(&pipeline.topic, (0..records).map(|n| Record::to(n % 2).value(booking(n))))
+            .await;
+        Self { pipeline, keys: keys.to_owned() }
     }
 
     fn launch(&self) -> Launch {
-        let config = self.rig.config().replace("\"postgres\"", &format!("\"bookings\", {}", self.keys));
+        let config = self.pipeline.config().replace("\"postgres\"", &format!("\"bookings\", {}", self.keys));
         Launch::new(super::super::example("transaction_hook")).file("oncesink.toml", &config)
     }
 
-    async fn until_end(&self) -> Ended {
+    async fn until_end(&self) -> CommandOutput {
         ended(self.launch().args(["run", "--until-end"]).run(PATIENCE).await)
     }
 
     /// Bookings, and what the procedure and the events make of them: by one statement, since the last COMMIT of a killed process may still be under way.
     async fn sums(&self) -> [(i64, i64); 3] {
         let text: String = self
-            .rig
+            .pipeline
             .schema
             .value(
                 "SELECT concat_ws(' ', b.n, b.cents, t.bookings, t.cents, e.n, e.cents)
@@ -61,85 +64,89 @@ impl Stage {
     }
 
     async fn stored(&self) -> i64 {
-        self.rig.stored(0).await + self.rig.stored(1).await
+        self.pipeline.stored(0).await + self.pipeline.stored(1).await
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_procedure_and_event_are_there_once_through_kills() {
-    let mut stage = Stage::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
-    stage.rig.kafka_lines = "group.instance.id = \"one\"".to_owned();
-    stage.rig.sink_lines = "batch = { rows = 100 }".to_owned();
+    let mut fixture = HookPipeline::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
+    fixture.pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
+    fixture.pipeline.sink_lines = "batch = { rows = 100 }".to_owned();
     for _ in 0..3 {
-        let before = stage.rig.schema.count("bookings").await;
-        let process = stage.launch().args(["run"]).start();
-        stage.rig.rows_reach_in("bookings", (before + 1).min(6_000)).await;
+        let before = fixture.pipeline.schema.count("bookings").await;
+        let process = fixture.launch().args(["run"]).start();
+        fixture.pipeline.rows_reach_in("bookings", (before + 1).min(6_000)).await;
         process.kill9();
-        let [rows, procedure, event] = stage.sums().await;
+        let [rows, procedure, event] = fixture.sums().await;
         assert!(rows == procedure && rows == event, "{rows:?} {procedure:?} {event:?}");
     }
-    stage.until_end().await.done();
+    fixture.until_end().await.done();
     let sum = (0..6_000).sum::<i64>();
-    assert_eq!(stage.sums().await, [(6_000, sum); 3]);
+    assert_eq!(fixture.sums().await, [(6_000, sum); 3]);
 }
 
 /// What a hook does to the transaction is said by the connector's name, and ends the sink with 4.
-async fn broken(stem: &str, keys: &str, told: &str) -> Stage {
-    let stage = Stage::new(stem, 200, keys).await;
-    let ended = stage.until_end().await;
+async fn broken(stem: &str, keys: &str, told: &str) -> HookPipeline {
+    let fixture = HookPipeline::new(stem, 200, keys).await;
+    let ended = fixture.until_end().await;
     assert!(ended.err.contains("\"bookings\"") || ended.err.contains("\\\"bookings\\\""), "{}", ended.err);
     ended.failed(4, told);
-    stage
+    fixture
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_commits_is_fatal_and_named_and_its_rows_stand_with_their_offset() {
-    let stage = broken("hookcommit", "hook = \"COMMIT\"", "ended the transaction by itself").await;
+    let fixture = broken("hookcommit", "hook = \"COMMIT\"", "ended the transaction by itself").await;
     // The server did as it was told; the offset was part of it, so that nothing comes twice.
-    assert_eq!(stage.rig.schema.count("bookings").await, stage.stored().await);
-    let mended = Stage { keys: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..stage };
+    assert_eq!(fixture.pipeline.schema.count("bookings").await, fixture.stored().await);
+    let mended = HookPipeline { keys: "hook = \"CALL booked({bookings}, {cents})\"".to_owned(), ..fixture };
     mended.until_end().await.done();
-    assert_eq!((mended.rig.schema.count("bookings").await, mended.stored().await), (200, 200));
+    assert_eq!((mended.pipeline.schema.count("bookings").await, mended.stored().await), (200, 200));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_procedure_that_commits_is_fatal_and_named_and_changes_nothing() {
-    let stage = Stage::new("hookproc", 200, "hook = \"CALL commits()\"").await;
-    stage.rig.schema.execute("CREATE PROCEDURE commits() LANGUAGE plpgsql AS 'BEGIN COMMIT; END'").await;
-    let ended = stage.until_end().await;
+    let fixture = HookPipeline::new("hookproc", 200, "hook = \"CALL commits()\"").await;
+    fixture
+        .pipeline
+        .schema
+        .execute("CREATE PROCEDURE commits() LANGUAGE plpgsql AS 'BEGIN COMMIT; END'")
+        .await;
+    let ended = fixture.until_end().await;
     assert!(ended.err.contains("bookings"), "{}", ended.err);
     ended.failed(4, "invalid transaction termination");
-    assert_eq!((stage.sums().await, stage.stored().await), ([(0, 0); 3], 0));
+    assert_eq!((fixture.sums().await, fixture.stored().await), ([(0, 0); 3], 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_rolls_back_is_fatal_and_named_and_changes_nothing() {
-    let stage = broken("hookback", "hook = \"ROLLBACK\"", "ended the transaction by itself").await;
+    let fixture = broken("hookback", "hook = \"ROLLBACK\"", "ended the transaction by itself").await;
     // What ran after it, an event, was in no transaction of ours.
-    assert_eq!((stage.rig.schema.count("bookings").await, stage.stored().await), (0, 0));
+    assert_eq!((fixture.pipeline.schema.count("bookings").await, fixture.stored().await), (0, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_swallows_an_error_is_fatal_and_named_and_changes_nothing() {
     let keys = "hook = \"SELECT 1 / 0\", ignore_errors = true";
-    let stage = broken("hookswallow", keys, "swallowed an error").await;
-    assert_eq!((stage.sums().await, stage.stored().await), ([(0, 0); 3], 0));
+    let fixture = broken("hookswallow", keys, "swallowed an error").await;
+    assert_eq!((fixture.sums().await, fixture.stored().await), ([(0, 0); 3], 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_raised_in_the_procedure_is_a_bad_record_that_is_found() {
-    let stage = Stage::new("hookraise", 100, "hook = \"CALL refuses({cents})\"").await;
-    stage
-        .rig
+    let fixture = HookPipeline::new("hookraise", 100, "hook = \"CALL refuses({cents})\"").await;
+    fixture
+        .pipeline
         .schema
         .execute(
             "CREATE PROCEDURE refuses(c bigint) LANGUAGE plpgsql AS
              $$BEGIN IF EXISTS (SELECT FROM bookings WHERE cents = 41) THEN RAISE 'not 41'; END IF; END$$",
         )
         .await;
-    let ended = stage.until_end().await;
-    ended.failed(4, &format!("{}/1", stage.rig.topic));
-    assert_eq!(stage.rig.stored(1).await, 20, "41 is the record 20 of partition 1");
-    let found: i64 = stage.rig.schema.value("SELECT count(*) FROM bookings WHERE cents = 41").await;
-    assert_eq!((found, stage.rig.stored(0).await), (0, 50));
+    let ended = fixture.until_end().await;
+    ended.failed(4, &format!("{}/1", fixture.pipeline.topic));
+    assert_eq!(fixture.pipeline.stored(1).await, 20, "41 is the record 20 of partition 1");
+    let found: i64 = fixture.pipeline.schema.value("SELECT count(*) FROM bookings WHERE cents = 41").await;
+    assert_eq!((found, fixture.pipeline.stored(0).await), (0, 50));
 }

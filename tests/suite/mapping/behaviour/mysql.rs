@@ -5,7 +5,7 @@ use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlx::mysql::MySqlRow;
 use oncesink::sqlx::{self, Column, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
 use oncesink_test_support::Servers;
-use oncesink_test_support::mysql::Database as Place;
+use oncesink_test_support::mysql::Database as TestDatabaseServer;
 
 use super::case::Database;
 use super::world::World;
@@ -15,7 +15,7 @@ use super::world::World;
 const SESSION: &str = "SET SESSION sql_mode = 'ANSI_QUOTES,STRICT_ALL_TABLES', time_zone = '+00:00' /*M! , max_recursive_iterations = 100000 */ /*!80003 , cte_max_recursion_depth = 100000 */";
 
 pub(crate) struct Mysql {
-    place: Place,
+    place: TestDatabaseServer,
     store: Store,
 }
 

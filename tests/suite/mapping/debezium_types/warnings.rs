@@ -2,13 +2,13 @@
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{Home, PATIENCE, Rig, Sqlite};
+use crate::harness::{PATIENCE, Sqlite, TestDatabase, TestPipeline};
 
 const HEX: &str = r#"add the line columns.hash = { as = "hex" }"#;
 const MILLISECONDS: &str = r#"add the line columns.at = { as = "epoch-ms" }"#;
 
-async fn output(rig: &Rig<Sqlite>, command: &[&str]) -> String {
-    let (code, lines) = rig.command(command).run(PATIENCE).await;
+async fn output(pipeline: &TestPipeline<Sqlite>, command: &[&str]) -> String {
+    let (code, lines) = pipeline.command(command).run(PATIENCE).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     assert_eq!(code, 0, "{text}");
     text
@@ -16,9 +16,9 @@ async fn output(rig: &Rig<Sqlite>, command: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_and_run_name_the_line_for_a_misread_column() {
-    let mut rig = Rig::<Sqlite>::of("misread", 1).await;
+    let mut pipeline = TestPipeline::<Sqlite>::of("misread", 1).await;
     let columns = "id INTEGER PRIMARY KEY, hash BLOB, photo BLOB, at TIMESTAMP, born TIMESTAMP";
-    rig.schema.execute(&format!("CREATE TABLE t ({columns})")).await;
+    pipeline.schema.execute(&format!("CREATE TABLE t ({columns})")).await;
     // The columns photo and born are read correctly, although one value of each suggests otherwise.
     let rows =
         [("AAAA", 1_796_026_500_000_i64), ("3q2+7w==", 631_152_000_000_000), ("AAAA", -631_152_000_000_000)];
@@ -27,16 +27,16 @@ async fn check_and_run_name_the_line_for_a_misread_column() {
             format!(r#""id":{id},"hash":"deadbeef","photo":"{photo}","at":1796026500000,"born":{born}"#);
         Record::to(0).key(format!(r#"{{"id":{id}}}"#)).value(format!(r#"{{"op":"c","after":{{{row}}}}}"#))
     });
-    rig.kafka.produce(&rig.topic, events.collect::<Vec<_>>()).await;
+    pipeline.kafka.produce(&pipeline.topic, events.collect::<Vec<_>>()).await;
 
     let mapping = |more| format!("table = {{ table = 't', format = 'debezium', times = 'adaptive'{more} }}");
-    rig.sink_lines = mapping(", columns.hash = { as = 'base64' }, columns.at = { as = 'epoch-ms' }");
-    let text = output(&rig, &["check"]).await;
+    pipeline.sink_lines = mapping(", columns.hash = { as = 'base64' }, columns.at = { as = 'epoch-ms' }");
+    let text = output(&pipeline, &["check"]).await;
     assert!(!text.contains("ends this warning"), "{text}");
 
-    rig.sink_lines = mapping("");
+    pipeline.sink_lines = mapping("");
     for command in [&["check"][..], &["run", "--until-end"]] {
-        let text = output(&rig, command).await.replace("\\\"", "\"");
+        let text = output(&pipeline, command).await.replace("\\\"", "\"");
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains(HEX) && text.contains(MILLISECONDS), "{text}");
         assert!(
@@ -44,6 +44,6 @@ async fn check_and_run_name_the_line_for_a_misread_column() {
             "{text}"
         );
     }
-    let photos = rig.schema.texts("SELECT hex(photo) FROM t ORDER BY id").await;
+    let photos = pipeline.schema.texts("SELECT hex(photo) FROM t ORDER BY id").await;
     assert_eq!(photos, ["000000", "DEADBEEF", "000000"]);
 }

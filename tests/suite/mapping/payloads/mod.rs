@@ -17,7 +17,7 @@ use futures_util::{FutureExt, StreamExt, stream};
 use oncesink_test_support::postgres::Schema;
 
 use self::case::Case;
-use crate::harness::{Home, Mysql, Sqlite};
+use crate::harness::{Mysql, Sqlite, TestDatabase};
 
 /// A trial mostly waits, and has a dozen connections to a server that other tests use too.
 const SIDE_BY_SIDE: usize = 4;
@@ -26,7 +26,7 @@ const GOOD_TOGETHER: usize = 24;
 /// Fewer with bad records, for each of which it reads its tables again.
 const BAD_TOGETHER: usize = 6;
 
-async fn all_cases<H: Home>() {
+async fn all_cases<H: TestDatabase>() {
     let mut cases = case::chosen();
     cases.retain(|case| case.ddl.contains_key(H::KIND));
     // Together, so that few sinks wait for the registry to start.
@@ -59,7 +59,7 @@ async fn all_cases<H: Home>() {
     );
 }
 
-async fn attempt<H: Home>(cases: &[&Case]) -> Result<Vec<String>, String> {
+async fn attempt<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>, String> {
     let outcome = AssertUnwindSafe(trial::run::<H>(cases)).catch_unwind().await;
     outcome.unwrap_or_else(|_| Err("panicked, see above".to_owned()))
 }

@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::case::Case;
 use super::names::Named;
 use super::{schemas, verdict};
-use crate::harness::{Home, PATIENCE};
+use crate::harness::{PATIENCE, TestDatabase};
 
 const WHOLE: &str = "whole";
 const ONE_BY_ONE: &str = "one_by_one";
@@ -40,7 +40,7 @@ struct Trial<'a> {
 }
 
 /// A text for each case that ends otherwise than it says; an error if the end is not reached.
-pub(super) async fn run<H: Home>(cases: &[&Case]) -> Result<Vec<String>, String> {
+pub(super) async fn run<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>, String> {
     let trial = Trial::new(cases, H::KIND, Servers::shared().await.kafka()).await;
     let (whole, one_by_one, killed) = tokio::join!(H::make(WHOLE), H::make(ONE_BY_ONE), H::make(KILLED));
     let ways = [(WHOLE, whole.url()), (ONE_BY_ONE, one_by_one.url()), (KILLED, killed.url())];

@@ -8,7 +8,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::web::{Answer, Request, serve};
 
 use super::*;
-use crate::harness::Home;
+use crate::harness::TestDatabase;
 
 /// The answer for a schema with the two columns of the table, in this order.
 fn schema(names: [&str; 2], rules: serde_json::Value) -> Answer {
@@ -22,86 +22,86 @@ fn right_schema() -> Answer {
 }
 
 /// A sink whose partition has one record of each of these schemas.
-async fn rig(ids: &[u32], registry: impl Fn(&Request) -> Answer + Send + 'static) -> Rig {
-    let mut rig = Rig::new("contexts", 1).await;
-    rig.kafka_lines = section(&serve(None, registry));
+async fn pipeline(ids: &[u32], registry: impl Fn(&Request) -> Answer + Send + 'static) -> TestPipeline {
+    let mut pipeline = TestPipeline::new("contexts", 1).await;
+    pipeline.kafka_lines = section(&serve(None, registry));
     let all = ids.iter().zip(0..).flat_map(|(id, seq)| records(*id, 0, seq..seq + 1));
-    rig.kafka.produce(&rig.topic, Vec::from_iter(all)).await;
-    rig.add_produced(ids.len() as i64);
-    rig
+    pipeline.kafka.produce(&pipeline.topic, Vec::from_iter(all)).await;
+    pipeline.add_produced(ids.len() as i64);
+    pipeline
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_are_read_with_the_schema_of_their_own_context() {
-    let rig = rig(&[1, 1, 1], |request| match request.get("subject") {
+    let pipeline = pipeline(&[1, 1, 1], |request| match request.get("subject") {
         subject if subject.starts_with("contexts") && subject.ends_with("-value") => right_schema(),
         _ => schema(["seq", "partition_id"], json!(null)),
     })
     .await;
-    rig.run_until_end().await;
-    rig.each_once().await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_fields_are_only_stored_when_their_rule_is_ignored() {
     let rules = json!({ "domainRules": [{ "name": "pii", "type": "ENCRYPT", "tags": ["PII"] }] });
-    let mut rig = rig(&[1, 1], move |_| schema(["partition_id", "seq"], rules.clone())).await;
-    let (code, lines) = rig.command(&["run", "--until-end"]).run(PATIENCE).await;
+    let mut pipeline = pipeline(&[1, 1], move |_| schema(["partition_id", "seq"], rules.clone())).await;
+    let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
     assert!(code == 4 && lines.iter().any(|line| line.text.contains("(ENCRYPT)")), "{code}: {lines:#?}");
-    assert_eq!(rig.schema.count(&rig.topic).await, 0);
-    rig.kafka_lines += "ignore_rules = [\"pii\"]\n";
-    rig.run_until_end().await;
-    rig.each_once().await;
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
+    pipeline.kafka_lines += "ignore_rules = [\"pii\"]\n";
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_stops_at_a_hidden_id_and_resumes_by_itself_when_the_registry_has_it() {
     let is_there = Arc::new(AtomicBool::new(false));
     let has_it = Arc::clone(&is_there);
-    let rig = rig(&[1, 2, 1], move |request| match &*request.route {
+    let pipeline = pipeline(&[1, 2, 1], move |request| match &*request.route {
         "GET /subjects" => Some((200, "[\"a\"]".to_owned())),
         "GET /schemas/ids/1" => right_schema(),
         "GET /schemas/ids/2" if has_it.load(Ordering::Relaxed) => right_schema(),
         _ => Some((403, r#"{"error_code":403}"#.to_owned())),
     })
     .await;
-    let process = rig.run();
-    let state = || rig.schema.texts("SELECT coalesce(state, '') FROM kafka_offsets");
+    let process = pipeline.run();
+    let state = || pipeline.schema.texts("SELECT coalesce(state, '') FROM kafka_offsets");
     eventually_within(PATIENCE, state, |states| *states == ["stopped"]).await;
-    assert_eq!(rig.schema.count(&rig.topic).await, 1, "the record before it is written");
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 1, "the record before it is written");
     is_there.store(true, Ordering::Relaxed);
-    rig.all_once().await;
+    pipeline.all_once().await;
     eventually_within(PATIENCE, state, |states| *states == ["running"]).await;
     assert_eq!(process.text().matches("stopped: unknown_schema").count(), 1, "{}", process.text());
 }
 
 /// A sink with `on_bad_record = "skip"`. Its registry answers with this status for the schema of the second
 /// record, until the returned flag is set.
-async fn skipping_rig(status: u16, login: &str) -> (Rig, Arc<AtomicBool>) {
+async fn skipping_rig(status: u16, login: &str) -> (TestPipeline, Arc<AtomicBool>) {
     let is_granted = Arc::new(AtomicBool::new(false));
     let may_read = Arc::clone(&is_granted);
-    let mut rig = rig(&[1, 2, 1], move |request| match &*request.route {
+    let mut pipeline = pipeline(&[1, 2, 1], move |request| match &*request.route {
         "GET /subjects" => Some((200, "[\"a\"]".to_owned())),
         "GET /schemas/ids/1" => right_schema(),
         "GET /schemas/ids/2" if may_read.load(Ordering::Relaxed) => right_schema(),
         _ => Some((status, json!({ "error_code": if status == 404 { 40403 } else { 403 } }).to_string())),
     })
     .await;
-    let (anonymous, _) = rig.kafka_lines.split_once("username").unwrap();
-    rig.kafka_lines = format!("{anonymous}{login}\nunknown_schema_wait = '1 s'\n");
-    rig.sink_lines = "on_bad_record = 'skip'".to_owned();
-    (rig, is_granted)
+    let (anonymous, _) = pipeline.kafka_lines.split_once("username").unwrap();
+    pipeline.kafka_lines = format!("{anonymous}{login}\nunknown_schema_wait = '1 s'\n");
+    pipeline.sink_lines = "on_bad_record = 'skip'".to_owned();
+    (pipeline, is_granted)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
     let stops_and_resumes = async |status, login| {
-        let (rig, is_granted) = skipping_rig(status, login).await;
-        let process = rig.run();
+        let (pipeline, is_granted) = skipping_rig(status, login).await;
+        let process = pipeline.run();
         process.wait_for_line(|line| line.text.contains("The record is not skipped"), PATIENCE).await;
-        assert_eq!(rig.stored(0).await, 1);
+        assert_eq!(pipeline.stored(0).await, 1);
         is_granted.store(true, Ordering::Relaxed);
-        rig.all_once().await;
+        pipeline.all_once().await;
     };
     tokio::join!(
         stops_and_resumes(403, ""),
@@ -112,21 +112,21 @@ async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
-    let (rig, _) = skipping_rig(403, "").await;
-    assert_eq!(rig.command(&["run", "--until-end"]).run(PATIENCE).await.0, 4);
-    let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
+    let (pipeline, _) = skipping_rig(403, "").await;
+    assert_eq!(pipeline.command(&["run", "--until-end"]).run(PATIENCE).await.0, 4);
+    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains("cannot continue")), "{lines:#?}");
-    let partition = format!("{}/0", rig.topic);
+    let partition = format!("{}/0", pipeline.topic);
     let (code, lines) =
-        rig.command(&["skip", &partition, "--expect", "1", "--reason", "test"]).run(PATIENCE).await;
+        pipeline.command(&["skip", &partition, "--expect", "1", "--reason", "test"]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
-    rig.run_until_end().await;
-    assert_eq!((rig.schema.count(&rig.topic).await, rig.stored(0).await), (2, 3));
+    pipeline.run_until_end().await;
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (2, 3));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn skip_drops_a_record_whose_schema_is_unknown_to_a_registry_without_logins() {
-    let (rig, _) = skipping_rig(404, "").await;
-    rig.run_until_end().await;
-    assert_eq!((rig.schema.count(&rig.topic).await, rig.stored(0).await), (2, 3));
+    let (pipeline, _) = skipping_rig(404, "").await;
+    pipeline.run_until_end().await;
+    assert_eq!((pipeline.schema.count(&pipeline.topic).await, pipeline.stored(0).await), (2, 3));
 }

@@ -11,39 +11,40 @@ use oncesink_test_support::registry::{Front, Registry, framed};
 use oncesink_test_support::unique;
 use serde_json::json;
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 const PASSWORD: &str = "first-4711";
 
 /// A sink that keeps dead letters, so that a record which is called bad is missed among the rows.
-struct Stage {
-    rig: Rig,
+struct RegistryPipeline {
+    pipeline: TestPipeline,
     front: Front,
 }
 
-impl Stage {
+impl RegistryPipeline {
     async fn new(registry: &Registry, partitions: i32) -> Self {
-        let mut stage = Self { rig: Rig::new("registry", partitions).await, front: Front::of(registry) };
-        stage.rig.kafka_lines = section(stage.front.url());
-        stage.rig.sink_lines = "writers = 1\non_bad_record = \"dead-letter\"\n".into();
-        stage
+        let mut fixture =
+            Self { pipeline: TestPipeline::new("registry", partitions).await, front: Front::of(registry) };
+        fixture.pipeline.kafka_lines = section(fixture.front.url());
+        fixture.pipeline.sink_lines = "writers = 1\non_bad_record = \"dead-letter\"\n".into();
+        fixture
     }
 
     /// Three more records for each partition.
     async fn send(&mut self, schema: u32) {
-        let next = self.rig.produced_each()[0];
+        let next = self.pipeline.produced_each()[0];
         let records =
-            (0..self.rig.partitions).flat_map(|partition| records(schema, partition, next..next + 3));
-        self.rig.kafka.produce(&self.rig.topic, Vec::from_iter(records)).await;
-        self.rig.add_produced(3);
+            (0..self.pipeline.partitions).flat_map(|partition| records(schema, partition, next..next + 3));
+        self.pipeline.kafka.produce(&self.pipeline.topic, Vec::from_iter(records)).await;
+        self.pipeline.add_produced(3);
     }
 
     async fn letters(&self) -> i64 {
-        self.rig.schema.count("oncesink_dead_letters").await
+        self.pipeline.schema.count("oncesink_dead_letters").await
     }
 
     async fn verb(&self, line: &str) -> (i32, String) {
-        let (code, lines) = self.rig.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await;
+        let (code, lines) = self.pipeline.command(&Vec::from_iter(line.split(' '))).run(PATIENCE).await;
         (code, lines.iter().map(|line| format!("{}\n", line.text)).collect())
     }
 

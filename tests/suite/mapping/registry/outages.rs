@@ -7,10 +7,10 @@ use oncesink_test_support::process::Process;
 use oncesink_test_support::registry::{Mood, Registry};
 use oncesink_test_support::scrape::Http;
 
-use super::{PASSWORD, Stage, new_schema, records, schema_named, section, section_with_defaults};
-use crate::harness::{Home, PATIENCE};
+use super::{PASSWORD, RegistryPipeline, new_schema, records, schema_named, section, section_with_defaults};
+use crate::harness::{PATIENCE, TestDatabase};
 
-impl Stage {
+impl RegistryPipeline {
     async fn logged(&self, process: &Process, words: &str) {
         eventually(PATIENCE, || async {
             assert_eq!(self.letters().await, 0, "{}", process.text());
@@ -34,40 +34,40 @@ impl Stage {
 
     async fn all_are_rows(&self) {
         assert_eq!(self.letters().await, 0);
-        self.rig.all_once().await;
+        self.pipeline.all_once().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_wait_for_a_registry_that_is_away() {
     let registry = Registry::shared().await;
-    let mut stage = Stage::new(registry, 2).await;
-    stage.front.play(Mood::Away);
-    stage.send(new_schema(registry).await).await;
-    let process = stage.rig.run();
-    stage.logged(&process, "HTTP 503").await;
-    stage.front.play(Mood::Login("sink:first-4711"));
-    stage.all_are_rows().await;
+    let mut fixture = RegistryPipeline::new(registry, 2).await;
+    fixture.front.play(Mood::Away);
+    fixture.send(new_schema(registry).await).await;
+    let process = fixture.pipeline.run();
+    fixture.logged(&process, "HTTP 503").await;
+    fixture.front.play(Mood::Login("sink:first-4711"));
+    fixture.all_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_standstill_is_told_in_four_places() {
     let registry = Registry::shared().await;
-    let mut stage = Stage::new(registry, 2).await;
-    let process = stage.rig.run();
+    let mut fixture = RegistryPipeline::new(registry, 2).await;
+    let process = fixture.pipeline.run();
     let http = Http::of(&process).await;
     for (mood, words) in [
         (Mood::Away, "is not available"),
         (Mood::Login("sink:other"), "refuses the login"),
         (Mood::Slow, "is slow to answer"),
     ] {
-        stage.front.play(mood);
+        fixture.front.play(mood);
         let before = process.text().matches(words).count();
-        stage.send(new_schema(registry).await).await;
-        stage.shown(&http, words, true).await;
-        stage.front.play(Mood::Well);
-        stage.all_are_rows().await;
-        stage.shown(&http, words, false).await;
+        fixture.send(new_schema(registry).await).await;
+        fixture.shown(&http, words, true).await;
+        fixture.front.play(Mood::Well);
+        fixture.all_are_rows().await;
+        fixture.shown(&http, words, false).await;
         assert_eq!(process.text().matches(words).count(), before + 1, "{}", process.text());
     }
     assert!(!process.text().contains(PASSWORD));
@@ -76,83 +76,83 @@ async fn a_standstill_is_told_in_four_places() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() {
     let registry = Registry::shared().await;
-    let mut stage = Stage::new(registry, 1).await;
-    stage.rig.kafka_lines = section_with_defaults(stage.front.url());
-    stage.send(new_schema(registry).await).await;
-    let process = stage.rig.run();
-    stage.all_are_rows().await;
+    let mut fixture = RegistryPipeline::new(registry, 1).await;
+    fixture.pipeline.kafka_lines = section_with_defaults(fixture.front.url());
+    fixture.send(new_schema(registry).await).await;
+    let process = fixture.pipeline.run();
+    fixture.all_are_rows().await;
     let schema = new_schema(registry).await;
-    stage.front.play(Mood::Lacks(schema));
-    stage.send(schema).await;
+    fixture.front.play(Mood::Lacks(schema));
+    fixture.send(schema).await;
     tokio::join!(
         tokio::time::sleep(Duration::from_secs(8)),
-        stage.logged(&process, "up to 1 min for it to catch up")
+        fixture.logged(&process, "up to 1 min for it to catch up")
     );
-    stage.front.play(Mood::Well);
-    stage.all_are_rows().await;
+    fixture.front.play(Mood::Well);
+    fixture.all_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
     let mut registry = Registry::start().await;
-    let mut stage = Stage::new(&registry, 2).await;
-    stage.rig.kafka_lines = section(registry.url());
+    let mut fixture = RegistryPipeline::new(&registry, 2).await;
+    fixture.pipeline.kafka_lines = section(registry.url());
     let both = async |registry: &Registry| {
         [schema_named(registry, "old").await, schema_named(registry, "new").await]
     };
     let [old, new] = both(&registry).await;
-    stage.send(old).await;
-    let process = stage.rig.run();
-    stage.all_are_rows().await;
+    fixture.send(old).await;
+    let process = fixture.pipeline.run();
+    fixture.all_are_rows().await;
 
     registry.kill();
-    stage.send(old).await;
-    stage.all_are_rows().await;
-    stage.send(new).await;
-    stage.logged(&process, "does not answer").await;
+    fixture.send(old).await;
+    fixture.all_are_rows().await;
+    fixture.send(new).await;
+    fixture.logged(&process, "does not answer").await;
     tokio::time::sleep(Duration::from_secs(120)).await;
 
     registry.restart().await;
-    stage.logged(&process, "has lost schemas").await;
+    fixture.logged(&process, "has lost schemas").await;
     // Empty for longer than a follower may lag.
     tokio::time::sleep(Duration::from_secs(12)).await;
     assert_eq!(both(&registry).await, [old, new]);
-    stage.all_are_rows().await;
+    fixture.all_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
     let registry = Registry::shared().await;
-    let mut stage = Stage::new(registry, 2).await;
-    stage.send(new_schema(registry).await).await;
-    let waiting = stage.rig.run();
-    stage.all_are_rows().await;
-    stage.front.play(Mood::Slow);
-    stage.send(new_schema(registry).await).await;
-    stage.logged(&waiting, "is slow to answer").await;
+    let mut fixture = RegistryPipeline::new(registry, 2).await;
+    fixture.send(new_schema(registry).await).await;
+    let waiting = fixture.pipeline.run();
+    fixture.all_are_rows().await;
+    fixture.front.play(Mood::Slow);
+    fixture.send(new_schema(registry).await).await;
+    fixture.logged(&waiting, "is slow to answer").await;
 
-    stage.rig.kafka_lines = section(registry.url());
-    let _other = stage.rig.run();
-    stage.rig.rows_reach(stage.rig.expected() - 3).await;
+    fixture.pipeline.kafka_lines = section(registry.url());
+    let _other = fixture.pipeline.run();
+    fixture.pipeline.rows_reach(fixture.pipeline.expected() - 3).await;
     waiting.terminate();
     assert_eq!(waiting.wait_exit(Duration::from_secs(5)).await, 0);
-    stage.all_are_rows().await;
+    fixture.all_are_rows().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
     let registry = Registry::shared().await;
-    let mut stage = Stage::new(registry, 1).await;
-    stage.rig.sink_lines += "batch.rows = 1";
-    stage.send(new_schema(registry).await).await;
+    let mut fixture = RegistryPipeline::new(registry, 1).await;
+    fixture.pipeline.sink_lines += "batch.rows = 1";
+    fixture.send(new_schema(registry).await).await;
     let unknown = (1_000_000..1_000_100).flat_map(|schema| records(schema, 0, 0..1));
-    stage.rig.kafka.produce(&stage.rig.topic, Vec::from_iter(unknown)).await;
-    stage.send(new_schema(registry).await).await;
+    fixture.pipeline.kafka.produce(&fixture.pipeline.topic, Vec::from_iter(unknown)).await;
+    fixture.send(new_schema(registry).await).await;
     // At 2 s each it would not end within its deadline.
-    stage.rig.run_until_end().await;
-    stage.rig.each_once().await;
+    fixture.pipeline.run_until_end().await;
+    fixture.pipeline.each_once().await;
     assert_eq!(
-        stage.rig.schema.texts("SELECT reason FROM oncesink_dead_letters").await,
+        fixture.pipeline.schema.texts("SELECT reason FROM oncesink_dead_letters").await,
         ["unknown_schema"; 100]
     );
 }

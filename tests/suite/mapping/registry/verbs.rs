@@ -3,68 +3,77 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::registry::{Mood, Registry, framed};
 
-use super::{Stage, new_schema, records, section};
+use super::{RegistryPipeline, new_schema, records, section};
 use crate::harness::Folder;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_and_preview_read_by_the_schema_or_say_why_not() {
     let registry = Registry::shared().await;
-    let (mut stage, schema) = (Stage::new(registry, 1).await, new_schema(registry).await);
-    stage.send(schema).await;
-    stage.says("check", true, &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields")).await;
-    stage.says("preview", true, "partition_id = 0\n       seq = 2").await;
-    stage.says("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
-    stage.front.play(Mood::Away);
-    stage.says("check", false, "cannot be fetched").await;
-    stage.says("preview", false, "HTTP 503").await;
-    stage.rig.kafka_lines = section(&format!("{},{}", stage.front.url(), registry.url()));
-    stage.says("check", true, "WARN  is not available").await;
+    let (mut fixture, schema) = (RegistryPipeline::new(registry, 1).await, new_schema(registry).await);
+    fixture.send(schema).await;
+    fixture.says("check", true, &format!("schema {schema} (Avro); 3 records sampled; 2 of 2 fields")).await;
+    fixture.says("preview", true, "partition_id = 0\n       seq = 2").await;
+    fixture.says("preview", true, r#"{"partition_id":0,"seq":2}"#).await;
+    fixture.front.play(Mood::Away);
+    fixture.says("check", false, "cannot be fetched").await;
+    fixture.says("preview", false, "HTTP 503").await;
+    fixture.pipeline.kafka_lines = section(&format!("{},{}", fixture.front.url(), registry.url()));
+    fixture.says("check", true, "WARN  is not available").await;
     for wrong in [registry.url().replace("/apis/ccompat/v7", ""), registry.url().replace("v7", "v0")] {
-        stage.rig.kafka_lines = section(&wrong);
-        stage.says("check", false, "Check schema_registry.url").await;
+        fixture.pipeline.kafka_lines = section(&wrong);
+        fixture.says("check", false, "Check schema_registry.url").await;
     }
-    stage.rig.kafka_lines.clear();
-    stage.says("check", false, "[schema_registry]").await;
+    fixture.pipeline.kafka_lines.clear();
+    fixture.says("check", false, "[schema_registry]").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_registry_than_the_producers_does_not_set_a_topic_aside() {
     let registry = Registry::shared().await;
-    let stage = Stage::new(registry, 1).await;
+    let fixture = RegistryPipeline::new(registry, 1).await;
     new_schema(registry).await;
-    stage.rig.kafka.produce(&stage.rig.topic, Vec::from_iter(records(1_000_000, 0, 0..20))).await;
-    stage.says("run --until-end", false, "would reject the whole topic").await;
+    fixture
+        .pipeline
+        .kafka
+        .produce(&fixture.pipeline.topic, Vec::from_iter(records(1_000_000, 0, 0..20)))
+        .await;
+    fixture.says("run --until-end", false, "would reject the whole topic").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replay_reads_letters_and_newer_records_by_their_schemas() {
     let registry = Registry::shared().await;
-    let mut stage = Stage::new(registry, 1).await;
-    let topic = stage.rig.topic.clone();
-    stage.rig.schema.execute(&format!("ALTER TABLE {topic} ADD PRIMARY KEY (seq)")).await;
-    stage.rig.sink_lines += "table = { mode = \"upsert\", key_from = \"value\", delete = \"none\" }";
-    let forgotten = std::mem::take(&mut stage.rig.kafka_lines);
-    stage.send(new_schema(registry).await).await;
-    stage.rig.run_until_end().await;
-    assert_eq!(stage.letters().await, 3);
+    let mut fixture = RegistryPipeline::new(registry, 1).await;
+    let topic = fixture.pipeline.topic.clone();
+    fixture.pipeline.schema.execute(&format!("ALTER TABLE {topic} ADD PRIMARY KEY (seq)")).await;
+    fixture.pipeline.sink_lines += "table = { mode = \"upsert\", key_from = \"value\", delete = \"none\" }";
+    let forgotten = std::mem::take(&mut fixture.pipeline.kafka_lines);
+    fixture.send(new_schema(registry).await).await;
+    fixture.pipeline.run_until_end().await;
+    assert_eq!(fixture.letters().await, 3);
 
-    stage.rig.kafka_lines = forgotten;
-    stage.rig.kafka.produce(&topic, Vec::from_iter(records(new_schema(registry).await, 0, 1..2))).await;
-    stage.rig.run_until_end().await;
-    stage.front.play(Mood::Away);
-    stage.says("dead-letters replay", false, "HTTP 503").await;
-    stage.front.play(Mood::Well);
-    stage.says("dead-letters replay", false, "2 replayed, 1 left (superseded)").await;
-    stage.says("dead-letters replay --force", true, "1 replayed").await;
-    stage.rig.each_once().await;
+    fixture.pipeline.kafka_lines = forgotten;
+    fixture
+        .pipeline
+        .kafka
+        .produce(&topic, Vec::from_iter(records(new_schema(registry).await, 0, 1..2)))
+        .await;
+    fixture.pipeline.run_until_end().await;
+    fixture.front.play(Mood::Away);
+    fixture.says("dead-letters replay", false, "HTTP 503").await;
+    fixture.front.play(Mood::Well);
+    fixture.says("dead-letters replay", false, "2 replayed, 1 left (superseded)").await;
+    fixture.says("dead-letters replay --force", true, "1 replayed").await;
+    fixture.pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn init_asks_the_registry_and_test_says_that_it_does_not() {
     let registry = Registry::shared().await;
-    let (mut stage, folder) = (Stage::new(registry, 1).await, Folder::new());
-    stage.send(new_schema(registry).await).await;
-    let init = format!("oncesink init {} --brokers {} --create", stage.rig.topic, stage.rig.brokers);
+    let (mut fixture, folder) = (RegistryPipeline::new(registry, 1).await, Folder::new());
+    fixture.send(new_schema(registry).await).await;
+    let init =
+        format!("oncesink init {} --brokers {} --create", fixture.pipeline.topic, fixture.pipeline.brokers);
     folder.says(&format!("! {init}"), 0, "--registry").await;
     folder.says(&format!("{init} --registry {}", registry.url()), 0, "3 records sampled").await;
     folder.says("oncesink preview", 0, "seq = 2").await;
@@ -81,15 +90,15 @@ async fn init_asks_the_registry_and_test_says_that_it_does_not() {
 #[tokio::test(flavor = "multi_thread")]
 async fn init_goes_by_the_schemas_of_key_and_value() {
     let registry = Registry::shared().await;
-    let (rig, folder) = (Stage::new(registry, 1).await.rig, Folder::new());
+    let (pipeline, folder) = (RegistryPipeline::new(registry, 1).await.pipeline, Folder::new());
     let note = r#"{"type":"record","name":"Note","fields":[{"name":"note","type":"string"}]}"#;
     let key = framed(registry.register("note-key", "AVRO", "\"long\"", &[]).await, &[0xa0, 0x9c, 0x01]);
     let value = framed(registry.register("note-value", "AVRO", note, &[]).await, b"\x142026-01-01");
-    rig.kafka.produce(&rig.topic, [Record::to(0).key(key).value(value)]).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key(key).value(value)]).await;
     let init = format!(
         "oncesink init {} --brokers {} --create --registry {}",
-        rig.topic,
-        rig.brokers,
+        pipeline.topic,
+        pipeline.brokers,
         registry.url()
     );
     folder.says(&format!("{init} && cat oncesink.sql"), 0, "\"note\" TEXT").await;

@@ -11,20 +11,20 @@ crate::harness::on_pooler!(ten_instances_make_one_table_and_one_column_under_loa
 const PARTITIONS: i32 = 10;
 const STEP: i64 = 20;
 
-async fn ten_instances_make_one_table_and_one_column_under_load<H: Home>() {
-    let mut rig = Rig::<H>::of("crowd", PARTITIONS).await;
-    rig.schema.execute(&format!("DROP TABLE \"{}\"", rig.topic)).await;
-    rig.sink_lines = format!("writers = 1\non_bad_record = 'skip'\ntable = {{ {BOTH} }}");
-    let sinks: Vec<Process> = (0..PARTITIONS).map(|_| rig.run()).collect();
+async fn ten_instances_make_one_table_and_one_column_under_load<H: TestDatabase>() {
+    let mut pipeline = TestPipeline::<H>::of("crowd", PARTITIONS).await;
+    pipeline.schema.execute(&format!("DROP TABLE \"{}\"", pipeline.topic)).await;
+    pipeline.sink_lines = format!("writers = 1\non_bad_record = 'skip'\ntable = {{ {BOTH} }}");
+    let sinks: Vec<Process> = (0..PARTITIONS).map(|_| pipeline.run()).collect();
     // A file of SQLite takes one process, and refuses the others.
     let wanted = if H::KIND == "sqlite" { 1 } else { i64::from(PARTITIONS) };
-    let owners = || rig.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
+    let owners = || pipeline.schema.number("SELECT count(DISTINCT owner) FROM kafka_offsets");
     eventually_within(PATIENCE, owners, |owners| *owners == wanted).await;
 
     let mut fields = vec![("partition_id", json!("int32")), ("seq", json!("int64"))];
     for round in 0..40 {
         if round == 20 {
-            passed(&rig, 1).await;
+            passed(&pipeline, 1).await;
             fields.push(("twice", json!("int64")));
         }
         let record = |partition, seq: i64| {
@@ -36,15 +36,19 @@ async fn ten_instances_make_one_table_and_one_column_under_load<H: Home>() {
         };
         let records = (round * STEP..(round + 1) * STEP)
             .flat_map(|seq| (0..PARTITIONS).map(move |partition| (partition, seq)));
-        rig.kafka
-            .produce(&rig.topic, Vec::from_iter(records.map(|(partition, seq)| record(partition, seq))))
+        pipeline
+            .kafka
+            .produce(&pipeline.topic, Vec::from_iter(records.map(|(partition, seq)| record(partition, seq))))
             .await;
-        rig.add_produced(STEP);
+        pipeline.add_produced(STEP);
     }
-    passed(&rig, rig.expected()).await;
-    rig.each_once().await;
-    assert_eq!(columns(&rig, &rig.topic).await, "partition_id seq twice");
-    assert_eq!(rig.schema.count(&format!("{} WHERE twice = 2 * seq", rig.topic)).await, rig.expected() / 2);
+    passed(&pipeline, pipeline.expected()).await;
+    pipeline.each_once().await;
+    assert_eq!(columns(&pipeline, &pipeline.topic).await, "partition_id seq twice");
+    assert_eq!(
+        pipeline.schema.count(&format!("{} WHERE twice = 2 * seq", pipeline.topic)).await,
+        pipeline.expected() / 2
+    );
     let log: String = sinks.iter().map(Process::text).collect();
     assert_eq!(
         [log.matches("ran CREATE TABLE").count(), log.matches("ran ALTER TABLE").count()],

@@ -7,47 +7,47 @@ use crate::harness::{Mysql, on_all};
 
 on_all!(check_names_the_fix_for_a_refused_column);
 
-async fn check_names_the_fix_for_a_refused_column<H: Home>() {
+async fn check_names_the_fix_for_a_refused_column<H: TestDatabase>() {
     let (fields, why) = match H::KIND {
         "postgres" => (["label", "xmin"], "belongs to a system column"),
         _ => (["XMIN", "xmin"], "differ only in case"),
     };
-    let mut rig = rig::<H>(BOTH).await;
-    rig.kafka.produce(&rig.topic, [typed(1, &fields)]).await;
-    says(&rig, "check", 3, why).await;
-    says(&rig, "preview --ddl", 0, "columns.<column> = \"row.xmin\"").await;
-    rig.sink_lines = section(&format!("{BOTH}, columns.left_edge = 'row.xmin'"));
-    rig.run_until_end().await;
-    assert_eq!(rows(&rig, "made", "id, left_edge").await, "1|x");
+    let mut pipeline = pipeline::<H>(BOTH).await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &fields)]).await;
+    says(&pipeline, "check", 3, why).await;
+    says(&pipeline, "preview --ddl", 0, "columns.<column> = \"row.xmin\"").await;
+    pipeline.sink_lines = section(&format!("{BOTH}, columns.left_edge = 'row.xmin'"));
+    pipeline.run_until_end().await;
+    assert_eq!(rows(&pipeline, "made", "id, left_edge").await, "1|x");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_foresees_a_row_that_is_too_large_for_innodb() {
-    let rig = rig::<Mysql>(BOTH).await;
+    let pipeline = pipeline::<Mysql>(BOTH).await;
     let names: Vec<String> = (0..400).map(|nth| format!("f{nth}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let is_mariadb = rig.schema.texts("SELECT VERSION()").await[0].contains("MariaDB");
-    rig.kafka.produce(&rig.topic, [typed(1, &names)]).await;
-    says(&rig, "check", 3, "InnoDB needs fewer than").await;
-    let sink = rig.run();
+    let is_mariadb = pipeline.schema.texts("SELECT VERSION()").await[0].contains("MariaDB");
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &names)]).await;
+    says(&pipeline, "check", 3, "InnoDB needs fewer than").await;
+    let sink = pipeline.run();
     logs(&sink, "unknown_fields = ").await;
     drop(sink);
 
     // The widest table that the server accepts is accepted, and MySQL cannot extend it.
-    let rig = self::rig::<Mysql>(BOTH).await;
-    rig.kafka.produce(&rig.topic, [typed(1, &names[..if is_mariadb { 383 } else { 196 }])]).await;
-    says(&rig, "check", 0, "will run").await;
-    rig.run_until_end().await;
+    let pipeline = self::pipeline::<Mysql>(BOTH).await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &names[..if is_mariadb { 383 } else { 196 }])]).await;
+    says(&pipeline, "check", 0, "will run").await;
+    pipeline.run_until_end().await;
     if !is_mariadb {
-        rig.kafka.produce(&rig.topic, [typed(2, &names[..199])]).await;
-        says(&rig, "check", 3, "InnoDB needs fewer than").await;
+        pipeline.kafka.produce(&pipeline.topic, [typed(2, &names[..199])]).await;
+        says(&pipeline, "check", 3, "InnoDB needs fewer than").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn check_foresees_a_type_with_the_name_of_the_table() {
-    let rig = rig::<Schema>(BOTH).await;
-    rig.schema.execute("CREATE TYPE made AS ENUM ('a')").await;
-    rig.kafka.produce(&rig.topic, [typed(1, &[])]).await;
-    says(&rig, "check", 3, "a type named made already exists").await;
+    let pipeline = pipeline::<Schema>(BOTH).await;
+    pipeline.schema.execute("CREATE TYPE made AS ENUM ('a')").await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &[])]).await;
+    says(&pipeline, "check", 3, "a type named made already exists").await;
 }

@@ -14,15 +14,15 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Process;
 use serde_json::{Value, json};
 
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 const BOTH: &str = "create = true, unknown_fields = 'add'";
 
 /// With one section of these keys, for the table `made`.
-async fn rig<H: Home>(keys: &str) -> Rig<H> {
-    let mut rig = Rig::of("tables", 1).await;
-    rig.sink_lines = section(keys);
-    rig
+async fn pipeline<H: TestDatabase>(keys: &str) -> TestPipeline<H> {
+    let mut pipeline = TestPipeline::of("tables", 1).await;
+    pipeline.sink_lines = section(keys);
+    pipeline
 }
 
 fn section(keys: &str) -> String {
@@ -58,8 +58,8 @@ fn tombstone(id: i32) -> Record {
 }
 
 /// All that a verb says, which must end so and say this.
-async fn says<H: Home>(rig: &Rig<H>, line: &str, code: i32, words: &str) -> String {
-    let process = rig.command(&Vec::from_iter(line.split(' '))).start();
+async fn says<H: TestDatabase>(pipeline: &TestPipeline<H>, line: &str, code: i32, words: &str) -> String {
+    let process = pipeline.command(&Vec::from_iter(line.split(' '))).start();
     let (ended, said) = (process.wait_exit(PATIENCE).await, process.text());
     assert!(ended == code && said.contains(words), "{line}: {ended}, not {code} with {words:?}:\n{said}");
     said
@@ -70,7 +70,7 @@ async fn logs(sink: &Process, words: &'static str) {
 }
 
 /// The names of a table's columns in their order; nothing where it is not there.
-async fn columns<H: Home>(rig: &Rig<H>, table: &str) -> String {
+async fn columns<H: TestDatabase>(pipeline: &TestPipeline<H>, table: &str) -> String {
     let question = match H::KIND {
         "sqlite" => format!("SELECT name FROM pragma_table_info('{table}')"),
         kind => format!(
@@ -78,34 +78,35 @@ async fn columns<H: Home>(rig: &Rig<H>, table: &str) -> String {
             if kind == "mysql" { "DATABASE()" } else { "current_schema()" }
         ),
     };
-    rig.schema.texts(&question).await.join(" ")
+    pipeline.schema.texts(&question).await.join(" ")
 }
 
 /// Nulls are left out.
-async fn rows<H: Home>(rig: &Rig<H>, table: &str, columns: &str) -> String {
-    let mut rows = rig.schema.texts(&format!("SELECT concat_ws('|', {columns}) FROM {table}")).await;
+async fn rows<H: TestDatabase>(pipeline: &TestPipeline<H>, table: &str, columns: &str) -> String {
+    let mut rows = pipeline.schema.texts(&format!("SELECT concat_ws('|', {columns}) FROM {table}")).await;
     rows.sort();
     rows.join(" ")
 }
 
 /// Waits until so many records are passed.
-async fn passed<H: Home>(rig: &Rig<H>, records: i64) {
-    let stored = || rig.schema.number("SELECT COALESCE(sum(last_offset), 0) FROM kafka_offsets");
+async fn passed<H: TestDatabase>(pipeline: &TestPipeline<H>, records: i64) {
+    let stored = || pipeline.schema.number("SELECT COALESCE(sum(last_offset), 0) FROM kafka_offsets");
     oncesink_test_support::eventually_within(PATIENCE, stored, |stored| *stored >= records).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_of_the_manual_gives_its_rows() {
     let page = oncesink_test_support::documents::Page::read("docs/guides/schema-evolution.md");
-    let rig =
-        rig::<crate::harness::Sqlite>(&Vec::from_iter(page.blocks("toml")[0].lines().skip(1)).join(", "))
-            .await;
+    let pipeline = pipeline::<crate::harness::Sqlite>(
+        &Vec::from_iter(page.blocks("toml")[0].lines().skip(1)).join(", "),
+    )
+    .await;
     let records = page.blocks("records boats")[0]
         .lines()
         .skip(1)
         .map(|line| Record::to(0).value(line.trim_start_matches("null  ")));
-    rig.kafka.produce(&rig.topic, Vec::from_iter(records)).await;
-    rig.run_until_end().await;
-    let found = rig.schema.texts("SELECT concat(id, '  | ', coalesce(name, 'null')) FROM made").await;
+    pipeline.kafka.produce(&pipeline.topic, Vec::from_iter(records)).await;
+    pipeline.run_until_end().await;
+    let found = pipeline.schema.texts("SELECT concat(id, '  | ', coalesce(name, 'null')) FROM made").await;
     assert_eq!(format!("id | name\n{}", found.join("\n")), page.blocks("rows boats")[0].trim());
 }

@@ -20,42 +20,45 @@ fn of_shard(shard: &str, texts: &[&str]) -> Record {
     Record::to(0).key(key).value(envelope(&fields, payload))
 }
 
-async fn capture_groups_name_the_table_and_names_decides_the_columns<H: Home>() {
-    let mut rig = rig::<H>("").await;
-    let stem = rig.topic.clone();
+async fn capture_groups_name_the_table_and_names_decides_the_columns<H: TestDatabase>() {
+    let mut pipeline = pipeline::<H>("").await;
+    let stem = pipeline.topic.clone();
     let topic = format!("{stem}.Shop.Boats");
-    rig.kafka.create_topics(&[(topic.clone(), 1)].into(), &[]).await;
-    rig.more_topics = format!(", '^{stem}[.](?<db>[^.]+)[.](.*)'");
+    pipeline.kafka.create_topics(&[(topic.clone(), 1)].into(), &[]).await;
+    pipeline.more_topics = format!(", '^{stem}[.](?<db>[^.]+)[.](.*)'");
     let mapping = |table: &str, names: &str| {
         format!("{{ table = '{table}', names = '{names}', format = 'debezium', {BOTH} }}")
     };
-    rig.sink_lines = format!(
+    pipeline.sink_lines = format!(
         "tables.{stem}.mode = 'skip'\ntable = [{}, {}]",
         mapping("${db|lower}_${2|lower}", "snake-case"),
         mapping("${2|lower}", "ignore-case")
     );
-    rig.kafka.produce(&topic, [of_shard("a", &["boatName"]), of_shard("b", &["boatName", "HomePort"])]).await;
-    rig.run_until_end().await;
+    pipeline
+        .kafka
+        .produce(&topic, [of_shard("a", &["boatName"]), of_shard("b", &["boatName", "HomePort"])])
+        .await;
+    pipeline.run_until_end().await;
     assert_eq!(
-        columns(&rig, "shop_boats").await,
+        columns(&pipeline, "shop_boats").await,
         "boat_id __dbz__physical_table_identifier boat_name home_port"
     );
-    assert_eq!(columns(&rig, "boats").await, "boatid __dbz__physicaltableidentifier boatname homeport");
-    assert_eq!(rows(&rig, "shop_boats", "boat_id, boat_name, home_port").await, "1|a 1|b|b");
-    assert_eq!(rows(&rig, "boats", "boatid, boatname, homeport").await, "1|a 1|b|b");
+    assert_eq!(columns(&pipeline, "boats").await, "boatid __dbz__physicaltableidentifier boatname homeport");
+    assert_eq!(rows(&pipeline, "shop_boats", "boat_id, boat_name, home_port").await, "1|a 1|b|b");
+    assert_eq!(rows(&pipeline, "boats", "boatid, boatname, homeport").await, "1|a 1|b|b");
 }
 
-async fn no_column_is_added_beside_one_that_differs_only_by_case<H: Home>() {
-    let mut rig = rig::<H>("unknown_fields = 'add'").await;
-    rig.schema.execute("CREATE TABLE made (id integer, boatname text)").await;
-    rig.kafka.produce(&rig.topic, [typed(1, &["boatName", "colour"])]).await;
-    let sink = rig.run();
+async fn no_column_is_added_beside_one_that_differs_only_by_case<H: TestDatabase>() {
+    let mut pipeline = pipeline::<H>("unknown_fields = 'add'").await;
+    pipeline.schema.execute("CREATE TABLE made (id integer, boatname text)").await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &["boatName", "colour"])]).await;
+    let sink = pipeline.run();
     logs(&sink, "differs only by case from column").await;
     drop(sink);
-    assert_eq!(columns(&rig, "made").await, "id boatname");
+    assert_eq!(columns(&pipeline, "made").await, "id boatname");
 
-    rig.sink_lines = section("unknown_fields = 'add', names = 'ignore-case'");
-    rig.run_until_end().await;
-    assert_eq!(columns(&rig, "made").await, "id boatname colour");
-    assert_eq!(rows(&rig, "made", "id, boatname, colour").await, "1|x|x");
+    pipeline.sink_lines = section("unknown_fields = 'add', names = 'ignore-case'");
+    pipeline.run_until_end().await;
+    assert_eq!(columns(&pipeline, "made").await, "id boatname colour");
+    assert_eq!(rows(&pipeline, "made", "id, boatname, colour").await, "1|x|x");
 }

@@ -1,7 +1,7 @@
 //! What cannot be done stops the partition with its statement, whatever `on_bad_record` says.
 
 use super::*;
-use crate::harness::{Place, on_both};
+use crate::harness::{TestDatabaseServer, on_both};
 
 on_both!(
     a_long_name_is_not_cut,
@@ -9,7 +9,7 @@ on_both!(
     a_lock_is_not_waited_for_long_and_a_view_is_left_alone
 );
 
-trait Grants: Place {
+trait Grants: TestDatabaseServer {
     /// The URL of an account that may write all tables, later ones too, and neither make nor alter any.
     async fn writer(&self) -> String;
 }
@@ -38,61 +38,61 @@ impl Grants for crate::harness::Mysql {
     }
 }
 
-async fn skipping<P: Place>() -> Rig<P> {
-    let mut rig = rig::<P>(BOTH).await;
-    rig.sink_lines += "\non_bad_record = 'skip'";
-    rig
+async fn skipping<P: TestDatabaseServer>() -> TestPipeline<P> {
+    let mut pipeline = pipeline::<P>(BOTH).await;
+    pipeline.sink_lines += "\non_bad_record = 'skip'";
+    pipeline
 }
 
 /// The statement in the reason of the partition's row, once there is one that begins so.
-async fn statement<P: Place>(rig: &Rig<P>, begins: &str) -> String {
+async fn statement<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, begins: &str) -> String {
     let question =
         format!("SELECT state_reason FROM kafka_offsets WHERE state_reason LIKE '%The statement: {begins}%'");
-    let reasons = || rig.schema.texts(&question);
+    let reasons = || pipeline.schema.texts(&question);
     let reason = oncesink_test_support::eventually_within(PATIENCE, reasons, |reasons| !reasons.is_empty())
         .await
         .remove(0);
     reason.split("The statement: ").nth(1).and_then(|rest| rest.split(';').next()).expect(&reason).to_owned()
 }
 
-async fn a_long_name_is_not_cut<P: Place>() {
-    let rig = skipping::<P>().await;
-    rig.kafka.produce(&rig.topic, [typed(1, &[&"n".repeat(65)])]).await;
-    says(&rig, "check", 3, "The statement: CREATE TABLE").await;
-    logs(&rig.run(), "is longer than 6").await;
-    assert_eq!((&*columns(&rig, "made").await, rig.stored(0).await), ("", 0));
+async fn a_long_name_is_not_cut<P: TestDatabaseServer>() {
+    let pipeline = skipping::<P>().await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &[&"n".repeat(65)])]).await;
+    says(&pipeline, "check", 3, "The statement: CREATE TABLE").await;
+    logs(&pipeline.run(), "is longer than 6").await;
+    assert_eq!((&*columns(&pipeline, "made").await, pipeline.stored(0).await), ("", 0));
 }
 
 async fn without_rights_the_statement_waits_for_the_owner<P: Grants>() {
-    let mut rig = skipping::<P>().await;
-    rig.url = rig.schema.writer().await;
-    rig.kafka.produce(&rig.topic, [typed(1, &[])]).await;
-    says(&rig, "check", 3, "GRANT").await;
-    let _sink = rig.run();
-    rig.schema.execute(&statement(&rig, "CREATE").await).await;
-    passed(&rig, 1).await;
-    rig.kafka.produce(&rig.topic, [typed(2, &["more"])]).await;
-    let add = statement(&rig, "ALTER").await;
+    let mut pipeline = skipping::<P>().await;
+    pipeline.url = pipeline.schema.writer().await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &[])]).await;
+    says(&pipeline, "check", 3, "GRANT").await;
+    let _sink = pipeline.run();
+    pipeline.schema.execute(&statement(&pipeline, "CREATE").await).await;
+    passed(&pipeline, 1).await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(2, &["more"])]).await;
+    let add = statement(&pipeline, "ALTER").await;
     if P::KIND == "postgres" {
-        says(&rig, "check", 3, "only its owner").await;
+        says(&pipeline, "check", 3, "only its owner").await;
     }
-    rig.schema.execute(&add).await;
-    passed(&rig, 2).await;
-    assert_eq!(rows(&rig, "made", "id, more").await, "1 2|x");
+    pipeline.schema.execute(&add).await;
+    passed(&pipeline, 2).await;
+    assert_eq!(rows(&pipeline, "made", "id, more").await, "1 2|x");
 }
 
-async fn a_lock_is_not_waited_for_long_and_a_view_is_left_alone<P: Place>() {
-    let rig = skipping::<P>().await;
-    rig.kafka.produce(&rig.topic, [typed(1, &["more"])]).await;
-    rig.schema.execute("CREATE VIEW made AS SELECT 1 AS id").await;
-    says(&rig, "run --until-end", 3, "is a view").await;
-    rig.schema.execute("DROP VIEW made; CREATE TABLE made (id integer)").await;
-    let mut reader = rig.schema.foreign().await;
+async fn a_lock_is_not_waited_for_long_and_a_view_is_left_alone<P: TestDatabaseServer>() {
+    let pipeline = skipping::<P>().await;
+    pipeline.kafka.produce(&pipeline.topic, [typed(1, &["more"])]).await;
+    pipeline.schema.execute("CREATE VIEW made AS SELECT 1 AS id").await;
+    says(&pipeline, "run --until-end", 3, "is a view").await;
+    pipeline.schema.execute("DROP VIEW made; CREATE TABLE made (id integer)").await;
+    let mut reader = pipeline.schema.foreign().await;
     P::run(&mut reader, "BEGIN; SELECT * FROM made").await;
-    let sink = rig.run();
+    let sink = pipeline.run();
     logs(&sink, "cannot be altered").await;
-    assert_eq!((rig.schema.count("made").await, rig.stored(0).await), (0, 0));
+    assert_eq!((pipeline.schema.count("made").await, pipeline.stored(0).await), (0, 0));
     P::run(&mut reader, "COMMIT").await;
-    passed(&rig, 1).await;
-    assert_eq!(rows(&rig, "made", "id, more").await, "1|x");
+    passed(&pipeline, 1).await;
+    assert_eq!(rows(&pipeline, "made", "id, more").await, "1|x");
 }

@@ -6,13 +6,12 @@ use oncesink_test_support::registry::{Front, Registry};
 use oncesink_test_support::{Servers, unique};
 
 use crate::commands::proposed_tables::statements;
-use crate::harness::Folder;
-use crate::harness::{Home, on_all};
+use crate::harness::{Folder, TestDatabase, on_all};
 use crate::mapping::payloads::case;
 
 on_all!(init_and_create_have_a_table_for_every_schema);
 
-async fn init_and_create_have_a_table_for_every_schema<H: Home>() {
+async fn init_and_create_have_a_table_for_every_schema<H: TestDatabase>() {
     let (kafka, home) = (Servers::shared().await.kafka(), H::make("registered").await);
     let (folder, stem) = (Folder::with_password_of(home.url()), unique("r"));
     let (mut topics, mut records, mut sections) = (BTreeMap::new(), Vec::new(), String::new());

@@ -10,22 +10,25 @@ on_all!(
     an_order_and_its_lines
 );
 
-async fn names_stay_names_and_only_a_record_without_schema_is_bad<H: Home>() {
+async fn names_stay_names_and_only_a_record_without_schema_is_bad<H: TestDatabase>() {
     const ODD: [&str; 2] = ["a\" text); -- `'", "b` int; $1 ? @now@ \\"];
-    let mut rig = rig::<H>(BOTH).await;
-    rig.sink_lines += "\non_bad_record = 'dead-letter'";
+    let mut pipeline = pipeline::<H>(BOTH).await;
+    pipeline.sink_lines += "\non_bad_record = 'dead-letter'";
     let plain = Record::to(0).value(r#"{"id":3,"guess":1}"#);
-    rig.kafka.produce(&rig.topic, [typed(1, &ODD[..1]), typed(2, &ODD), plain, typed(4, &["a\nb"])]).await;
-    rig.run_until_end().await;
-    assert_eq!(columns(&rig, "made").await, format!("id {}", ODD.join(" ")));
-    assert_eq!(rows(&rig, "made", "id").await, "1 2");
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, [typed(1, &ODD[..1]), typed(2, &ODD), plain, typed(4, &["a\nb"])])
+        .await;
+    pipeline.run_until_end().await;
+    assert_eq!(columns(&pipeline, "made").await, format!("id {}", ODD.join(" ")));
+    assert_eq!(rows(&pipeline, "made", "id").await, "1 2");
     assert_eq!(
-        rows(&rig, "oncesink_dead_letters", "record_offset, reason").await,
+        rows(&pipeline, "oncesink_dead_letters", "record_offset, reason").await,
         "2|unknown_field 3|unknown_field"
     );
 }
 
-async fn every_type_takes_its_value<H: Home>() {
+async fn every_type_takes_its_value<H: TestDatabase>() {
     let named =
         |name: &str, parameters: Value| json!({ "type": "bytes", "name": name, "parameters": parameters });
     let debezium = |name: &str| named(&format!("io.debezium.{name}"), json!({ "length": "10" }));
@@ -76,20 +79,20 @@ async fn every_type_takes_its_value<H: Home>() {
     let each = || names.iter().map(String::as_str).zip(&types);
     let fields = Vec::from_iter(each().map(|(name, (of, ..))| (name, of.clone())));
     let payload = each().map(|(name, (_, value, _))| (name, value.clone())).collect();
-    let rig = rig::<H>("create = true, columns.at = 'timestamp'").await;
-    rig.kafka.produce(&rig.topic, [Record::to(0).value(envelope(&fields, payload))]).await;
-    let said = says(&rig, "run --until-end", 0, "ran CREATE TABLE").await.replace(['"', '`', '\\'], "");
+    let pipeline = pipeline::<H>("create = true, columns.at = 'timestamp'").await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(envelope(&fields, payload))]).await;
+    let said = says(&pipeline, "run --until-end", 0, "ran CREATE TABLE").await.replace(['"', '`', '\\'], "");
     let database = ["postgres", "mysql", "sqlite"].iter().position(|kind| *kind == H::KIND).unwrap();
     for (name, (.., declared)) in each() {
         assert!(said.contains(&format!("{name} {},", declared[database])), "{name}: {said}");
     }
     assert_eq!(
-        rig.schema.count(&format!("made WHERE {} IS NOT NULL", names.join(" IS NOT NULL AND "))).await,
+        pipeline.schema.count(&format!("made WHERE {} IS NOT NULL", names.join(" IS NOT NULL AND "))).await,
         1
     );
 }
 
-async fn change_events_of_a_regex_begin_with_a_delete<H: Home>() {
+async fn change_events_of_a_regex_begin_with_a_delete<H: TestDatabase>() {
     let event = |op: &str, code: &str, version: i32, more: &[(&str, Value)]| {
         let of = structure(&[&[("version", json!("int32")), ("code", json!("string"))], more].concat());
         let mut row = json!({ "code": code, "version": version });
@@ -101,16 +104,17 @@ async fn change_events_of_a_regex_begin_with_a_delete<H: Home>() {
         );
         Record::to(0).key(envelope(&[("code", json!("string"))], json!({ "code": code }))).value(value)
     };
-    let mut rig = rig::<H>(BOTH).await;
-    let (own, boats) = (rig.topic.clone(), format!("{}.boats", rig.topic));
-    rig.more_topics = format!(", '^{own}[.].*'");
-    rig.sink_lines = format!(
+    let mut pipeline = pipeline::<H>(BOTH).await;
+    let (own, boats) = (pipeline.topic.clone(), format!("{}.boats", pipeline.topic));
+    pipeline.more_topics = format!(", '^{own}[.].*'");
+    pipeline.sink_lines = format!(
         "batch.rows = 1\ntable = {{ {BOTH}, format = 'debezium', table = '${{topic[1]}}' }}\n\
          tables.{own} = {{ {BOTH}, format = 'debezium', table = 'made', delete = 'soft:gone', newer = 'version' }}"
     );
-    rig.kafka.create_topics(&[(boats.clone(), 1)].into(), &[]).await;
+    pipeline.kafka.create_topics(&[(boats.clone(), 1)].into(), &[]).await;
     for topic in [&own, &boats] {
-        rig.kafka
+        pipeline
+            .kafka
             .produce(
                 topic,
                 [
@@ -122,16 +126,16 @@ async fn change_events_of_a_regex_begin_with_a_delete<H: Home>() {
             )
             .await;
     }
-    rig.run_until_end().await;
+    pipeline.run_until_end().await;
     // The same sink, now that its tables are there.
-    rig.kafka.produce(&boats, [event("u", "A", 2, &[("name", json!("string"))])]).await;
-    rig.run_until_end().await;
-    assert_eq!(columns(&rig, "boats").await, "code version name");
-    assert_eq!(rows(&rig, "boats", "code, version, name").await, "A|2|x a |1 a|1");
-    assert_eq!(rows(&rig, "made WHERE gone", "code, version").await, "a|5");
+    pipeline.kafka.produce(&boats, [event("u", "A", 2, &[("name", json!("string"))])]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(columns(&pipeline, "boats").await, "code version name");
+    assert_eq!(rows(&pipeline, "boats", "code, version, name").await, "A|2|x a |1 a|1");
+    assert_eq!(rows(&pipeline, "made WHERE gone", "code, version").await, "a|5");
 }
 
-async fn an_order_and_its_lines<H: Home>() {
+async fn an_order_and_its_lines<H: TestDatabase>() {
     let order = |id: i32, texts: &[&str], count: usize| {
         let of = structure(&Vec::from_iter(texts.iter().map(|name| (*name, json!("string")))));
         let object: Value = texts.iter().map(|name| (*name, json!(name))).collect();
@@ -140,21 +144,24 @@ async fn an_order_and_its_lines<H: Home>() {
         tombstone(id)
             .value(envelope(&fields, json!({ "id": id, "by": object, "lines": vec![&object; count] })))
     };
-    let mut rig = rig::<H>(BOTH).await;
-    rig.sink_lines = format!(
+    let mut pipeline = pipeline::<H>(BOTH).await;
+    pipeline.sink_lines = format!(
         "batch.rows = 1\ntable = [
          {{ {BOTH}, table = 'orders', mode = 'upsert', delete = 'tombstone', flatten = '_' }},
          {{ {BOTH}, table = 'history', flatten = '_', columns.nr = 'value.id' }},
          {{ {BOTH}, table = 'items', mode = 'replace', rows = 'value.lines', key = ['nr'], columns = {{ nr = 'key.id', nth = 'index' }} }}]"
     );
-    rig.kafka.produce(&rig.topic, [order(1, &["a"], 0), order(2, &["a"], 3), order(2, &["a", "b"], 2)]).await;
-    rig.run_until_end().await;
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, [order(1, &["a"], 0), order(2, &["a"], 3), order(2, &["a", "b"], 2)])
+        .await;
+    pipeline.run_until_end().await;
     for (table, names, expected) in [
         ("orders", "id by_a by_b", "1|a 2|a|b"),
         ("history", "by_a nr by_b", "a|1 a|2 a|2|b"),
         ("items", "nr a nth b", "2|a|0|b 2|a|1|b"),
     ] {
-        assert_eq!(columns(&rig, table).await, names);
-        assert_eq!(rows(&rig, table, &names.replace(' ', ", ")).await, expected);
+        assert_eq!(columns(&pipeline, table).await, names);
+        assert_eq!(rows(&pipeline, table, &names.replace(' ', ", ")).await, expected);
     }
 }

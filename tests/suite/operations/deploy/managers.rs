@@ -20,15 +20,15 @@ async fn hears(socket: &UnixDatagram, words: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopped_partition_is_told_and_neither_restarts_nor_holds_up_a_rollout() {
-    let mut rig = Rig::new("managers", 1).await;
-    rig.produce(1).await;
-    let launch = rig.command(&["run"]);
+    let mut pipeline = TestPipeline::new("managers", 1).await;
+    pipeline.produce(1).await;
+    let launch = pipeline.command(&["run"]);
     let name = launch.path("notify");
     let socket = UnixDatagram::bind(&name).unwrap();
     let process = launch.env("NOTIFY_SOCKET", name.to_str().unwrap()).start();
     hears(&socket, "READY=1\nWATCHDOG=1\nSTATUS=running\n").await;
 
-    send_bad_record(&rig).await;
+    send_bad_record(&pipeline).await;
     assert!(hears(&socket, "/0: stopped").await.contains("WATCHDOG=1"));
     let http = Http::of(&process).await;
     eventually_within(PATIENCE, || http.get("/readyz"), |(status, _)| *status == 503).await;

@@ -10,7 +10,7 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 fn path(name: &str) -> PathBuf {
     root().join("deploy").join(name)
@@ -27,6 +27,6 @@ fn values<'t>(text: &'t str, key: &str) -> Vec<&'t str> {
     values
 }
 
-async fn send_bad_record(rig: &Rig) {
-    rig.kafka.produce(&rig.topic, [Record::to(0).value("no JSON")]).await;
+async fn send_bad_record(pipeline: &TestPipeline) {
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("no JSON")]).await;
 }

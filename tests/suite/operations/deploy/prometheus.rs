@@ -38,8 +38,8 @@ async fn promtool_checks_and_tests_every_rule() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_query_of_the_dashboard_has_data() {
-    let mut all = Directions::new(Rig::new("dashboard", 1).await).await;
-    all.rig.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
+    let mut all = Directions::new(TestPipeline::new("dashboard", 1).await).await;
+    all.pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
     let process = all.command("run").start();
     all.flow(&process).await;
     let monitor = all.command("monitor").start();
@@ -53,7 +53,7 @@ async fn every_query_of_the_dashboard_has_data() {
     let targets = Vec::from_iter(panels.iter().flat_map(|panel| panel["targets"].as_array().unwrap()));
     assert!(targets.len() > 20);
     for target in targets {
-        let query = target["expr"].as_str().unwrap().replace("$group", &all.rig.topic);
+        let query = target["expr"].as_str().unwrap().replace("$group", &all.pipeline.topic);
         has_data(&prometheus, &query.replace("$__rate_interval", "5m").replace("$__range", "1h")).await;
     }
     let groups = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
@@ -69,11 +69,11 @@ async fn every_query_of_the_dashboard_has_data() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dead_letter_before_the_first_scrape_is_an_increase() {
-    let mut rig = Rig::new("first_letter", 1).await;
-    rig.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
-    rig.produce(5).await;
-    send_bad_record(&rig).await;
-    let process = rig.run();
+    let mut pipeline = TestPipeline::new("first_letter", 1).await;
+    pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
+    pipeline.produce(5).await;
+    send_bad_record(&pipeline).await;
+    let process = pipeline.run();
     let http = Http::of(&process).await;
     let letters = async || http.scrape().await.sum("oncesink_records_dead_lettered_total", &[]);
     eventually_within(PATIENCE, letters, |letters| *letters == 1.0).await;
@@ -82,21 +82,21 @@ async fn a_dead_letter_before_the_first_scrape_is_an_increase() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn real_trouble_raises_its_alerts() {
-    let mut rig = Rig::new("alerts", 1).await;
-    rig.produce(1).await;
-    let process = rig.run();
+    let mut pipeline = TestPipeline::new("alerts", 1).await;
+    pipeline.produce(1).await;
+    let process = pipeline.run();
     let prometheus = Prometheus::start(&Http::of(&process).await, &path(RULES)).await;
-    rig.all_once().await;
+    pipeline.all_once().await;
 
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO away", rig.topic)).await;
-    rig.produce(1).await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" RENAME TO away", pipeline.topic)).await;
+    pipeline.produce(1).await;
     alerts(&prometheus, "Blocked").await;
-    rig.schema.execute(&format!("ALTER TABLE away RENAME TO \"{}\"", rig.topic)).await;
-    rig.all_once().await;
+    pipeline.schema.execute(&format!("ALTER TABLE away RENAME TO \"{}\"", pipeline.topic)).await;
+    pipeline.all_once().await;
 
-    send_bad_record(&rig).await;
-    rig.produce(10).await;
-    rig.kafka.delete_records(&rig.topic, 0, 1).await;
+    send_bad_record(&pipeline).await;
+    pipeline.produce(10).await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
     for alert in ["PartitionStopped", "SinkDown", "RetentionNear"] {
         alerts(&prometheus, alert).await;
     }
@@ -106,19 +106,19 @@ async fn real_trouble_raises_its_alerts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_monitor_raises_its_alerts_for_a_killed_sink() {
-    let mut rig = Rig::new("monitor_alerts", 1).await;
-    rig.kafka_lines = "session.timeout.ms = 3000".to_owned();
-    rig.produce(1).await;
-    let (sink, monitor) = (rig.run(), rig.command(&["monitor", "--interval", "1"]).start());
-    rig.all_once().await;
+    let mut pipeline = TestPipeline::new("monitor_alerts", 1).await;
+    pipeline.kafka_lines = "session.timeout.ms = 3000".to_owned();
+    pipeline.produce(1).await;
+    let (sink, monitor) = (pipeline.run(), pipeline.command(&["monitor", "--interval", "1"]).start());
+    pipeline.all_once().await;
     sink.kill9();
     let prometheus = Prometheus::start(&Http::of(&monitor).await, &path(RULES)).await;
     has_data(&prometheus, "oncesink_group_lag_records == 0").await;
-    rig.kafka.produce(&rig.topic, [Record::to(0).value("{}").timestamp(1_000_000)]).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value("{}").timestamp(1_000_000)]).await;
     for alert in ["GroupNoProcess", "GroupLagGrowing", "GroupLag"] {
         alerts(&prometheus, alert).await;
     }
-    rig.schema.execute("ALTER TABLE kafka_offsets RENAME TO away").await;
+    pipeline.schema.execute("ALTER TABLE kafka_offsets RENAME TO away").await;
     alerts(&prometheus, "MonitorBlind").await;
     monitor.kill9();
     alerts(&prometheus, "MonitorGone").await;

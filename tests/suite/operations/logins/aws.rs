@@ -18,7 +18,7 @@ const PROFILES: &str = "[sso]\r\nsso_session = a\r\n\r\n[shop]\r\naws_access_key
 const LATER: &str = "2999-01-01T00:00:00Z";
 
 struct Cloud {
-    rig: Rig,
+    pipeline: TestPipeline,
     url: String,
     /// The keys that were handed out.
     given: Arc<Mutex<Vec<&'static str>>>,
@@ -28,13 +28,13 @@ struct Cloud {
 impl Cloud {
     async fn start(stem: &str) -> Self {
         let kafka = IamKafka::start().await;
-        let mut rig = rig_on(&kafka.cluster, stem).await;
-        rig.brokers.clone_from(&kafka.address);
-        rig.kafka_lines = format!("{TOKEN}method = 'aws-msk-iam'\naws.region = 'eu-central-1'\n");
+        let mut pipeline = rig_on(&kafka.cluster, stem).await;
+        pipeline.brokers.clone_from(&kafka.address);
+        pipeline.kafka_lines = format!("{TOKEN}method = 'aws-msk-iam'\naws.region = 'eu-central-1'\n");
         let given = Arc::<Mutex<Vec<_>>>::default();
         let noted = Arc::clone(&given);
         let url = web::serve(None, move |request| answer(request, &mut noted.lock().unwrap()));
-        Self { rig, url, given, _kafka: kafka }
+        Self { pipeline, url, given, _kafka: kafka }
     }
 
     /// `variables` are without their `AWS_`.
@@ -42,7 +42,7 @@ impl Cloud {
         let inherited = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
         let launch = inherited
             .filter(|name| name.starts_with("AWS_"))
-            .fold(self.rig.command(args), |launch, name| launch.env(&name, ""))
+            .fold(self.pipeline.command(args), |launch, name| launch.env(&name, ""))
             .env("AWS_ENDPOINT_URL_STS", &self.url)
             .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", &self.url)
             .env("AWS_SHARED_CREDENTIALS_FILE", "profiles")
@@ -109,11 +109,11 @@ async fn the_first_source_of_credentials_decides() {
         (&format!("{pod} CONTAINER_AUTHORIZATION_TOKEN={PASS}"), "pod"),
         ("", "instance"),
     ] {
-        cloud.rig.produce(5).await;
+        cloud.pipeline.produce(5).await;
         says(cloud.command(&["run", "--until-end"], variables), 0, "").await;
         assert_eq!(cloud.given(), given, "{variables}");
     }
-    cloud.rig.each_once().await;
+    cloud.pipeline.each_once().await;
 
     for (variables, words) in [
         ("ACCESS_KEY_ID=a", "set both"),
@@ -131,7 +131,7 @@ async fn the_first_source_of_credentials_decides() {
     assert_eq!(cloud.given(), "old", "nobody fell back on the instance");
 
     // The broker would not take these keys themselves.
-    cloud.rig.kafka_lines += &format!("aws.role.arn = '{ROLE}'");
+    cloud.pipeline.kafka_lines += &format!("aws.role.arn = '{ROLE}'");
     says(cloud.command(&["check"], "ACCESS_KEY_ID=a SECRET_ACCESS_KEY=b"), 0, "").await;
     assert_eq!(cloud.given(), "role");
 }
@@ -141,7 +141,7 @@ async fn the_first_source_of_credentials_decides() {
 async fn extensions_and_an_opaque_token_reach_the_broker() {
     let mut cloud = Cloud::start("extensions").await;
     for (more, exit, words) in [("", 0, ""), (", pool=1", 3, "pool")] {
-        cloud.rig.kafka_lines = format!(
+        cloud.pipeline.kafka_lines = format!(
             "{TOKEN}method = 'file'\ntoken.file = 'token'\nextensions = 'logicalCluster=lkc-1{more}'"
         );
         says(cloud.command(&["check"], "").file("token", "opaque"), exit, words).await;

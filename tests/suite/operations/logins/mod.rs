@@ -13,37 +13,37 @@ use oncesink_test_support::scrape::Http;
 use oncesink_test_support::tokens::{AUDIENCE, Issuer};
 use oncesink_test_support::{Secured, Servers, eventually_within};
 
-use crate::harness::{Directions, PATIENCE, Rig};
+use crate::harness::{Directions, PATIENCE, TestPipeline};
 
 const SECRET: &str = "first+s3cret";
 
-async fn rig_on(kafka: &Kafka, stem: &str) -> Rig {
+async fn rig_on(kafka: &Kafka, stem: &str) -> TestPipeline {
     let kafka = Box::leak(Box::new(Kafka::connect(kafka.bootstrap())));
-    Rig::between(kafka, Servers::shared().await.postgres(), stem, 1).await
+    TestPipeline::between(kafka, Servers::shared().await.postgres(), stem, 1).await
 }
 
 /// At the listener for tokens; where they come from is left open.
-async fn by_token(stem: &str) -> (Rig, Arc<Secured>) {
+async fn by_token(stem: &str) -> (TestPipeline, Arc<Secured>) {
     let secured = Secured::shared().await;
-    let mut rig = rig_on(&secured.kafka, stem).await;
-    rig.brokers = format!("localhost:{}", secured.kafka.token_port());
-    rig.kafka_lines = format!(
+    let mut pipeline = rig_on(&secured.kafka, stem).await;
+    pipeline.brokers = format!("localhost:{}", secured.kafka.token_port());
+    pipeline.kafka_lines = format!(
         "security.protocol = 'SASL_SSL'\nsasl.mechanism = 'OAUTHBEARER'\nssl.ca.location = {:?}\n",
         secured.ca()
     );
-    (rig, secured)
+    (pipeline, secured)
 }
 
-async fn by_issuer(stem: &str, seconds: i64) -> (Rig, Issuer) {
-    let (mut rig, secured) = by_token(stem).await;
+async fn by_issuer(stem: &str, seconds: i64) -> (TestPipeline, Issuer) {
+    let (mut pipeline, secured) = by_token(stem).await;
     let issuer = Issuer::start(&secured.authority, SECRET, seconds);
-    rig.kafka_lines += &format!(
+    pipeline.kafka_lines += &format!(
         "https.ca.location = {:?}\n[kafka.sasl.oauthbearer]\nmethod = 'oidc'\ntoken.endpoint.url = '{}'\n\
          client.id = 'sink'\nclient.secret = '{SECRET}'\nscope = '{AUDIENCE}'\n",
         secured.ca(),
         issuer.url
     );
-    (rig, issuer)
+    (pipeline, issuer)
 }
 
 /// Waits for so many more tokens.

@@ -15,13 +15,13 @@ async fn all_are_replaced(process: &Process) {
 #[tokio::test(flavor = "multi_thread")]
 async fn sighup_takes_a_new_certificate_and_no_broken_one() {
     let secured = Secured::shared().await;
-    let mut rig = rig_on(&secured.kafka, "reload_tls").await;
+    let mut pipeline = rig_on(&secured.kafka, "reload_tls").await;
     let (ca, (certificate, key)) = (secured.ca(), secured.client("reloaded"));
-    rig.brokers = format!("localhost:{}", secured.kafka.certificate_port());
-    rig.kafka_lines = format!(
+    pipeline.brokers = format!("localhost:{}", secured.kafka.certificate_port());
+    pipeline.kafka_lines = format!(
         "security.protocol = 'SSL'\nssl = {{ ca.location = {ca:?}, certificate.location = {certificate:?}, key.location = {key:?} }}"
     );
-    let mut all = Directions::new(rig).await;
+    let mut all = Directions::new(pipeline).await;
     let process = all.command("run").start();
     all.flow(&process).await;
 
@@ -52,20 +52,20 @@ async fn sighup_takes_a_new_certificate_and_no_broken_one() {
 #[tokio::test(flavor = "multi_thread")]
 async fn sighup_takes_a_new_password() {
     let secured = Secured::shared().await;
-    let mut rig = rig_on(&secured.kafka, "reload_scram").await;
+    let mut pipeline = rig_on(&secured.kafka, "reload_scram").await;
     let (ca, file) = (secured.ca(), secured.path("reloaded.password"));
     let set = |password: &str| {
         secured.kafka.set_password("reloaded", password);
         std::fs::write(&file, password).unwrap();
     };
     set(SECRET);
-    rig.brokers = format!("localhost:{}", secured.kafka.password_port());
-    rig.kafka_lines = format!(
+    pipeline.brokers = format!("localhost:{}", secured.kafka.password_port());
+    pipeline.kafka_lines = format!(
         "security.protocol = 'SASL_SSL'\nssl.ca.location = {ca:?}\n\
          sasl = {{ mechanism = 'SCRAM-SHA-512', username = 'reloaded', password = '${{file:{}}}' }}",
         file.display()
     );
-    let mut all = Directions::new(rig).await;
+    let mut all = Directions::new(pipeline).await;
     let process = all.command("run").start();
     all.flow(&process).await;
     set("second-s3cret");
@@ -78,11 +78,12 @@ async fn sighup_takes_a_new_password() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_secret_that_the_issuer_refuses_is_read_again_before_the_token_ends() {
-    let (mut rig, issuer) = by_issuer("reload_oidc", 10).await;
+    let (mut pipeline, issuer) = by_issuer("reload_oidc", 10).await;
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, SECRET).unwrap();
-    rig.kafka_lines = rig.kafka_lines.replace(SECRET, &format!("${{file:{}}}", file.path().display()));
-    let mut all = Directions::new(rig).await;
+    pipeline.kafka_lines =
+        pipeline.kafka_lines.replace(SECRET, &format!("${{file:{}}}", file.path().display()));
+    let mut all = Directions::new(pipeline).await;
     let process = all.command("run").start();
     all.flow(&process).await;
     std::fs::write(&file, "second-s3cret").unwrap();

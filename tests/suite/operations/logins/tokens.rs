@@ -7,8 +7,8 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_token_lets_every_client_in_and_sighup_gets_another() {
-    let (rig, issuer) = by_issuer("token", 3600).await;
-    let mut all = Directions::new(rig).await;
+    let (pipeline, issuer) = by_issuer("token", 3600).await;
+    let mut all = Directions::new(pipeline).await;
     issuer.state().issued = 0;
     let process = all.command("run").env("ONCESINK_LOG", "trace").start();
     all.flow(&process).await;
@@ -20,8 +20,8 @@ async fn one_token_lets_every_client_in_and_sighup_gets_another() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tokens_are_renewed_before_they_end() {
-    let (rig, issuer) = by_issuer("token_renewed", 8).await;
-    let mut all = Directions::new(rig).await;
+    let (pipeline, issuer) = by_issuer("token_renewed", 8).await;
+    let mut all = Directions::new(pipeline).await;
     all.succeeds("check").await;
     let process = all.command("run").start();
     // Busy through the end of two tokens, then idle through that of one.
@@ -37,8 +37,8 @@ async fn tokens_are_renewed_before_they_end() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_issuer_that_is_away_is_named_and_waited_for() {
-    let (rig, issuer) = by_issuer("token_away", 6).await;
-    let mut all = Directions::new(rig).await;
+    let (pipeline, issuer) = by_issuer("token_away", 6).await;
+    let mut all = Directions::new(pipeline).await;
     let away = format!("no token: {} does not answer", issuer.url);
     issuer.state().is_away = true;
     says(all.command("check"), 3, &away).await;
@@ -59,7 +59,7 @@ async fn an_issuer_that_is_away_is_named_and_waited_for() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_an_issuer_or_the_broker_refuses_is_named() {
-    let (rig, issuer) = by_issuer("token_refused", 3600).await;
+    let (pipeline, issuer) = by_issuer("token_refused", 3600).await;
     let answering = |body: String| web::serve(None, move |_| Some((200, body.clone())));
     let with = |token: &str, more: &str| answering(format!(r#"{{"access_token": "{token}"{more}}}"#));
     let (secret, url, good) = (&*format!("secret = '{SECRET}'"), &*issuer.url, token(AUDIENCE, 3600));
@@ -77,15 +77,15 @@ async fn what_an_issuer_or_the_broker_refuses_is_named() {
         (url, &with(&good, ""), 0, ""),
         (url, &with(&good, r#", "expires_in": "3599""#), 0, ""),
     ] {
-        let launch = rig.command(&["run", "--until-end"]).file("good", SECRET).file("bad", "bad-s3cret");
-        says(launch.file("oncesink.toml", &rig.config().replace(from, to)), exit, words).await;
+        let launch = pipeline.command(&["run", "--until-end"]).file("good", SECRET).file("bad", "bad-s3cret");
+        says(launch.file("oncesink.toml", &pipeline.config().replace(from, to)), exit, words).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_is_judged_and_read_again() {
-    let (mut rig, _) = by_token("token_file").await;
-    rig.kafka_lines += "sasl.oauthbearer = { method = 'file', token.file = 'token' }";
+    let (mut pipeline, _) = by_token("token_file").await;
+    pipeline.kafka_lines += "sasl.oauthbearer = { method = 'file', token.file = 'token' }";
     let good = token(AUDIENCE, 3600);
     for (text, exit, words) in [
         (format!("\u{feff}{good} \r\n"), 0, ""),
@@ -95,14 +95,14 @@ async fn a_file_is_judged_and_read_again() {
         ("\n".to_owned(), 3, "it is empty"),
         (token(AUDIENCE, -60), 3, "expired at"),
     ] {
-        says(rig.command(&["check"]).file("token", &text), exit, words).await;
+        says(pipeline.command(&["check"]).file("token", &text), exit, words).await;
     }
-    let process = rig.run();
+    let process = pipeline.run();
     for (lack, seconds) in [("token.file = token: cannot be read", 15), ("expired at", 3600)] {
         readyz(&process, 503, lack).await;
-        rig.produce(10).await;
+        pipeline.produce(10).await;
         std::fs::write(process.folder().join("token"), token(AUDIENCE, seconds)).unwrap();
-        rig.all_once().await;
+        pipeline.all_once().await;
     }
     stop(&process).await;
 }

@@ -5,7 +5,7 @@ use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::{Http, Scrape};
 
 use super::scraped;
-use crate::harness::{PATIENCE, Rig, row};
+use crate::harness::{PATIENCE, TestPipeline, row};
 
 /// read, written, collapsed, deleted, skipped.
 fn books(scrape: &Scrape, topic: &str) -> [f64; 5] {
@@ -15,13 +15,14 @@ fn books(scrape: &Scrape, topic: &str) -> [f64; 5] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_books_balance_by_topic_in_mixed_batches() {
-    let mut rig = Rig::new("books", 2).await;
-    let other = rig.kafka.topic("books_other", 1).await;
-    rig.schema.execute(&format!("CREATE TABLE \"{other}\" (LIKE \"{}\")", rig.topic)).await;
+    let mut pipeline = TestPipeline::new("books", 2).await;
+    let other = pipeline.kafka.topic("books_other", 1).await;
+    pipeline.schema.execute(&format!("CREATE TABLE \"{other}\" (LIKE \"{}\")", pipeline.topic)).await;
     // One writer, so that both topics meet in its batches.
-    rig.sink_lines = "writers = 1\ntable = { delete = \"none\" }\nbatch = { linger = \"200 ms\" }".to_owned();
-    let topics = format!("[\"{}\", \"{other}\"]", rig.topic);
-    let config = rig.config().replace(&format!("[\"{}\"]", rig.topic), &topics);
+    pipeline.sink_lines =
+        "writers = 1\ntable = { delete = \"none\" }\nbatch = { linger = \"200 ms\" }".to_owned();
+    let topics = format!("[\"{}\", \"{other}\"]", pipeline.topic);
+    let config = pipeline.config().replace(&format!("[\"{}\"]", pipeline.topic), &topics);
     let start = || {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &config);
         launch.args(["run"]).env("RUST_LOG", "info").start()
@@ -30,14 +31,17 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
     let http = Http::of(&process).await;
     let mut expected = [[0.0; 5]; 2];
     for round in 0..4_u8 {
-        let mut records = rig.records(0, 30);
-        records.extend(rig.records(1, 20));
+        let mut records = pipeline.records(0, 30);
+        records.extend(pipeline.records(1, 20));
         records.extend((0..round).map(|n| Record::to(i32::from(n % 2)).key("gone")));
         let (there, gone) = (f64::from(7 * round), 3.0);
         let mut others: Vec<Record> =
             (0..7 * i64::from(round)).map(|n| Record::to(0).value(row(0, n))).collect();
         others.extend((0..3).map(|_| Record::to(0).key("gone")));
-        tokio::join!(rig.kafka.produce(&rig.topic, records), rig.kafka.produce(&other, others));
+        tokio::join!(
+            pipeline.kafka.produce(&pipeline.topic, records),
+            pipeline.kafka.produce(&other, others)
+        );
         let skipped = f64::from(round);
         for (total, add) in expected[0].iter_mut().zip([50.0 + skipped, 50.0, 0.0, 0.0, skipped]) {
             *total += add;
@@ -46,9 +50,9 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
             *total += add;
         }
         scraped(&http, |scrape| {
-            let [read, written, collapsed, deleted, skipped] = books(scrape, &rig.topic);
+            let [read, written, collapsed, deleted, skipped] = books(scrape, &pipeline.topic);
             assert_eq!(read, written + collapsed + deleted + skipped, "at any moment");
-            [books(scrape, &rig.topic), books(scrape, &other)] == expected
+            [books(scrape, &pipeline.topic), books(scrape, &other)] == expected
         })
         .await;
     }
@@ -70,6 +74,6 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
     assert!(committed < scrape.sum("oncesink_commit_latency_seconds_count", &[]));
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    rig.each_once().await;
-    assert_eq!(rig.schema.count(&format!("\"{other}\"")).await as f64, expected[1][1]);
+    pipeline.each_once().await;
+    assert_eq!(pipeline.schema.count(&format!("\"{other}\"")).await as f64, expected[1][1]);
 }

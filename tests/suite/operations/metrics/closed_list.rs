@@ -5,19 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink::metrics::{MetricKind, RELAY_METRICS, catalog};
 
 use super::{caught_up, running, scraped};
-use crate::harness::Rig;
+use crate::harness::TestPipeline;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_shows_the_list_and_nothing_else() {
-    let mut rig = Rig::new("closed", 2).await;
+    let mut pipeline = TestPipeline::new("closed", 2).await;
     // Under the other policies there is no series of dead letters.
-    rig.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
-    let (process, http) = running(&rig).await;
+    pipeline.sink_lines = "on_bad_record = \"dead-letter\"".to_owned();
+    let (process, http) = running(&pipeline).await;
     // From the claim on, so that the first one is a rise.
     scraped(&http, |scrape| scrape.types.contains_key("oncesink_records_dead_lettered_total")).await;
-    rig.produce(100).await;
+    pipeline.produce(100).await;
     scraped(&http, |scrape| scrape.sum("oncesink_records_read_total", &[]) == 200.0).await;
-    let scrape = scraped(&http, |scrape| caught_up(&rig, scrape) && scrape.types.len() > 20).await;
+    let scrape = scraped(&http, |scrape| caught_up(&pipeline, scrape) && scrape.types.len() > 20).await;
 
     let mut expected: BTreeMap<&str, (&str, BTreeSet<&str>)> = BTreeMap::new();
     for metric in
@@ -50,7 +50,7 @@ async fn a_run_shows_the_list_and_nothing_else() {
         let mut own: BTreeSet<&str> = sample.labels.keys().map(|label| &**label).collect();
         assert_eq!(own.remove("le"), *kind == "histogram" && sample.name.ends_with("_bucket"), "{sample:?}");
         assert_eq!(&own, labels, "{sample:?}");
-        assert_eq!(sample.labels.get("group"), Some(&rig.topic), "{sample:?}");
+        assert_eq!(sample.labels.get("group"), Some(&pipeline.topic), "{sample:?}");
         seen.insert(*family);
     }
     assert_eq!(seen, expected.keys().copied().collect(), "each shows a sample");
@@ -61,6 +61,6 @@ async fn a_run_shows_the_list_and_nothing_else() {
     assert_eq!(info[0].value, 1.0);
     assert_eq!(label("owner"), format!("{}/{}", label("host"), process.pid()));
     assert_eq!(label("version"), env!("CARGO_PKG_VERSION"));
-    let owner: String = rig.schema.value("SELECT DISTINCT owner FROM kafka_offsets").await;
+    let owner: String = pipeline.schema.value("SELECT DISTINCT owner FROM kafka_offsets").await;
     assert_eq!(owner, label("owner"), "the same word as in the database");
 }

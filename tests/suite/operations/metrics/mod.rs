@@ -10,7 +10,7 @@ mod values;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::scrape::{Http, Scrape};
 
-use crate::harness::{PATIENCE, Place, Rig};
+use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline};
 
 /// Scrapes until `wanted` holds.
 async fn scraped(http: &Http, wanted: impl Fn(&Scrape) -> bool) -> Scrape {
@@ -22,17 +22,17 @@ async fn scraped(http: &Http, wanted: impl Fn(&Scrape) -> bool) -> Scrape {
 }
 
 /// A running sink and its listener.
-async fn running<P: Place>(rig: &Rig<P>) -> (Process, Http) {
-    let process = rig.run();
+async fn running<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> (Process, Http) {
+    let process = pipeline.run();
     let http = Http::of(&process).await;
     (process, http)
 }
 
-/// All partitions of the rig run, and nothing is left to read.
-fn caught_up<P: Place>(rig: &Rig<P>, scrape: &Scrape) -> bool {
-    (0..rig.partitions).all(|partition| {
-        scrape.state(&rig.topic, partition).as_deref() == Some("running")
-            && scrape.partition("oncesink_lag_readable_records", &rig.topic, partition) == Some(0.0)
-            && scrape.partition("oncesink_lag_seconds", &rig.topic, partition) == Some(0.0)
+/// All partitions of the pipeline run, and nothing is left to read.
+fn caught_up<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, scrape: &Scrape) -> bool {
+    (0..pipeline.partitions).all(|partition| {
+        scrape.state(&pipeline.topic, partition).as_deref() == Some("running")
+            && scrape.partition("oncesink_lag_readable_records", &pipeline.topic, partition) == Some(0.0)
+            && scrape.partition("oncesink_lag_seconds", &pipeline.topic, partition) == Some(0.0)
     })
 }

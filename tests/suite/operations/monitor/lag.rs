@@ -7,14 +7,14 @@ use crate::harness::{Directions, Sqlite, on_all};
 
 on_all!(the_lag_of_a_killed_sink_keeps_growing, a_plain_table_is_read_and_left_unchanged);
 
-async fn the_lag_of_a_killed_sink_keeps_growing<P: Home>() {
-    let mut rig = Rig::<P>::of("monitor_killed", 2).await;
-    rig.kafka_lines = "session.timeout.ms = 3000".to_owned();
-    rig.produce(3).await;
-    let sink = rig.run();
-    let (process, http) = monitor(&rig, &[]).await;
-    rig.all_once().await;
-    let topic = rig.topic.clone();
+async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("monitor_killed", 2).await;
+    pipeline.kafka_lines = "session.timeout.ms = 3000".to_owned();
+    pipeline.produce(3).await;
+    let sink = pipeline.run();
+    let (process, http) = monitor(&pipeline, &[]).await;
+    pipeline.all_once().await;
+    let topic = pipeline.topic.clone();
     let first = [("group", &*topic), ("topic", &*topic), ("partition", "0")];
     let scrape = scraped(&http, |scrape| {
         scrape.sum(STATE, &[("state", "running")]) == 2.0 && scrape.value(LAG, &first) == Some(0.0)
@@ -24,9 +24,9 @@ async fn the_lag_of_a_killed_sink_keeps_growing<P: Home>() {
     assert_eq!(scrape.value(LAG_SECONDS, &first), Some(0.0));
 
     sink.kill9();
-    rig.kafka.produce(&topic, [Record::to(0).value("{}").timestamp(ago(3600))]).await;
+    pipeline.kafka.produce(&topic, [Record::to(0).value("{}").timestamp(ago(3600))]).await;
     scraped(&http, |scrape| scrape.value(LAG, &first) == Some(1.0)).await;
-    rig.produce(5).await;
+    pipeline.produce(5).await;
     let scrape = scraped(&http, |scrape| {
         scrape.sum(LAG, &[]) == 11.0
             && scrape.of(LAG_SECONDS, &[]).count() == 2
@@ -46,19 +46,20 @@ async fn the_lag_of_a_killed_sink_keeps_growing<P: Home>() {
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
 }
 
-async fn a_plain_table_is_read_and_left_unchanged<P: Home>() {
-    let mut rig = Rig::<P>::of("monitor_plain", 3).await;
-    rig.produce(10).await;
-    let topic = &rig.topic;
-    rig.schema
+async fn a_plain_table_is_read_and_left_unchanged<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("monitor_plain", 3).await;
+    pipeline.produce(10).await;
+    let topic = &pipeline.topic;
+    pipeline
+        .schema
         .execute(&format!(
             "CREATE TABLE plain (topic varchar(255), partition_id integer, last_offset bigint);
              INSERT INTO plain VALUES ('{topic}', 0, 4), ('{topic}', 1, 9)"
         ))
         .await;
-    let (_next, next) = monitor(&rig, &["--offsets", "plain"]).await;
+    let (_next, next) = monitor(&pipeline, &["--offsets", "plain"]).await;
     let (_processed, processed) =
-        monitor(&rig, &["--offsets", "plain", "--last-offset", "processed", "--group", topic]).await;
+        monitor(&pipeline, &["--offsets", "plain", "--last-offset", "processed", "--group", topic]).await;
 
     let lags = |scrape: &Scrape, group: &str| {
         ["0", "1", "2"].map(|partition| scrape.value(LAG, &[("group", group), ("partition", partition)]))
@@ -69,32 +70,32 @@ async fn a_plain_table_is_read_and_left_unchanged<P: Home>() {
     assert_eq!(lags(&scrape, topic), [5.0, 0.0, 10.0].map(Some));
     let page = processed.get("/").await.1;
     assert!(page.contains("3 partitions have no process") && !page.contains("oncesink run"), "{page}");
-    assert_eq!(rig.schema.number("SELECT count(*) FROM plain WHERE last_offset IN (4, 9)").await, 2);
+    assert_eq!(pipeline.schema.number("SELECT count(*) FROM plain WHERE last_offset IN (4, 9)").await, 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_sqlite_file_of_another_consumer_keeps_every_byte() {
-    let mut rig = Rig::<Sqlite>::of("monitor_file", 1).await;
-    rig.produce(3).await;
+    let mut pipeline = TestPipeline::<Sqlite>::of("monitor_file", 1).await;
+    pipeline.produce(3).await;
     let other = Sqlite::make("monitor_other").await;
     other
         .execute(&format!(
             "CREATE TABLE kafka_offsets (topic, partition_id, last_offset, consumer_group);
              INSERT INTO kafka_offsets VALUES ('{0}', 0, 1, 'a-{0}'), ('{0}', 0, 2, 'b-{0}')",
-            rig.topic
+            pipeline.topic
         ))
         .await;
     let before = std::fs::read(other.file.path()).unwrap();
-    rig.url = other.url().to_owned();
-    let (_process, http) = monitor(&rig, &[]).await;
+    pipeline.url = other.url().to_owned();
+    let (_process, http) = monitor(&pipeline, &[]).await;
     let scrape = scraped(&http, |scrape| scrape.of(LAG_SECONDS, &[]).count() == 2).await;
-    assert_eq!(scrape.value(LAG, &[("group", &format!("a-{}", rig.topic))]), Some(2.0));
+    assert_eq!(scrape.value(LAG, &[("group", &format!("a-{}", pipeline.topic))]), Some(2.0));
     assert!(std::fs::read(other.file.path()).unwrap() == before, "the file was changed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_a_configuration_file_it_watches_relays_and_sinks_to_kafka() {
-    let mut all = Directions::new(Rig::new("monitor_all", 1).await).await;
+    let mut all = Directions::new(TestPipeline::new("monitor_all", 1).await).await;
     all.send().await;
     let monitor = all.command("monitor").args(["--interval", "1"]).start();
     let http = Http::of(&monitor).await;

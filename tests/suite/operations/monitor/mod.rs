@@ -11,7 +11,7 @@ use oncesink_test_support::process::{Launch, Process};
 use oncesink_test_support::scrape::{Http, Scrape};
 use serde_json::Value;
 
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 const LAG: &str = "oncesink_group_lag_records";
 const LAG_SECONDS: &str = "oncesink_group_lag_seconds";
@@ -20,9 +20,17 @@ const STATE: &str = "oncesink_group_partition_state";
 const UP: &str = "oncesink_monitor_up";
 
 /// Starts a monitor that has no configuration file.
-async fn monitor<P: Home>(rig: &Rig<P>, more: &[&str]) -> (Process, Http) {
-    let flags =
-        ["--brokers", &rig.brokers, "--target", &rig.url, "--listen", "127.0.0.1:0", "--interval", "1"];
+async fn monitor<P: TestDatabase>(pipeline: &TestPipeline<P>, more: &[&str]) -> (Process, Http) {
+    let flags = [
+        "--brokers",
+        &pipeline.brokers,
+        "--target",
+        &pipeline.url,
+        "--listen",
+        "127.0.0.1:0",
+        "--interval",
+        "1",
+    ];
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).arg("monitor").args(flags);
     let process = launch.args(more.iter().copied()).env("RUST_LOG", "info").start();
     let http = Http::of(&process).await;

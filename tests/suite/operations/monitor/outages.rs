@@ -7,16 +7,16 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_lag_is_served_while_a_side_does_not_answer() {
-    let mut rig = Rig::new("monitor_outage", 1).await;
-    rig.produce(1).await;
-    rig.run_until_end().await;
-    rig.produce(2).await;
-    let (proxy, network) = (Proxy::start(&rig.url), Network::in_front_of(rig.kafka.bootstrap()));
-    (rig.url, rig.brokers) = (proxy.url().to_owned(), network.bootstrap());
+    let mut pipeline = TestPipeline::new("monitor_outage", 1).await;
+    pipeline.produce(1).await;
+    pipeline.run_until_end().await;
+    pipeline.produce(2).await;
+    let (proxy, network) = (Proxy::start(&pipeline.url), Network::in_front_of(pipeline.kafka.bootstrap()));
+    (pipeline.url, pipeline.brokers) = (proxy.url().to_owned(), network.bootstrap());
 
     // It also starts during an outage.
     proxy.refuse();
-    let (process, http) = monitor(&rig, &[]).await;
+    let (process, http) = monitor(&pipeline, &[]).await;
     let is_down = async |side: &str, summary: &str| {
         let scrape = scraped(&http, |scrape| {
             scrape.value(UP, &[("side", side)]) == Some(0.0) && scrape.sum(UP, &[]) == 1.0

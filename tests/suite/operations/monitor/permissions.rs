@@ -1,21 +1,22 @@
 //! The monitor works with the permissions that the manual lists.
 
 use super::*;
-use crate::harness::{Directions, Mysql, Place};
+use crate::harness::{Directions, Mysql, TestDatabaseServer};
 
 const PASSWORD: &str = "never-on-the-page";
 const LETTER_COLUMNS: &str = "consumer_group, topic, partition_id, status, reason";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn select_and_describe_are_enough_on_postgres() {
-    let mut all = Directions::new(Rig::new("monitor_grants", 1).await).await;
-    all.rig.produce(1).await;
-    all.rig.run_until_end().await;
+    let mut all = Directions::new(TestPipeline::new("monitor_grants", 1).await).await;
+    all.pipeline.produce(1).await;
+    all.pipeline.run_until_end().await;
     all.send().await;
-    let rig = &mut all.rig;
-    rig.url = rig.schema.account(PASSWORD).await;
-    let (schema, role) = (rig.schema.name(), format!("s_{}", rig.schema.name()));
-    rig.schema
+    let pipeline = &mut all.pipeline;
+    pipeline.url = pipeline.schema.account(PASSWORD).await;
+    let (schema, role) = (pipeline.schema.name(), format!("s_{}", pipeline.schema.name()));
+    pipeline
+        .schema
         .execute(&format!(
             "REVOKE ALL ON ALL TABLES IN SCHEMA {schema} FROM {role};
              GRANT SELECT ON kafka_offsets, oncesink_topics, oncesink_events TO {role};
@@ -25,7 +26,7 @@ async fn select_and_describe_are_enough_on_postgres() {
         ))
         .await;
     // Once a resource has an ACL, only what ACLs grant is allowed.
-    let (kafka, topic) = (rig.kafka, rig.topic.clone());
+    let (kafka, topic) = (pipeline.kafka, pipeline.topic.clone());
     let grant = async |operation, resource| {
         kafka
             .acls(&["--allow-principal", "User:ANONYMOUS", "--operation", operation, resource, &topic])
@@ -53,11 +54,11 @@ async fn select_and_describe_are_enough_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn select_is_enough_on_mysql() {
-    let mut rig = Rig::<Mysql>::of("monitor_grants", 1).await;
-    rig.produce(1).await;
-    rig.run_until_end().await;
-    rig.produce(1).await;
-    let database = &rig.schema.database;
+    let mut pipeline = TestPipeline::<Mysql>::of("monitor_grants", 1).await;
+    pipeline.produce(1).await;
+    pipeline.run_until_end().await;
+    pipeline.produce(1).await;
+    let database = &pipeline.schema.database;
     let ((url, account), name) = (database.stranger().await, database.name());
     database
         .execute_as_root(&format!(
@@ -67,8 +68,8 @@ async fn select_is_enough_on_mysql() {
              GRANT SELECT ({LETTER_COLUMNS}) ON {name}.oncesink_dead_letters TO {account}"
         ))
         .await;
-    rig.url = url;
-    let (_process, http) = monitor(&rig, &[]).await;
+    pipeline.url = url;
+    let (_process, http) = monitor(&pipeline, &[]).await;
     let found = status(&http, |status| status["connections"][0]["up"] == true).await;
     assert_eq!(found["flow"]["lag_records"], 1, "{found}");
 }

@@ -4,16 +4,16 @@ use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
 use super::*;
-use crate::commands::{Ended, ended};
+use crate::harness::{CommandOutput, ended};
 
 /// Runs `status --url` in a directory without a configuration file.
-async fn remote(url: &str, flags: &[&str]) -> Ended {
+async fn remote(url: &str, flags: &[&str]) -> CommandOutput {
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).args(["status", "--url", url]);
     ended(launch.args(flags.iter().copied()).run(PATIENCE).await)
 }
 
 /// Returns the members of a JSON status that do not depend on when it was read.
-fn diagnoses(status: Ended) -> Vec<Value> {
+fn diagnoses(status: CommandOutput) -> Vec<Value> {
     let members = [
         "sink",
         "partition",
@@ -30,10 +30,10 @@ fn diagnoses(status: Ended) -> Vec<Value> {
 }
 
 /// Waits until the page has this headline and agrees with `status`. Returns the JSON of the page.
-async fn agrees(rig: &Rig, http: &Http, summary: &str) -> Value {
+async fn agrees(pipeline: &TestPipeline, http: &Http, summary: &str) -> Value {
     let found = status(http, |status| status["summary"] == summary).await;
     let both = async || {
-        let local = ended(rig.command(&["status", "--json"]).run(PATIENCE).await);
+        let local = ended(pipeline.command(&["status", "--json"]).run(PATIENCE).await);
         (diagnoses(local), diagnoses(remote(&http.url(), &["--json"]).await))
     };
     eventually_within(PATIENCE, both, |(local, remote)| local == remote).await;
@@ -42,17 +42,17 @@ async fn agrees(rig: &Rig, http: &Http, summary: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
-    let mut rig = Rig::new("remote_status", 2).await;
-    rig.produce(2).await;
-    rig.run_until_end().await;
-    let topic = rig.topic.clone();
-    let succeeds = async |words: &[&str]| ended(rig.command(words).run(PATIENCE).await).done();
-    let monitor = rig.command(&["monitor", "--listen", "127.0.0.1:0", "--interval", "1"]);
+    let mut pipeline = TestPipeline::new("remote_status", 2).await;
+    pipeline.produce(2).await;
+    pipeline.run_until_end().await;
+    let topic = pipeline.topic.clone();
+    let succeeds = async |words: &[&str]| ended(pipeline.command(words).run(PATIENCE).await).done();
+    let monitor = pipeline.command(&["monitor", "--listen", "127.0.0.1:0", "--interval", "1"]);
     let monitor = monitor.env("RUST_LOG", "info").start();
     let http = Http::of(&monitor).await;
 
     succeeds(&["pause", &topic, "--reason", "migration"]).await;
-    let found = agrees(&rig, &http, "2 partitions are paused").await;
+    let found = agrees(&pipeline, &http, "2 partitions are paused").await;
     let resume = format!("oncesink resume {topic}");
     assert_eq!(found["problems"][0]["fixes"], json!([{ "purpose": "To continue", "command": resume }]));
     let paused =
@@ -61,19 +61,19 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     remote(&http.url(), &["--check"]).await.failed(1, "check failed: 2 of 2 partitions not running");
 
     succeeds(&["resume", &topic]).await;
-    rig.kafka.produce(&topic, [0, 1].map(|partition| Record::to(partition).value("no JSON"))).await;
-    let process = rig.run();
-    let found = agrees(&rig, &http, "2 partitions are stopped").await;
+    pipeline.kafka.produce(&topic, [0, 1].map(|partition| Record::to(partition).value("no JSON"))).await;
+    let process = pipeline.run();
+    let found = agrees(&pipeline, &http, "2 partitions are stopped").await;
     let fix = found["problems"][0]["fixes"][1]["command"].as_str().unwrap();
     assert_eq!(fix, format!("oncesink resume ledger {topic}/0 {topic}/1 --dead-letter"));
     succeeds(&Vec::from_iter(fix.split(' ').skip(1))).await;
     status(&http, |status| status["dead_letters"][0]["count"] == 2).await;
-    agrees(&rig, &http, "Everything is flowing").await;
+    agrees(&pipeline, &http, "Everything is flowing").await;
     assert!(http.get("/").await.1.contains("dead letter range"));
     remote(&Http::of(&process).await.url(), &["--check"]).await.done();
 
     process.kill9();
-    rig.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
+    pipeline.schema.execute("DELETE FROM kafka_offsets WHERE partition_id = 1").await;
     let found = status(&http, |status| status["summary"] == "1 partition is stopped").await;
     let reset = found["problems"][0]["fixes"][0]["command"].as_str().unwrap();
     assert!(reset.contains("--to OFFSET") && succeeds(&["status"]).await.contains(reset), "{found}");
@@ -87,12 +87,12 @@ async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pause_and_the_lag_are_shown_before_the_first_run() {
-    let mut rig = Rig::new("remote_first", 1).await;
-    rig.sink_lines = "start = '2001-01-01T00:00:00Z'".to_owned();
-    rig.produce(3).await;
-    ended(rig.command(&["pause", "--reason", "not yet"]).run(PATIENCE).await).done();
-    let monitor = rig.command(&["monitor", "--listen", "127.0.0.1:0"]).env("RUST_LOG", "info").start();
-    let found = agrees(&rig, &Http::of(&monitor).await, "1 partition is paused").await;
+    let mut pipeline = TestPipeline::new("remote_first", 1).await;
+    pipeline.sink_lines = "start = '2001-01-01T00:00:00Z'".to_owned();
+    pipeline.produce(3).await;
+    ended(pipeline.command(&["pause", "--reason", "not yet"]).run(PATIENCE).await).done();
+    let monitor = pipeline.command(&["monitor", "--listen", "127.0.0.1:0"]).env("RUST_LOG", "info").start();
+    let found = agrees(&pipeline, &Http::of(&monitor).await, "1 partition is paused").await;
     assert_eq!(found["flow"]["lag_records"], 3);
     assert_eq!(found["problems"][0]["fixes"][0]["command"], "oncesink resume");
 }

@@ -8,50 +8,61 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::postgres::SecuredPostgres;
 use oncesink_test_support::tls::Authority;
 
-use super::stage::Stage;
-use crate::commands::ended;
-use crate::harness::{PATIENCE, Place};
+use super::fixture::SecuredPipeline;
+use crate::harness::{PATIENCE, TestDatabaseServer, ended};
 
 /// `full` is the parameter that verifies the host name, and `authority_only` makes the client verify only the
 /// CA.
-async fn only_the_bundle_is_trusted<P: Place>(mut stage: Stage<P>, full: &str, authority_only: &str) {
-    let (ca, bundle) =
-        (stage.secured.ca().display().to_string(), stage.secured.path(&format!("{}.bundle", stage.name)));
+async fn only_the_bundle_is_trusted<P: TestDatabaseServer>(
+    mut fixture: SecuredPipeline<P>,
+    full: &str,
+    authority_only: &str,
+) {
+    let (ca, bundle) = (
+        fixture.secured.ca().display().to_string(),
+        fixture.secured.path(&format!("{}.bundle", fixture.name)),
+    );
     let [first, last] = ["first", "last"].map(|name| Authority::new(name).certificate());
-    fs::write(&bundle, format!("# Roots\n{first}{}{last}", stage.secured.authority.certificate())).unwrap();
-    let rig = &mut stage.rig;
-    rig.url = rig.url.replace(&ca, bundle.to_str().unwrap());
-    rig.produce(10).await;
-    rig.run_until_end().await;
-    rig.each_once().await;
+    fs::write(&bundle, format!("# Roots\n{first}{}{last}", fixture.secured.authority.certificate())).unwrap();
+    let pipeline = &mut fixture.pipeline;
+    pipeline.url = pipeline.url.replace(&ca, bundle.to_str().unwrap());
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
 
-    rig.url = rig.url.replace(full, authority_only);
-    let checked = ended(rig.command(&["check"]).run(PATIENCE).await).done();
+    pipeline.url = pipeline.url.replace(full, authority_only);
+    let checked = ended(pipeline.command(&["check"]).run(PATIENCE).await).done();
     assert!(checked.lines().any(|line| line.contains("WARN") && line.contains(full)), "{checked}");
 
     // The system now trusts the server's CA, but the file does not.
     fs::write(&bundle, first + &last).unwrap();
-    ended(rig.command(&["run"]).env("SSL_CERT_FILE", &ca).run(PATIENCE).await)
+    ended(pipeline.command(&["run"]).env("SSL_CERT_FILE", &ca).run(PATIENCE).await)
         .failed(3, "not in the file named by");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn postgres_trusts_the_whole_bundle_and_no_system_ca() {
-    only_the_bundle_is_trusted(Stage::new("bundle", 1).await, "sslmode=verify-full", "sslmode=require").await;
+    only_the_bundle_is_trusted(
+        SecuredPipeline::new("bundle", 1).await,
+        "sslmode=verify-full",
+        "sslmode=require",
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn mysql_trusts_the_whole_bundle_and_no_system_ca() {
-    only_the_bundle_is_trusted(Stage::mysql("bundle", 1).await, "ssl-mode=VERIFY_IDENTITY", "").await;
+    only_the_bundle_is_trusted(SecuredPipeline::mysql("bundle", 1).await, "ssl-mode=VERIFY_IDENTITY", "")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sslrootcert_system_verifies_with_the_systems_cas() {
-    let mut stage = Stage::new("system_cas", 1).await;
-    let (ca, rig) = (stage.secured.ca().display().to_string(), &mut stage.rig);
-    rig.url = rig.url.replace(&ca, "system").replace("sslmode=verify-full&", "");
-    ended(rig.command(&["check"]).run(PATIENCE).await).failed(3, "this system does not trust");
-    ended(rig.command(&["check"]).env("SSL_CERT_FILE", &ca).run(PATIENCE).await).done();
+    let mut fixture = SecuredPipeline::new("system_cas", 1).await;
+    let (ca, pipeline) = (fixture.secured.ca().display().to_string(), &mut fixture.pipeline);
+    pipeline.url = pipeline.url.replace(&ca, "system").replace("sslmode=verify-full&", "");
+    ended(pipeline.command(&["check"]).run(PATIENCE).await).failed(3, "this system does not trust");
+    ended(pipeline.command(&["check"]).env("SSL_CERT_FILE", &ca).run(PATIENCE).await).done();
 }
 
 #[tokio::test(flavor = "multi_thread")]

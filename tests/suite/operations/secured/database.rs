@@ -1,7 +1,7 @@
 //! What a secured database refuses, and what the command says.
 
-use super::stage::{Row, Stage, refused};
-use crate::harness::Place;
+use super::fixture::{Row, SecuredPipeline, refused};
+use crate::harness::TestDatabaseServer;
 
 /// The words that the databases have for the same things.
 struct Words {
@@ -20,10 +20,10 @@ struct Words {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_postgres_refuses_is_said_in_one_line() {
-    let stage = Stage::new("database_refuses", 1).await;
+    let fixture = SecuredPipeline::new("database_refuses", 1).await;
     let words = Words {
         name: "Postgres",
-        port: stage.secured.postgres.port(),
+        port: fixture.secured.postgres.port(),
         ca: "sslrootcert",
         certificate: "sslcert",
         key: "sslkey",
@@ -32,16 +32,16 @@ async fn what_postgres_refuses_is_said_in_one_line() {
         no_certificate: "sslcert",
         unknown: "nobody_here",
     };
-    let rows = rows(&stage, &words);
-    stage.all(rows).await;
+    let rows = rows(&fixture, &words);
+    fixture.all(rows).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_mysql_refuses_is_said_in_one_line() {
-    let stage = Stage::mysql("database_refuses", 1).await;
+    let fixture = SecuredPipeline::mysql("database_refuses", 1).await;
     let words = Words {
         name: "MySQL",
-        port: stage.secured.mysql().await.port(),
+        port: fixture.secured.mysql().await.port(),
         ca: "ssl-ca",
         certificate: "ssl-cert",
         key: "ssl-key",
@@ -51,26 +51,26 @@ async fn what_mysql_refuses_is_said_in_one_line() {
         no_certificate: "require TLS or a certificate",
         unknown: "the user",
     };
-    let rows = rows(&stage, &words);
-    stage.all(rows).await;
+    let rows = rows(&fixture, &words);
+    fixture.all(rows).await;
 }
 
-fn rows<P: Place>(stage: &Stage<P>, words: &Words) -> Vec<Row> {
+fn rows<P: TestDatabaseServer>(fixture: &SecuredPipeline<P>, words: &Words) -> Vec<Row> {
     let Words { name, ca: ca_key, certificate: certificate_key, key: key_key, .. } = *words;
-    let secured = &stage.secured;
+    let secured = &fixture.secured;
     let place = format!("localhost:{}", words.port);
     let address = format!("127.0.0.1:{}", words.port);
     let ca = format!("{ca_key}={}", secured.ca().display());
     let strange = format!("{ca_key}={}", secured.strange_ca().display());
     let nowhere = secured.path("nowhere.pem");
     let (certificate, key) =
-        (secured.path(&format!("{}.pem", stage.name)), secured.path(&format!("{}.key", stage.name)));
+        (secured.path(&format!("{}.pem", fixture.name)), secured.path(&format!("{}.key", fixture.name)));
     let certificate = format!("{certificate_key}={}", certificate.display());
     let key = format!("{key_key}={}", key.display());
     let (other_certificate, other_key) = secured.client("database-other");
-    let strange_identity = oncesink_test_support::tls::Authority::new("nobody").issue(&stage.name, &[]);
+    let strange_identity = oncesink_test_support::tls::Authority::new("nobody").issue(&fixture.name, &[]);
     let (strange_certificate, strange_key) = secured.client_files("database-stranger", &strange_identity);
-    let old = secured.authority.issue_expired(&stage.name, &[]);
+    let old = secured.authority.issue_expired(&fixture.name, &[]);
     let (old_certificate, old_key) = secured.client_files("database-old", &old);
     let pair = |c: &std::path::Path, k: &std::path::Path| {
         [
@@ -81,7 +81,7 @@ fn rows<P: Place>(stage: &Stage<P>, words: &Words) -> Vec<Row> {
     fn as_str(pair: &[(String, String); 2]) -> [(&str, &str); 2] {
         [(&pair[0].0, &pair[0].1), (&pair[1].0, &pair[1].1)]
     }
-    let user = format!("{}:", stage.name);
+    let user = format!("{}:", fixture.name);
     let with_certificate = format!("&{certificate}&{key}");
     vec![
         refused("wrong CA", &[(&ca, &strange)], &[&place, name, ca_key]),

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use oncesink_test_support::Secured;
 
-use super::stage::{Row, Stage, refused};
+use super::fixture::{Row, SecuredPipeline, refused};
 use crate::harness::PATIENCE;
 
-/// What stands in the file of a stage, to be changed.
+/// What stands in the file of a fixture, to be changed.
 struct File {
     password: String,
     by_certificate: String,
@@ -42,8 +42,8 @@ fn row(what: &'static str, changes: &[(&str, String)], says: &[&str]) -> Row {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
-    let stage = Stage::new("kafka_tls", 1).await;
-    let secured = &stage.secured;
+    let fixture = SecuredPipeline::new("kafka_tls", 1).await;
+    let secured = &fixture.secured;
     let file = File::of(secured);
     let address = format!("127.0.0.1:{}", secured.kafka.password_port());
     let expired = format!("localhost:{}", secured.kafka.expired_port());
@@ -87,14 +87,14 @@ async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
             &["Kafka", "has expired", "ssl.certificate.location"],
         ),
     ];
-    stage.all(rows).await;
+    fixture.all(rows).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_listener_that_speaks_otherwise_is_named_with_the_protocol_to_write() {
-    let stage = Stage::new("kafka_protocol", 1).await;
-    let file = File::of(&stage.secured);
-    let (password, plain) = (&*file.password, stage.secured.kafka.bootstrap());
+    let fixture = SecuredPipeline::new("kafka_protocol", 1).await;
+    let file = File::of(&fixture.secured);
+    let (password, plain) = (&*file.password, fixture.secured.kafka.bootstrap());
     let protocol = |to: &str| [("\"SASL_SSL\"", format!("\"{to}\""))];
     let rows = vec![
         row(
@@ -118,16 +118,16 @@ async fn a_listener_that_speaks_otherwise_is_named_with_the_protocol_to_write() 
             &[password, "Kafka", "requires a user", "SCRAM-SHA-512", "security.protocol = \"SASL_SSL\""],
         ),
     ];
-    stage.all(rows).await;
+    fixture.all(rows).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_login_or_a_file_that_is_not_good_is_named_by_its_key() {
-    let stage = Stage::new("kafka_login", 1).await;
-    let secured = &stage.secured;
+    let fixture = SecuredPipeline::new("kafka_login", 1).await;
+    let secured = &fixture.secured;
     let file = File::of(secured);
     let password = &*file.password;
-    let user = format!("sasl.username = \"{}\"", stage.name);
+    let user = format!("sasl.username = \"{}\"", fixture.name);
     let (certificate, key) = secured.client("kafka-client");
     let (_, other_key) = secured.client("kafka-other");
     let missing = secured.path("nowhere.pem");
@@ -152,21 +152,21 @@ async fn a_login_or_a_file_that_is_not_good_is_named_by_its_key() {
         ),
         row("no PEM", &pair(&key, &key), &["Kafka", "ssl.certificate.location", "no certificate"]),
     ];
-    stage.all(rows).await;
+    fixture.all(rows).await;
 }
 
 /// Positive control for the rows about client certificates: with a good one the same listener lets us in.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_certificate_of_the_right_authority_is_taken() {
-    let mut stage = Stage::new("kafka_certificate", 1).await;
-    let (certificate, key) = stage.secured.client("kafka-welcome");
-    stage.rig.brokers = format!("localhost:{}", stage.secured.kafka.certificate_port());
-    stage.rig.kafka_lines = format!(
+    let mut fixture = SecuredPipeline::new("kafka_certificate", 1).await;
+    let (certificate, key) = fixture.secured.client("kafka-welcome");
+    fixture.pipeline.brokers = format!("localhost:{}", fixture.secured.kafka.certificate_port());
+    fixture.pipeline.kafka_lines = format!(
         "security.protocol = \"SSL\"\nssl.ca.location = \"{}\"\nssl.certificate.location = \"{}\"\nssl.key.location = \"{}\"\n",
-        stage.secured.ca().display(),
+        fixture.secured.ca().display(),
         certificate.display(),
         key.display()
     );
-    let (code, lines) = stage.rig.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = fixture.pipeline.command(&["check"]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
 }

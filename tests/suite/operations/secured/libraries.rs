@@ -4,7 +4,7 @@ use std::process::Command;
 
 use oncesink_test_support::documents::Page;
 
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// What every system has, then the libraries that the installation guide names: zlib and OpenSSL.
 const NAMED: [&str; 11] = [
@@ -43,8 +43,8 @@ fn only_documented_libraries_are_linked() {
 /// Positive control for what the secured servers' test reads out of `check`.
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_without_tls_are_said_to_be_open() {
-    let rig = Rig::new("open", 1).await;
-    let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
+    let pipeline = TestPipeline::new("open", 1).await;
+    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
     for what in ["kafka ", "target "] {
         let open = |text: &str| text.starts_with(what) && text.contains("; not encrypted");

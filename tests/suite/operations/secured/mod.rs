@@ -3,8 +3,8 @@
 mod authorities;
 mod ca_files;
 mod database;
+mod fixture;
 mod flow;
 mod kafka;
 mod libraries;
 mod rotation;
-mod stage;

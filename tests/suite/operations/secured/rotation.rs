@@ -4,8 +4,8 @@ use oncesink_test_support::mysql::SecuredMysql;
 use oncesink_test_support::postgres::SecuredPostgres;
 use oncesink_test_support::{Secured, eventually};
 
-use super::stage::Stage;
-use crate::harness::{PATIENCE, Place};
+use super::fixture::SecuredPipeline;
+use crate::harness::{PATIENCE, TestDatabaseServer};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_certificate_of_postgres_expires_and_is_renewed() {
@@ -16,9 +16,9 @@ async fn the_certificate_of_postgres_expires_and_is_renewed() {
         SecuredPostgres::start_blocking(&shared.authority, &expired)
     });
     let postgres = starting.await.unwrap();
-    let stage = Stage::on(&secured, &postgres, "server_renewed", 1).await;
+    let fixture = SecuredPipeline::on(&secured, &postgres, "server_renewed", 1).await;
     let renewed = secured.authority.issue("database", &["localhost"]);
-    server_renewed(stage, "Postgres", async || postgres.set_identity(&renewed)).await;
+    server_renewed(fixture, "Postgres", async || postgres.set_identity(&renewed)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -30,14 +30,18 @@ async fn the_certificate_of_mysql_expires_and_is_renewed() {
         SecuredMysql::start_blocking(&shared.authority, &expired)
     });
     let mysql = starting.await.unwrap();
-    let stage = Stage::mysql_on(&secured, &mysql, "server_renewed", 1).await;
+    let fixture = SecuredPipeline::mysql_on(&secured, &mysql, "server_renewed", 1).await;
     let renewed = secured.authority.issue("database", &["localhost"]);
-    server_renewed(stage, "MySQL", async || mysql.set_identity(&renewed).await).await;
+    server_renewed(fixture, "MySQL", async || mysql.set_identity(&renewed).await).await;
 }
 
-async fn server_renewed<P: Place>(mut stage: Stage<P>, name: &str, renew: impl AsyncFn()) {
-    stage.rig.produce(20).await;
-    let (code, lines) = stage.rig.command(&["run", "--until-end"]).run(PATIENCE).await;
+async fn server_renewed<P: TestDatabaseServer>(
+    mut fixture: SecuredPipeline<P>,
+    name: &str,
+    renew: impl AsyncFn(),
+) {
+    fixture.pipeline.produce(20).await;
+    let (code, lines) = fixture.pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
     assert_eq!(code, 3, "{lines:#?}");
     let says = [&*format!("connecting to {name} at localhost:"), "its certificate has expired"];
     assert!(lines.iter().any(|line| says.iter().all(|part| line.text.contains(part))), "{lines:#?}");
@@ -45,49 +49,49 @@ async fn server_renewed<P: Place>(mut stage: Stage<P>, name: &str, renew: impl A
     renew().await;
     // The server takes a moment to read it.
     eventually(PATIENCE, || async {
-        let (code, _) = stage.rig.command(&["check"]).run(PATIENCE).await;
+        let (code, _) = fixture.pipeline.command(&["check"]).run(PATIENCE).await;
         (code == 0).then_some(())
     })
     .await;
-    stage.rig.run_until_end().await;
-    stage.rig.each_once().await;
+    fixture.pipeline.run_until_end().await;
+    fixture.pipeline.each_once().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_to_postgres() {
-    let stage = Stage::new("client_renewed", 1).await;
-    client_renewed(stage, "sslcert").await;
+    let fixture = SecuredPipeline::new("client_renewed", 1).await;
+    client_renewed(fixture, "sslcert").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_to_mysql() {
-    let stage = Stage::mysql("client_renewed", 1).await;
-    client_renewed(stage, "ssl-cert").await;
+    let fixture = SecuredPipeline::mysql("client_renewed", 1).await;
+    client_renewed(fixture, "ssl-cert").await;
 }
 
-async fn client_renewed<P: Place>(mut stage: Stage<P>, key: &'static str) {
-    stage.rig.produce(20).await;
-    let process = stage.rig.run();
-    stage.rig.all_once().await;
+async fn client_renewed<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>, key: &'static str) {
+    fixture.pipeline.produce(20).await;
+    let process = fixture.pipeline.run();
+    fixture.pipeline.all_once().await;
 
     // From now on no new session comes about; those that are open are ended.
-    let authority = &stage.secured.authority;
-    stage.secured.client_files(&stage.name, &authority.issue_expired(&stage.name, &[]));
-    stage.rig.schema.end_sessions(&stage.name).await;
-    stage.rig.produce(20).await;
+    let authority = &fixture.secured.authority;
+    fixture.secured.client_files(&fixture.name, &authority.issue_expired(&fixture.name, &[]));
+    fixture.pipeline.schema.end_sessions(&fixture.name).await;
+    fixture.pipeline.produce(20).await;
     process
         .wait_for_line(move |line| line.text.contains("has expired") && line.text.contains(key), PATIENCE)
         .await;
     assert_eq!(
-        stage.rig.schema.count(&stage.rig.topic).await,
+        fixture.pipeline.schema.count(&fixture.pipeline.topic).await,
         20,
         "nobody came in with the expired certificate"
     );
     assert!(process.is_running(), "a running sink waits");
 
-    stage.secured.client_files(&stage.name, &authority.issue(&stage.name, &[]));
-    stage.rig.all_once().await;
+    fixture.secured.client_files(&fixture.name, &authority.issue(&fixture.name, &[]));
+    fixture.pipeline.all_once().await;
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0);
-    stage.rig.each_once().await;
+    fixture.pipeline.each_once().await;
 }

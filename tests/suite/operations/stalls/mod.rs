@@ -1,10 +1,10 @@
 //! Whatever does not move says why in four places: once in the log with what mends it, in `status`, in `/readyz` and as a metric. When the cause is gone it goes on by
 //! itself, and all four are clean again.
 
+mod fixture;
 mod others;
 mod refusals;
 mod site;
-mod stage;
 mod ways;
 
 use oncesink_test_support::eventually;

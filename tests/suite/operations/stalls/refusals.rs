@@ -4,25 +4,25 @@ use oncesink_test_support::scrape::Http;
 use tokio::task::JoinSet;
 
 use super::{EACH, ready, readyz_says};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 /// Refusals that only a key of the file mends: `check` sees the first without joining.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_group_that_refuses_our_settings_is_told_with_the_key() {
-    let mut rig = Rig::new("still_settings", 1).await;
-    rig.kafka_lines = "session.timeout.ms = 500".into();
+    let mut pipeline = TestPipeline::new("still_settings", 1).await;
+    pipeline.kafka_lines = "session.timeout.ms = 500".into();
     let says = "session.timeout.ms = 500 in [kafka]. Set a value between";
-    let (code, lines) = rig.command(&["check"]).run(PATIENCE).await;
+    let (code, lines) = pipeline.command(&["check"]).run(PATIENCE).await;
     assert!(code == 3 && lines.iter().any(|line| line.text.contains(says)), "{code}: {lines:?}");
-    let process = rig.run();
+    let process = pipeline.run();
     let http = Http::of(&process).await;
     process.wait_for_line(move |line| line.text.contains(says), PATIENCE).await;
     readyz_says(&http, 503, says).await;
     process.terminate();
     process.wait_exit(PATIENCE).await;
 
-    rig.kafka_lines = "group.protocol = \"consumer\"\ngroup.remote.assignor = \"nope\"".into();
-    let (code, lines) = rig.command(&["run"]).run(PATIENCE).await;
+    pipeline.kafka_lines = "group.protocol = \"consumer\"\ngroup.remote.assignor = \"nope\"".into();
+    let (code, lines) = pipeline.command(&["run"]).run(PATIENCE).await;
     let says = "Remove group.remote.assignor from [kafka]";
     assert!(code == 3 && lines.iter().any(|line| line.text.contains(says)), "{code}: {lines:?}");
 }
@@ -35,19 +35,19 @@ async fn a_right_that_is_taken_away_is_told_and_given_back_without_a_restart() {
         [("still_taken", "session.timeout.ms = 2000"), ("still_taken_848", "group.protocol = \"consumer\"")]
     {
         running.spawn(async move {
-            let mut rig = Rig::new(stem, 2).await;
-            rig.kafka_lines = lines.into();
-            rig.produce(EACH).await;
-            let process = rig.run();
+            let mut pipeline = TestPipeline::new(stem, 2).await;
+            pipeline.kafka_lines = lines.into();
+            pipeline.produce(EACH).await;
+            let process = pipeline.run();
             let http = Http::of(&process).await;
-            rig.all_once().await;
-            let group = rig.topic.clone();
+            pipeline.all_once().await;
+            let group = pipeline.topic.clone();
             let right = |user| {
                 ["--allow-principal", user, "--operation", "Read", "--group", &*group].map(str::to_owned)
             };
             let give = async |user| {
                 let right = right(user);
-                rig.kafka.acls(&right.each_ref().map(String::as_str)).await;
+                pipeline.kafka.acls(&right.each_ref().map(String::as_str)).await;
             };
             give("User:other").await;
             let says = "Grant READ on the group: kafka-acls.sh";
@@ -56,8 +56,8 @@ async fn a_right_that_is_taken_away_is_told_and_given_back_without_a_restart() {
             assert_eq!(told(), 1, "{stem}: {}", process.text());
             give("User:ANONYMOUS").await;
             ready(&http).await;
-            rig.produce(EACH).await;
-            rig.all_once().await;
+            pipeline.produce(EACH).await;
+            pipeline.all_once().await;
             assert_eq!(told(), 1, "{stem}: {}", process.text());
         });
     }
@@ -66,14 +66,14 @@ async fn a_right_that_is_taken_away_is_told_and_given_back_without_a_restart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_topic_by_a_mistyped_name_is_told_by_check_and_run_and_ends_a_run_until_the_end_with_4() {
-    let mut rig = Rig::new("still_named", 1).await;
-    rig.produce(EACH).await;
-    let right = rig.config();
-    let wrong =
-        right.replace(&format!("topics = [\"{}\"", rig.topic), &format!("topics = [\"{}x\"", rig.topic));
-    let wrong = format!("{wrong}\n[sinks.ledger.table]\ntable = \"{}\"\n", rig.topic);
-    let launch = |verb: &[&str]| rig.command(verb).file("oncesink.toml", &wrong);
-    let meant = format!("Did you mean {}?", rig.topic);
+    let mut pipeline = TestPipeline::new("still_named", 1).await;
+    pipeline.produce(EACH).await;
+    let right = pipeline.config();
+    let wrong = right
+        .replace(&format!("topics = [\"{}\"", pipeline.topic), &format!("topics = [\"{}x\"", pipeline.topic));
+    let wrong = format!("{wrong}\n[sinks.ledger.table]\ntable = \"{}\"\n", pipeline.topic);
+    let launch = |verb: &[&str]| pipeline.command(verb).file("oncesink.toml", &wrong);
+    let meant = format!("Did you mean {}?", pipeline.topic);
     for (verb, expected) in [(&["check"][..], 3), (&["run", "--until-end"], 4), (&["status"], 0)] {
         let (code, lines) = launch(verb).run(PATIENCE).await;
         assert_eq!(code, expected, "{verb:?}: {lines:?}");
@@ -83,6 +83,6 @@ async fn a_topic_by_a_mistyped_name_is_told_by_check_and_run_and_ends_a_run_unti
     let http = Http::of(&process).await;
     readyz_says(&http, 503, &meant).await;
     assert_eq!(http.scrape().await.value("oncesink_standstills", &[("cause", "topic")]), Some(1.0));
-    rig.kafka.create_topic(&format!("{}x", rig.topic), 1, &[]).await;
+    pipeline.kafka.create_topic(&format!("{}x", pipeline.topic), 1, &[]).await;
     ready(&http).await;
 }

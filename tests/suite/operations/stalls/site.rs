@@ -6,10 +6,10 @@ use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
 
 use super::ways::Told;
-use crate::harness::{Home, Mysql, Place, Rig, Sqlite};
+use crate::harness::{Mysql, Sqlite, TestDatabase, TestDatabaseServer, TestPipeline};
 
 /// A home at which a sink can be kept from moving.
-pub(super) trait Site: Home {
+pub(super) trait Site: TestDatabase {
     /// What is said where it has no room.
     const FULL: Told;
 
@@ -22,8 +22,8 @@ pub(super) trait Site: Home {
     /// What must live as long as a home on a disk of its own.
     type Server;
 
-    /// A rig whose rows go to this disk.
-    async fn on(disk: &Disk, stem: &str, partitions: i32) -> (Self::Server, Rig<Self>);
+    /// A pipeline whose rows go to this disk.
+    async fn on(disk: &Disk, stem: &str, partitions: i32) -> (Self::Server, TestPipeline<Self>);
 
     /// Which files are on it.
     const FILES: &'static str;
@@ -45,7 +45,7 @@ pub(super) trait Site: Home {
 /// Told by the partition that it is about.
 const ROW_HELD: Told = Told::one("has been locked by another transaction", "claim");
 
-async fn hold_row<P: Place>(place: &P, topic: &str) -> P::Foreign {
+async fn hold_row<P: TestDatabaseServer>(place: &P, topic: &str) -> P::Foreign {
     let mut foreign = place.foreign().await;
     let lock = format!(
         "BEGIN; SELECT last_offset FROM kafka_offsets WHERE consumer_group = '{topic}' AND topic = '{topic}' AND partition_id = 0 FOR UPDATE"
@@ -55,7 +55,7 @@ async fn hold_row<P: Place>(place: &P, topic: &str) -> P::Foreign {
 }
 
 /// `change` is the statement up to the password, with `@` for the account.
-async fn change_password<P: Place>(place: &P, url: &str, change: &str, password: &str) {
+async fn change_password<P: TestDatabaseServer>(place: &P, url: &str, change: &str, password: &str) {
     let account = url.split("://").nth(1).and_then(|rest| rest.split(':').next()).expect("an account");
     let change = format!("{} '{password}'", change.replace('@', account));
     P::run(&mut place.foreign().await, &change).await;
@@ -66,13 +66,13 @@ impl Site for Schema {
     const FULL: Told = Told::whole("No space left on device", "database");
     const HELD: Told = ROW_HELD;
     const FILES: &'static str = "/data/base/";
-    type Holder = <Self as Place>::Foreign;
+    type Holder = <Self as TestDatabaseServer>::Foreign;
     type Server = PostgresServer;
 
-    async fn on(disk: &Disk, stem: &str, partitions: i32) -> (PostgresServer, Rig<Self>) {
+    async fn on(disk: &Disk, stem: &str, partitions: i32) -> (PostgresServer, TestPipeline<Self>) {
         let server = PostgresServer::start_on(disk, &[]).await;
-        let rig = Rig::on(&server, stem, partitions).await;
-        (server, rig)
+        let pipeline = TestPipeline::on(&server, stem, partitions).await;
+        (server, pipeline)
     }
 
     async fn hold(&self, topic: &str) -> Self::Holder {
@@ -94,13 +94,13 @@ impl Site for Mysql {
     const HELD: Told = ROW_HELD;
     /// Those of the test's own database.
     const FILES: &'static str = "/data/still_disk";
-    type Holder = <Self as Place>::Foreign;
+    type Holder = <Self as TestDatabaseServer>::Foreign;
     type Server = MysqlServer;
 
-    async fn on(disk: &Disk, stem: &str, partitions: i32) -> (MysqlServer, Rig<Self>) {
+    async fn on(disk: &Disk, stem: &str, partitions: i32) -> (MysqlServer, TestPipeline<Self>) {
         let server = MysqlServer::start_on(disk).await;
-        let rig = Rig::on_server(&server, stem, partitions).await;
-        (server, rig)
+        let pipeline = TestPipeline::on_server(&server, stem, partitions).await;
+        (server, pipeline)
     }
 
     async fn hold(&self, topic: &str) -> Self::Holder {
@@ -125,10 +125,10 @@ impl Site for Sqlite {
     type Holder = SqliteConnection;
     type Server = ();
 
-    async fn on(disk: &Disk, stem: &str, partitions: i32) -> ((), Rig<Self>) {
-        let mut rig = Rig::of(stem, partitions).await;
-        rig.library = Some(disk.library());
-        ((), rig)
+    async fn on(disk: &Disk, stem: &str, partitions: i32) -> ((), TestPipeline<Self>) {
+        let mut pipeline = TestPipeline::of(stem, partitions).await;
+        pipeline.library = Some(disk.library());
+        ((), pipeline)
     }
 
     async fn hold(&self, _: &str) -> SqliteConnection {

@@ -5,8 +5,8 @@ use std::rc::Rc;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, LocalSet};
 
+use super::fixture::StallScenario;
 use super::site::Site;
-use super::stage::Stage;
 use crate::harness::{Mysql, Sqlite};
 
 /// A way of not moving.
@@ -107,7 +107,7 @@ async fn all<S: Site>(ways: impl IntoIterator<Item = Way>) {
         let few = Rc::clone(&few);
         let run = async move {
             let _turn = few.acquire().await.expect("a turn");
-            Stage::<S>::of(way).await.run().await;
+            StallScenario::<S>::of(way).await.run().await;
         };
         running.spawn_local_on(run, &local);
     }

@@ -1,16 +1,21 @@
 //! `dead-letters delete` on the SQL databases.
 
-use super::{ask, counted, early, good, mended, replay, rows};
-use crate::harness::{Home, on_all};
+use super::{ask, counted, early, good, ready_for_replay, replay, rows};
+use crate::harness::{TestDatabase, on_all};
 
 on_all!(only_selected_dead_letters_that_are_not_pending_are_deleted);
 
-async fn only_selected_dead_letters_that_are_not_pending_are_deleted<P: Home>() {
-    let rig =
-        mended::<P>("letter_delete", "", [good(0, 1)].into_iter().chain((1..7).map(|id| early(id, 1)))).await;
-    assert_eq!(replay(&rig, "T/0@1 T/0@2", 0).await, "2 replayed");
-    ask(&rig, "dead-letters discard T/0@3 T/0@4 T/0@6 --reason obsolete", 0).await;
-    rig.schema
+async fn only_selected_dead_letters_that_are_not_pending_are_deleted<P: TestDatabase>() {
+    let pipeline = ready_for_replay::<P>(
+        "letter_delete",
+        "",
+        [good(0, 1)].into_iter().chain((1..7).map(|id| early(id, 1))),
+    )
+    .await;
+    assert_eq!(replay(&pipeline, "T/0@1 T/0@2", 0).await, "2 replayed");
+    ask(&pipeline, "dead-letters discard T/0@3 T/0@4 T/0@6 --reason obsolete", 0).await;
+    pipeline
+        .schema
         .execute(
             "UPDATE oncesink_dead_letters SET last_seen = '2020-01-01' WHERE record_offset IN (1, 3, 5);
              UPDATE oncesink_dead_letters SET consumer_group = 'other' WHERE record_offset = 6",
@@ -24,12 +29,12 @@ async fn only_selected_dead_letters_that_are_not_pending_are_deleted<P: Home>() 
         ("T/0@2", 1, 0, 3),
         ("T", 1, 1, 2),
     ] {
-        let answer = ask(&rig, &format!("dead-letters delete {flags} --reason cleanup"), 0).await;
+        let answer = ask(&pipeline, &format!("dead-letters delete {flags} --reason cleanup"), 0).await;
         assert_eq!([&answer["deleted"], &answer["pending"]], [deleted, pending], "{flags}");
-        assert_eq!(rig.schema.count("oncesink_dead_letters").await, left, "{flags}");
+        assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, left, "{flags}");
     }
-    assert_eq!(rig.schema.count("oncesink_events WHERE kind = 'dead_letters_deleted'").await, 4);
-    assert_eq!(counted(&rig).await, 1);
-    assert_eq!(replay(&rig, "", 0).await, "1 replayed");
-    assert_eq!(rows(&rig).await, "0=1 1=1 2=1 5=1");
+    assert_eq!(pipeline.schema.count("oncesink_events WHERE kind = 'dead_letters_deleted'").await, 4);
+    assert_eq!(counted(&pipeline).await, 1);
+    assert_eq!(replay(&pipeline, "", 0).await, "1 replayed");
+    assert_eq!(rows(&pipeline).await, "0=1 1=1 2=1 5=1");
 }

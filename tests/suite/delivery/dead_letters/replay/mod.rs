@@ -12,28 +12,37 @@ use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Line, Process, Stream};
 use serde_json::Value;
 
-use crate::harness::{Home, PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 const KEEP: &str = "on_bad_record = \"dead-letter\"\n";
 const UPSERT: &str = "table = { mode = \"upsert\", key = [\"id\"], delete = \"tombstone\" }";
 
-/// A rig whose sink keeps bad records, with a table of these columns.
-async fn rig<P: Home>(stem: &str, partitions: i32, columns: &str, lines: &str) -> Rig<P> {
-    let mut rig = Rig::<P>::of(stem, partitions).await;
-    rig.sink_lines = format!("{KEEP}{lines}");
-    let table = &rig.topic;
-    rig.schema.execute(&format!("DROP TABLE \"{table}\"; CREATE TABLE \"{table}\" ({columns})")).await;
-    rig
+/// A pipeline whose sink keeps bad records, with a table of these columns.
+async fn pipeline<P: TestDatabase>(
+    stem: &str,
+    partitions: i32,
+    columns: &str,
+    lines: &str,
+) -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::of(stem, partitions).await;
+    pipeline.sink_lines = format!("{KEEP}{lines}");
+    let table = &pipeline.topic;
+    pipeline.schema.execute(&format!("DROP TABLE \"{table}\"; CREATE TABLE \"{table}\" ({columns})")).await;
+    pipeline
 }
 
 /// A sink with these lines has passed over the records, and then the table got the column that [`early`] ones need.
-async fn mended<P: Home>(stem: &str, lines: &str, records: impl IntoIterator<Item = Record>) -> Rig<P> {
+async fn ready_for_replay<P: TestDatabase>(
+    stem: &str,
+    lines: &str,
+    records: impl IntoIterator<Item = Record>,
+) -> TestPipeline<P> {
     let key = if lines == UPSERT { "PRIMARY KEY" } else { "" };
-    let rig = rig::<P>(stem, 1, &format!("id bigint {key}, v bigint CHECK (v >= 0)"), lines).await;
-    rig.kafka.produce(&rig.topic, records).await;
-    rig.run_until_end().await;
-    rig.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN extra bigint", rig.topic)).await;
-    rig
+    let pipeline = pipeline::<P>(stem, 1, &format!("id bigint {key}, v bigint CHECK (v >= 0)"), lines).await;
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline.run_until_end().await;
+    pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD COLUMN extra bigint", pipeline.topic)).await;
+    pipeline
 }
 
 fn keyed(id: i64) -> Record {
@@ -50,17 +59,18 @@ fn early(id: i64, v: i64) -> Record {
 }
 
 /// The rows as `id=v`, doubles included.
-async fn rows<P: Home>(rig: &Rig<P>) -> String {
-    rig.schema
-        .texts(&format!("SELECT concat(id, '=', v) FROM \"{}\" ORDER BY id, v", rig.topic))
+async fn rows<P: TestDatabase>(pipeline: &TestPipeline<P>) -> String {
+    pipeline
+        .schema
+        .texts(&format!("SELECT concat(id, '=', v) FROM \"{}\" ORDER BY id, v", pipeline.topic))
         .await
         .join(" ")
 }
 
 /// Starts a command line in which `T` is the topic.
-fn start<P: Home>(rig: &Rig<P>, line: &str) -> Process {
-    let line = line.replace('T', &rig.topic);
-    rig.command(&line.split(' ').collect::<Vec<_>>()).start()
+fn start<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str) -> Process {
+    let line = line.replace('T', &pipeline.topic);
+    pipeline.command(&line.split(' ').collect::<Vec<_>>()).start()
 }
 
 /// What a process with `--json` answers; it must end with this code.
@@ -70,8 +80,8 @@ async fn answer(process: Process, code: i32) -> Value {
     serde_json::from_str(&process.wait_for_line(is_answer, PATIENCE).await.text).expect("JSON")
 }
 
-async fn ask<P: Home>(rig: &Rig<P>, line: &str, code: i32) -> Value {
-    answer(start(rig, &format!("--json {line}")), code).await
+async fn ask<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, code: i32) -> Value {
+    answer(start(pipeline, &format!("--json {line}")), code).await
 }
 
 /// The answer of a replay in short: `2 replayed, 5 superseded` has left offset 5.
@@ -82,13 +92,13 @@ fn short(answer: &Value) -> String {
     format!("{} replayed{}", answer["replayed"], left.collect::<String>())
 }
 
-async fn replay<P: Home>(rig: &Rig<P>, words: &str, code: i32) -> String {
-    short(&ask(rig, format!("dead-letters replay {words}").trim_end(), code).await)
+async fn replay<P: TestDatabase>(pipeline: &TestPipeline<P>, words: &str, code: i32) -> String {
+    short(&ask(pipeline, format!("dead-letters replay {words}").trim_end(), code).await)
 }
 
 /// What `status` counts.
-async fn counted<P: Home>(rig: &Rig<P>) -> i64 {
-    let status = ask(rig, "status", 0).await;
+async fn counted<P: TestDatabase>(pipeline: &TestPipeline<P>) -> i64 {
+    let status = ask(pipeline, "status", 0).await;
     let partitions = status.as_array().unwrap_or_else(|| panic!("{status}"));
     partitions.iter().map(|partition| partition["new_dead_letters"].as_i64().expect("a count")).sum()
 }

@@ -1,4 +1,4 @@
-//! What these tests work with: a rig between the secured servers, and what a refused connection must say.
+//! What these tests work with: a pipeline between the secured servers, and what a refused connection must say.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,20 +10,20 @@ use oncesink_test_support::postgres::{Schema, SecuredPostgres};
 use oncesink_test_support::process::{Line, Stream};
 use tokio::sync::Semaphore;
 
-use crate::harness::{Mysql, PATIENCE, Place, Rig};
+use crate::harness::{Mysql, PATIENCE, TestDatabaseServer, TestPipeline};
 
 /// Bears a marker: no line of the command may hold it.
 pub(super) const PASSWORD: &str = "hunter2-s3cret";
 
-/// A rig whose sink comes to Kafka as a user and to the database as a role or account of its own; on Postgres unless it says otherwise.
-pub(super) struct Stage<P = Schema> {
+/// A pipeline whose sink comes to Kafka as a user and to the database as a role or account of its own; on Postgres unless it says otherwise.
+pub(super) struct SecuredPipeline<P = Schema> {
     pub(super) secured: Arc<Secured>,
-    pub(super) rig: Rig<P>,
+    pub(super) pipeline: TestPipeline<P>,
     /// The name of the user, and of the role or account.
     pub(super) name: String,
 }
 
-impl Stage {
+impl SecuredPipeline {
     pub(super) async fn new(stem: &str, partitions: i32) -> Self {
         let secured = Secured::shared().await;
         Self::on(&secured, &secured.postgres, stem, partitions).await
@@ -36,9 +36,9 @@ impl Stage {
         stem: &str,
         partitions: i32,
     ) -> Self {
-        let mut rig = Rig::between(kafka_of(secured), postgres, stem, partitions).await;
-        let name = rig.schema.name().to_owned();
-        rig.schema
+        let mut pipeline = TestPipeline::between(kafka_of(secured), postgres, stem, partitions).await;
+        let name = pipeline.schema.name().to_owned();
+        pipeline.schema
             .execute(&format!(
                 "CREATE ROLE {name} LOGIN PASSWORD '{PASSWORD}' IN ROLE oncesink_by_both;
                  GRANT USAGE ON SCHEMA {name} TO {name}; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA {name} TO {name};
@@ -46,7 +46,7 @@ impl Stage {
             ))
             .await;
         let (certificate, key) = secured.client(&name);
-        rig.url = url(
+        pipeline.url = url(
             "postgres",
             &format!("{name}:{PASSWORD}@localhost:{}/postgres", postgres.port()),
             &[
@@ -57,11 +57,11 @@ impl Stage {
                 ("options", &format!("-c%20search_path%3D{name}")),
             ],
         );
-        Self::entered(secured, rig, name).await
+        Self::entered(secured, pipeline, name).await
     }
 }
 
-impl Stage<Mysql> {
+impl SecuredPipeline<Mysql> {
     /// The same on MariaDB.
     pub(super) async fn mysql(stem: &str, partitions: i32) -> Self {
         let secured = Secured::shared().await;
@@ -76,8 +76,8 @@ impl Stage<Mysql> {
         partitions: i32,
     ) -> Self {
         let place = Mysql::on(mysql, stem).await;
-        let mut rig = Rig::at(kafka_of(secured), place, stem, partitions).await;
-        let database = &rig.schema.database;
+        let mut pipeline = TestPipeline::at(kafka_of(secured), place, stem, partitions).await;
+        let database = &pipeline.schema.database;
         let name = format!("s{}", database.account());
         database
             .execute_as_root(&format!(
@@ -87,7 +87,7 @@ impl Stage<Mysql> {
             ))
             .await;
         let (certificate, key) = secured.client(&name);
-        rig.url = url(
+        pipeline.url = url(
             "mysql",
             &format!("{name}:{PASSWORD}@localhost:{}/{}", mysql.port(), database.name()),
             &[
@@ -97,23 +97,23 @@ impl Stage<Mysql> {
                 ("ssl-key", &key.display().to_string()),
             ],
         );
-        Self::entered(secured, rig, name).await
+        Self::entered(secured, pipeline, name).await
     }
 }
 
-impl<P: Place> Stage<P> {
+impl<P: TestDatabaseServer> SecuredPipeline<P> {
     /// The same with the user in Kafka.
-    async fn entered(secured: &Arc<Secured>, mut rig: Rig<P>, name: String) -> Self {
+    async fn entered(secured: &Arc<Secured>, mut pipeline: TestPipeline<P>, name: String) -> Self {
         let (user, shared) = (name.clone(), Arc::clone(secured));
         tokio::task::spawn_blocking(move || shared.kafka.set_password(&user, PASSWORD)).await.unwrap();
-        rig.brokers = format!("localhost:{}", secured.kafka.password_port());
-        rig.kafka_lines = kafka_lines(&name, PASSWORD, &secured.ca());
-        Self { secured: Arc::clone(secured), rig, name }
+        pipeline.brokers = format!("localhost:{}", secured.kafka.password_port());
+        pipeline.kafka_lines = kafka_lines(&name, PASSWORD, &secured.ca());
+        Self { secured: Arc::clone(secured), pipeline, name }
     }
 
     /// The file with these changes.
     fn changed(&self, changes: &[(String, String)]) -> String {
-        let mut file = self.rig.config();
+        let mut file = self.pipeline.config();
         for (from, to) in changes {
             assert!(file.contains(from.as_str()), "{from} is in the file:\n{file}");
             file = file.replace(from.as_str(), to);
@@ -124,7 +124,7 @@ impl<P: Place> Stage<P> {
     /// What is wrong with a row's outcome, for people.
     async fn row(&self, row: &Row) -> Option<String> {
         let file = self.changed(&row.changes);
-        let command = |verb| self.rig.command(&[verb]).file("oncesink.toml", &file);
+        let command = |verb| self.pipeline.command(&[verb]).file("oncesink.toml", &file);
         let mut problems = Vec::new();
         let process = command("run").start();
         let (code, lines) = command("check").run(PATIENCE).await;
@@ -136,13 +136,13 @@ impl<P: Place> Stage<P> {
 
     /// Runs all rows, some at a time.
     pub(super) async fn all(self, rows: Vec<Row>) {
-        let (stage, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
+        let (fixture, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
         let mut running = tokio::task::JoinSet::new();
         for row in rows {
-            let (stage, few) = (Arc::clone(&stage), Arc::clone(&few));
+            let (fixture, few) = (Arc::clone(&fixture), Arc::clone(&few));
             running.spawn(async move {
                 let _turn = few.acquire().await.unwrap();
-                stage.row(&row).await
+                fixture.row(&row).await
             });
         }
         let problems: Vec<String> = running.join_all().await.into_iter().flatten().collect();

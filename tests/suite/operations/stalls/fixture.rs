@@ -13,7 +13,7 @@ use super::EACH;
 use super::others::member;
 use super::site::Site;
 use super::ways::{Told, Way};
-use crate::harness::{PATIENCE, Rig};
+use crate::harness::{PATIENCE, TestPipeline};
 
 const FIRST: &str = "first-4711";
 const SECOND: &str = "second-4711";
@@ -27,33 +27,33 @@ enum Holding<S: Site> {
 }
 
 /// A sink, and what is done to it.
-pub(super) struct Stage<S: Site> {
+pub(super) struct StallScenario<S: Site> {
     way: Way,
-    rig: Rig<S>,
+    pipeline: TestPipeline<S>,
     disk: Option<(Disk, S::Server)>,
     holding: Holding<S>,
     /// Rows that will never be there.
     lost: i64,
 }
 
-impl<S: Site> Stage<S> {
+impl<S: Site> StallScenario<S> {
     pub(super) async fn of(way: Way) -> Self {
         let stem = format!("still_{way:?}").to_lowercase();
-        let (disk, mut rig) = if way == Way::Disk {
+        let (disk, mut pipeline) = if way == Way::Disk {
             let disk = Disk::new(S::FILES);
-            let (server, rig) = S::on(&disk, &stem, 2).await;
-            (Some((disk, server)), rig)
+            let (server, pipeline) = S::on(&disk, &stem, 2).await;
+            (Some((disk, server)), pipeline)
         } else {
-            (None, Rig::of(&stem, 2).await)
+            (None, TestPipeline::of(&stem, 2).await)
         };
         // One line for each writer that cannot write: one.
-        rig.sink_lines = "writers = 1".into();
-        Self { way, rig, disk, holding: Holding::Nothing, lost: 0 }
+        pipeline.sink_lines = "writers = 1".into();
+        Self { way, pipeline, disk, holding: Holding::Nothing, lost: 0 }
     }
 
     pub(super) async fn run(mut self) {
         self.before().await;
-        let process = self.rig.run();
+        let process = self.pipeline.run();
         let http = Http::of(&process).await;
         self.meanwhile().await;
         let message = self.told(&process, &http).await;
@@ -69,21 +69,21 @@ impl<S: Site> Stage<S> {
 
     /// What is wrong before the sink begins.
     async fn before(&mut self) {
-        let topic = self.rig.topic.clone();
-        self.rig.produce(EACH).await;
+        let topic = self.pipeline.topic.clone();
+        self.pipeline.produce(EACH).await;
         match self.way {
             Way::Group => {
                 let right = ["--allow-principal", "User:other", "--operation", "Read", "--group", &topic];
-                self.rig.kafka.acls(&right).await;
+                self.pipeline.kafka.acls(&right).await;
             }
-            Way::Assignor => self.holding = Holding::Member(Box::new(member(&self.rig, "range").await)),
+            Way::Assignor => self.holding = Holding::Member(Box::new(member(&self.pipeline, "range").await)),
             Way::TableAtStart => self.take_table_away().await,
-            Way::Password => self.rig.url = self.rig.schema.login(FIRST).await,
+            Way::Password => self.pipeline.url = self.pipeline.schema.login(FIRST).await,
             Way::Expired => {
-                self.rig.run_until_end().await;
-                self.rig.produce(EACH).await;
+                self.pipeline.run_until_end().await;
+                self.pipeline.produce(EACH).await;
                 self.lost = EACH / 2;
-                self.rig.kafka.delete_records(&topic, 0, EACH + self.lost).await;
+                self.pipeline.kafka.delete_records(&topic, 0, EACH + self.lost).await;
             }
             _ => {}
         }
@@ -91,28 +91,28 @@ impl<S: Site> Stage<S> {
 
     /// What goes wrong while it runs.
     async fn meanwhile(&mut self) {
-        let topic = self.rig.topic.clone();
+        let topic = self.pipeline.topic.clone();
         if matches!(self.way, Way::Group | Way::Assignor | Way::TableAtStart | Way::Expired) {
             return;
         }
-        self.rig.all_once().await;
+        self.pipeline.all_once().await;
         match self.way {
             Way::Topic => {
                 // Whoever writes to it is another user from now on.
                 let right = ["--allow-principal", "User:other", "--operation", "Read", "--topic", &topic];
-                return self.rig.kafka.acls(&right).await;
+                return self.pipeline.kafka.acls(&right).await;
             }
             Way::Table => self.take_table_away().await,
-            Way::Row => self.holding = Holding::Row(self.rig.schema.hold(&topic).await),
+            Way::Row => self.holding = Holding::Row(self.pipeline.schema.hold(&topic).await),
             Way::Disk => self.disk().fill(),
-            Way::Password => self.rig.schema.change_password(&self.rig.url, SECOND).await,
+            Way::Password => self.pipeline.schema.change_password(&self.pipeline.url, SECOND).await,
             Way::Record => {
-                self.rig.kafka.produce(&topic, [Record::to(0).value("{\"seq\":\"abc\"}")]).await;
+                self.pipeline.kafka.produce(&topic, [Record::to(0).value("{\"seq\":\"abc\"}")]).await;
             }
             _ => {}
         }
         // More than the last pages have room for.
-        self.rig.produce(if self.way == Way::Disk { 2_000 } else { EACH }).await;
+        self.pipeline.produce(if self.way == Way::Disk { 2_000 } else { EACH }).await;
     }
 
     /// By the command that the log proposes, as it stands, or by letting go of what was in the way.
@@ -120,19 +120,19 @@ impl<S: Site> Stage<S> {
         if let Some(command) = command {
             return match command.strip_prefix("kafka-acls.sh ") {
                 Some(arguments) => {
-                    self.rig.kafka.acls(&arguments.split(' ').collect::<Vec<_>>()).await;
+                    self.pipeline.kafka.acls(&arguments.split(' ').collect::<Vec<_>>()).await;
                 }
                 None => self.carry_out(command).await,
             };
         }
         match self.way {
             Way::Table | Way::TableAtStart => {
-                let topic = &self.rig.topic;
+                let topic = &self.pipeline.topic;
                 let back = format!("ALTER TABLE {topic}_away RENAME TO \"{topic}\"");
-                self.rig.schema.execute(&back).await;
+                self.pipeline.schema.execute(&back).await;
             }
             Way::Disk => self.disk().free(),
-            Way::Password => self.rig.schema.change_password(&self.rig.url, FIRST).await,
+            Way::Password => self.pipeline.schema.change_password(&self.pipeline.url, FIRST).await,
             _ => self.holding = Holding::Nothing,
         }
     }
@@ -140,14 +140,14 @@ impl<S: Site> Stage<S> {
     async fn carry_out(&self, command: &str) {
         let program = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("a folder");
         let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap_or_default());
-        let shell = Launch::new("/bin/sh").file("oncesink.toml", &self.rig.config()).env("PATH", &path);
+        let shell = Launch::new("/bin/sh").file("oncesink.toml", &self.pipeline.config()).env("PATH", &path);
         let (code, lines) = shell.args(["-c", command]).run(PATIENCE).await;
         assert_eq!(code, 0, "{command}: {lines:?}");
     }
 
     async fn take_table_away(&self) {
-        let topic = &self.rig.topic;
-        self.rig.schema.execute(&format!("ALTER TABLE \"{topic}\" RENAME TO {topic}_away")).await;
+        let topic = &self.pipeline.topic;
+        self.pipeline.schema.execute(&format!("ALTER TABLE \"{topic}\" RENAME TO {topic}_away")).await;
     }
 
     fn disk(&self) -> &Disk {
@@ -155,7 +155,7 @@ impl<S: Site> Stage<S> {
     }
 
     async fn status(&self) -> String {
-        let (_, lines) = self.rig.command(&["status"]).run(PATIENCE).await;
+        let (_, lines) = self.pipeline.command(&["status"]).run(PATIENCE).await;
         lines.iter().map(|line| format!("{}\n", line.text)).collect()
     }
 
@@ -182,7 +182,7 @@ impl<S: Site> Stage<S> {
     /// It flows, and none of the four places says otherwise.
     async fn clean(&self, process: &Process, http: &Http) {
         let (way, Told { says, lines, .. }) = (self.way, self.way.told::<S>());
-        self.rig.rows_reach(self.rig.expected() - self.lost).await;
+        self.pipeline.rows_reach(self.pipeline.expected() - self.lost).await;
         super::ready(http).await;
         let scrape = http.scrape().await;
         assert_eq!(scrape.sum("oncesink_standstills", &[]), 0.0, "{way:?}");
@@ -193,7 +193,11 @@ impl<S: Site> Stage<S> {
                 .then_some(())
         })
         .await;
-        assert_eq!(self.rig.schema.count(&self.rig.topic).await, self.rig.expected() - self.lost, "{way:?}");
+        assert_eq!(
+            self.pipeline.schema.count(&self.pipeline.topic).await,
+            self.pipeline.expected() - self.lost,
+            "{way:?}"
+        );
         let escaped = says.replace('"', "\\\"");
         let log = process.lines();
         let told = log.iter().filter(|line| line.text.contains(&escaped)).count();

@@ -7,14 +7,14 @@ use oncesink_test_support::proxy::{Action, Point};
 
 /// A session of a group that holds a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Open {
+pub(crate) struct OpenTransaction {
     /// `active`, `waiting` for a lock, or `idle in transaction`.
     pub(crate) state: String,
     pub(crate) statement: String,
 }
 
 /// Where a test's rows go, in any database. SQL is written as Postgres has it; names in double quotes.
-pub(crate) trait Home: Sized + Send + Sync + 'static {
+pub(crate) trait TestDatabase: Sized + Send + Sync + 'static {
     /// The `kind` of its sink.
     const KIND: &'static str;
 
@@ -46,7 +46,7 @@ pub(crate) trait Home: Sized + Send + Sync + 'static {
 }
 
 /// A home on a server, which has sessions and accounts.
-pub(crate) trait Place: Home {
+pub(crate) trait TestDatabaseServer: TestDatabase {
     /// The database as messages name it.
     const NAME: &'static str;
 
@@ -78,7 +78,7 @@ pub(crate) trait Place: Home {
     const CALLS: &'static [&'static str];
     const SETTLES: &'static [&'static str];
 
-    /// Sessions of a group that [`Place::wait`] makes wait now.
+    /// Sessions of a group that [`TestDatabaseServer::wait`] makes wait now.
     async fn waiting(&self, group: &str) -> i64;
 
     /// The URL of a further account with this password, which may do everything in the place.
@@ -97,7 +97,7 @@ pub(crate) trait Place: Home {
     async fn run(foreign: &mut Self::Foreign, sql: &str);
 
     /// Transactions that sessions of a group have open on the server, also those that came by way of a proxy.
-    async fn transactions(&self, group: &str) -> Vec<Open>;
+    async fn transactions(&self, group: &str) -> Vec<OpenTransaction>;
 
     /// How many they are.
     async fn open_transactions(&self, group: &str) -> i64 {
@@ -105,7 +105,7 @@ pub(crate) trait Place: Home {
     }
 }
 
-impl Home for Schema {
+impl TestDatabase for Schema {
     const KIND: &'static str = "postgres";
 
     async fn make(stem: &str) -> Self {
@@ -137,7 +137,7 @@ impl Home for Schema {
     }
 }
 
-impl Place for Schema {
+impl TestDatabaseServer for Schema {
     const NAME: &'static str = "Postgres";
     type Foreign = PgConnection;
     const DEMANDS_TLS: &'static str = "&sslmode=require";
@@ -210,7 +210,7 @@ impl Place for Schema {
         foreign.execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
-    async fn transactions(&self, group: &str) -> Vec<Open> {
+    async fn transactions(&self, group: &str) -> Vec<OpenTransaction> {
         let sql = format!(
             "SELECT CASE WHEN wait_event_type = 'Lock' THEN 'waiting' ELSE state END || '|' || query FROM pg_stat_activity
              WHERE xact_start IS NOT NULL AND application_name = 'oncesink {group}'"
@@ -218,7 +218,7 @@ impl Place for Schema {
         let found = self.texts(&sql).await;
         let open = |text: &String| {
             let (state, statement) = text.split_once('|')?;
-            Some(Open { state: state.to_owned(), statement: statement.to_owned() })
+            Some(OpenTransaction { state: state.to_owned(), statement: statement.to_owned() })
         };
         found.iter().filter_map(open).collect()
     }

@@ -44,7 +44,7 @@ pub(super) const fn refused(
 }
 
 /// What all rows of a kind share.
-pub(super) struct Stage {
+pub(super) struct StartupCases {
     kafka: &'static Kafka,
     postgres: &'static Postgres,
     topic: String,
@@ -52,30 +52,30 @@ pub(super) struct Stage {
     tables: (String, String),
 }
 
-impl Stage {
+impl StartupCases {
     pub(super) async fn new(kind: &str) -> Self {
         let servers = Servers::shared().await;
         let (kafka, postgres) = (servers.kafka(), servers.postgres());
         let topic = kafka.topic(&format!("start_{kind}"), 1).await;
         kafka.produce(&topic, [Record::to(0).value("{\"n\":1}")]).await;
         let schema = postgres.schema("printed").await;
-        let stage = Self { kafka, postgres, topic, tables: (schema.name().to_owned(), String::new()) };
-        let file = stage.file(&schema, &[]);
+        let fixture = Self { kafka, postgres, topic, tables: (schema.name().to_owned(), String::new()) };
+        let file = fixture.file(&schema, &[]);
         let (code, lines) = launch(&file, &["migrate", "--print"]).run(PATIENCE).await;
         assert_eq!(code, 0, "{lines:?}");
         let text = lines.iter().filter(|line| line.stream == oncesink_test_support::process::Stream::Out);
         let text: Vec<&str> = text.map(|line| line.text.as_str()).collect();
-        Self { tables: (schema.name().to_owned(), text.join("\n")), ..stage }
+        Self { tables: (schema.name().to_owned(), text.join("\n")), ..fixture }
     }
 
     pub(super) async fn all(self, rows: Vec<Row>) {
-        let (stage, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
+        let (fixture, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
         let mut running = tokio::task::JoinSet::new();
         for row in rows {
-            let (stage, few) = (Arc::clone(&stage), Arc::clone(&few));
+            let (fixture, few) = (Arc::clone(&fixture), Arc::clone(&few));
             running.spawn(async move {
                 let _turn = few.acquire().await.unwrap();
-                stage.row(&row).await
+                fixture.row(&row).await
             });
         }
         let problems: Vec<String> = running.join_all().await.into_iter().flatten().collect();
