@@ -1,10 +1,12 @@
 //! A description of every option of the configuration file, read from `options.toml`.
 //!
-//! The JSON Schema and the configuration reference are both generated from it. It does not take part in
-//! reading a configuration. The tests compare it with the code that does.
+//! The JSON Schema, the configuration reference and the commented TOML files are generated from it. It does not
+//! take part in reading a configuration. The tests compare it with the code that does.
 
 #[cfg(test)]
 mod page;
+#[cfg(test)]
+mod reference_files;
 pub(crate) mod schema;
 #[cfg(test)]
 mod tests;

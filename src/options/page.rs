@@ -68,7 +68,7 @@ fn name(kind: &OptionValueType) -> String {
 }
 
 /// Wraps a paragraph, but not inside a code span.
-fn wrapped(paragraph: &str, indent: &str) -> String {
+pub(super) fn wrapped(paragraph: &str, indent: &str) -> String {
     let mut in_code = false;
     let words = paragraph.split(|letter: char| {
         in_code ^= letter == '`';

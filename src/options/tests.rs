@@ -8,7 +8,7 @@ use oncesink::config::{
 use oncesink_test_support::documents;
 use toml::{Table, Value};
 
-use super::{OptionCatalog, OptionDescription, page, schema};
+use super::{OptionCatalog, OptionDescription, page, reference_files, schema};
 
 const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --lib -- options::";
 
@@ -89,15 +89,17 @@ fn load(place: &str, lines: &str) -> Result<Config, String> {
 #[test]
 fn the_generated_files_are_current() {
     let schema = schema::schema().unwrap_or_else(|failed| panic!("{failed}"));
-    let files =
-        [("configuration.md", page::page(&options())), ("oncesink.schema.json", format!("{schema:#}\n"))];
-    for (name, text) in files {
-        let path = documents::root().join("docs/reference").join(name);
+    let files = [
+        ("docs/reference/configuration.md", page::page(&options())),
+        ("docs/reference/oncesink.schema.json", format!("{schema:#}\n")),
+    ];
+    for (name, text) in files.into_iter().chain(reference_files::files(&options())) {
+        let path = documents::root().join(name);
         if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
             std::fs::write(&path, &text).unwrap();
         }
         let current = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(current == text, "docs/reference/{name} is out of date. Run: {REGENERATE}");
+        assert!(current == text, "{name} is out of date. Run: {REGENERATE}");
     }
 }
 
