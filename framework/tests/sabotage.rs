@@ -1,7 +1,9 @@
-//! The kit finds what is broken: a right connector on a right store passes, and each of six sabotages, a line or two in one of them, fails in the scenario that is
-//! named for it. And it is honest about itself: about declarations, about what it left out, about panics.
+//! Tests the conformance kit itself. A correct connector and store pass, and each of six small deliberate
+//! bugs fails the scenario that is meant to find it. The kit also reports declarations, skipped scenarios and
+//! panics accurately.
 //!
-//! On SQLite, so that no server is needed. The reports are printed: `cargo test -p oncesink --test sabotage -- --nocapture`.
+//! The tests use SQLite and need no server. To see the reports, run `cargo test -p oncesink --test sabotage
+//! -- --nocapture`.
 
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

@@ -1,7 +1,7 @@
-//! Tests of the framework's parts against real servers, in one binary so that they share them: the consumer thread, the facts about Kafka and librdkafka
-//! that the framework rests on, the store, and what becomes of plain JSON.
+//! Tests the consumer thread, the assumptions about Kafka and librdkafka, the stores and the encoding of
+//! JSON. The tests are one binary, so that they can share real servers.
 //!
-//! Each test has its own topic, group and schema; nothing waits but by polling for a state with a deadline.
+//! Each test has its own topic, group and schema, and waits only by polling for a state with a deadline.
 
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

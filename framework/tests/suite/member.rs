@@ -1,4 +1,4 @@
-//! A member of a group as the tests drive it: the real consumer thread, with the test in the supervisor's and the writers' place.
+//! A group member that runs the real consumer thread, with the test acting as supervisor and writers.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! `migrate` meets a table of the three-column recipe: asked, not guessed.
+//! `migrate` adopts an existing three-column offsets table only when told what its offsets mean.
 
 use super::fixture::CommandPipeline;
 

@@ -1,4 +1,4 @@
-//! A broker that answers, and sends its clients to an address at which nobody is: its own setting is named, not ours.
+//! If a broker advertises an unreachable address, the error names the broker's setting.
 
 use std::net::TcpListener as Listener;
 

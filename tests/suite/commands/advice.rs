@@ -1,4 +1,4 @@
-//! Each command that a message proposes is carried out as it stands, and the rows are counted.
+//! Runs each command that a message suggests, unchanged, and counts the resulting rows.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Launch, Line, Process};

@@ -1,4 +1,4 @@
-//! Mistakes end with 2 before anything is contacted.
+//! Configuration errors exit with 2 before any server is contacted.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `oncesink demo` into SQLite, as a stranger runs it, with fewer orders.
+//! Runs `oncesink demo` on SQLite as a new user would, but with fewer orders.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Files as people save them, shells as they are set, and the small words of the verbs.
+//! File encodings, environment variables, and details of the commands' messages.
 
 use std::net::TcpListener;
 

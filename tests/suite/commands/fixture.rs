@@ -61,7 +61,7 @@ impl CommandPipeline {
         run(&self.file(), &line.replace('@', &self.topic)).await
     }
 
-    /// A stored offset of a partition that stopped, as a runtime leaves it.
+    /// Stores the offset row that a sink leaves when a bad record stops a partition.
     pub(crate) async fn stopped_at(&self, partition: i32, offset: i64) {
         let (group, topic) = (self.group(), &self.topic);
         self.schema
@@ -75,7 +75,7 @@ impl CommandPipeline {
             .await;
     }
 
-    /// `last_offset, owner_epoch, state` of a partition.
+    /// Returns a partition's `last_offset`, `owner_epoch` and `state`, separated by spaces.
     pub(crate) async fn row(&self, partition: i32) -> String {
         self.schema
             .value(&format!(
@@ -84,7 +84,7 @@ impl CommandPipeline {
             .await
     }
 
-    /// `kind old new reason` of all events.
+    /// Returns the kind, partition, old offset, new offset and reason of each event.
     pub(crate) async fn events(&self) -> Vec<String> {
         self.schema
             .column(
@@ -95,7 +95,7 @@ impl CommandPipeline {
     }
 }
 
-/// Runs the command on this file.
+/// Runs a command line with `file` as the configuration.
 pub(crate) async fn run(file: &str, line: &str) -> CommandOutput {
     let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file);
     ended(launch.args(line.split(' ')).run(PATIENCE).await)

@@ -1,4 +1,4 @@
-//! `init`: what it writes takes the records whole, and it harms nothing that is there.
+//! `init` writes a configuration that keeps all fields of the records, and damages nothing that exists.
 
 use oncesink::kafka::MockCluster;
 use oncesink_test_support::Servers;

@@ -1,4 +1,4 @@
-//! What installing rests on and needs no package to be tried. `scripts/installed` tries the packages.
+//! The requirements of installation that can be tested without a package. `scripts/installed` tests packages.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! What the file accepts, Kafka's client takes too; what can never work is refused as a mistake of the file.
+//! Accepted Kafka properties also work in the client. Those that can never work are configuration errors.
 
 use crate::harness::{PATIENCE, TestPipeline, ended};
 

@@ -1,4 +1,4 @@
-//! The command as a child process, on real servers: what it prints, what it changes, how it ends.
+//! Runs the commands against real servers, and checks their output, effects and exit codes.
 
 mod adopt;
 mod advertised_listeners;

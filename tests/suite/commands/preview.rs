@@ -1,4 +1,4 @@
-//! `preview`, and what `check` says of the mapping: records as they come and what they become; nothing is written, and no group is joined.
+//! `preview` and `check` show how records are mapped, without writing anything or joining the group.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! A DBA is asked once: what `migrate --print` gives is all that the account needs for our tables.
+//! The grants that `migrate --print` prints are sufficient for the internal tables.
 
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;

@@ -1,4 +1,5 @@
-//! Sections, sums and statements as the command meets them: refused at the start by file and line, shown, guarded, and not written twice.
+//! Table mappings, sums and custom SQL in the commands: startup errors with file and line, previews, and the
+//! safeguards against writing twice.
 
 use oncesink_test_support::kafka::Record;
 

@@ -1,4 +1,4 @@
-//! How `run` begins: what refuses ends it with 3, what does not answer is waited for.
+//! At startup, `run` exits with 3 if it is refused, and waits for a server that does not answer.
 
 use std::net::TcpListener;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `test`: without servers and without secrets, it fails for what a wrong mapping would do.
+//! `oncesink test` detects a wrong mapping without servers or secrets.
 
 use oncesink_test_support::documents::Page;
 

@@ -1,4 +1,5 @@
-//! PgBouncer in transaction mode: what only a pool shows that others share. The faults of `faults` and `rebalance` run by way of it too, as `pooler::*` there.
+//! The effects of sharing a PgBouncer pool in transaction mode with other clients. Tests in
+//! `delivery::faults` and `delivery::rebalance` also run through the pooler, as `pooler::*`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

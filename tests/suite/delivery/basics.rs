@@ -1,4 +1,4 @@
-//! The main job on real input: every record of several partitions is in the table once.
+//! Every record of several partitions is written to the table once.
 
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 

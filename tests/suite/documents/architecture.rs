@@ -1,4 +1,4 @@
-//! What the documents say of tests is true: each that the tables of invariants and of faults name is there, and the table has every kind of fault that the torture harness knows.
+//! Every test that the tables of invariants and faults cite exists, and every torture fault is listed.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,4 @@
-//! What `scripts/cases` makes of cargo's words and of its table.
+//! How `scripts/cases` combines Cargo's output with its table of cases.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Every configuration in the documents is one: the command reads it, and prints what is in force.
+//! The command accepts every configuration in the documentation, and prints its effective settings.
 
 use oncesink_test_support::documents::pages;
 use oncesink_test_support::process::Launch;

@@ -1,4 +1,4 @@
-//! Links lead to files and headings that are there, scripts exist, and prose is wrapped.
+//! Links lead to existing files and headings, scripts exist, and prose is wrapped.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! The list in `docs/reference/metrics.md` is that of the code.
+//! `docs/reference/metrics.md` lists exactly the metrics that the code defines.
 
 use oncesink::metrics::{Metric, MetricKind, catalog};
 use oncesink_test_support::documents::{Page, root};

@@ -1,4 +1,4 @@
-//! The documents: what they show works as it is written, and their links lead somewhere.
+//! The examples in the documentation work as written, and its links are valid.
 
 mod architecture;
 mod cases;

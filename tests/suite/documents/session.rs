@@ -1,5 +1,5 @@
-//! The session of `docs/start/quickstart.md`, line by line: each command is run, and what it says is compared
-//! with what is written, but for figures and names of the test's own.
+//! Runs each command of `docs/start/quickstart.md` and compares its output with the page, except for numbers
+//! and names that are specific to the test.
 
 use std::path::Path;
 use std::process::Stdio;

@@ -1,4 +1,5 @@
-//! `docs/guides/writing-a-connector.md`: what it shows are the examples, and what it types does what it says.
+//! The code in `docs/guides/writing-a-connector.md` comes from the examples, and its commands work as
+//! described.
 
 use std::path::{Path, PathBuf};
 

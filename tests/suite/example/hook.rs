@@ -1,4 +1,5 @@
-//! `examples/transaction_hook`: rows, the procedure's work and the event are there once, or none of them; and what becomes of hooks that break the contract.
+//! In `examples/transaction_hook`, the rows, the procedure's changes and the event commit together and once.
+//! This module also tests hooks that break the contract.
 
 mod mysql;
 mod postgres;

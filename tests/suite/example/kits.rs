@@ -1,4 +1,4 @@
-//! The conformance kit on the examples over bundled stores.
+//! Runs the conformance kit on the examples that use bundled stores.
 
 #[path = "../../../examples/transaction_hook/bookings.rs"]
 mod bookings;

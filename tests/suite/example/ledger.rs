@@ -1,4 +1,4 @@
-//! The ledger of the docs: its test as it is shown there, but for the server, which is the tests' own.
+//! Runs the test of the ledger example as the documentation shows it, but on the test server.
 
 #[path = "../../../examples/ledger/kit.rs"]
 mod kit;

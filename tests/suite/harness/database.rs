@@ -1,11 +1,11 @@
-//! What a test asks of a place in a database, whichever it is.
+//! The traits through which one test runs on several databases.
 
 use oncesink::sqlx::{Executor, PgConnection};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point};
 
-/// A session of a group that holds a transaction.
+/// An open transaction in one of a consumer group's database sessions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OpenTransaction {
     /// `active`, `waiting` for a lock, or `idle in transaction`.
@@ -13,93 +13,96 @@ pub(crate) struct OpenTransaction {
     pub(crate) statement: String,
 }
 
-/// Where a test's rows go, in any database. SQL is written as Postgres has it; names in double quotes.
+/// The schema, database or file of one test. Tests write SQL in Postgres syntax, with names in double quotes.
 pub(crate) trait TestDatabase: Sized + Send + Sync + 'static {
-    /// The `kind` of its sink.
+    /// The target's `kind` in the configuration.
     const KIND: &'static str;
 
-    /// A new one.
+    /// Creates an empty database whose name is derived from `stem`.
     async fn make(stem: &str) -> Self;
 
-    /// Of an account that may do everything in it.
+    /// Returns the URL of an account that has all privileges on the database.
     fn url(&self) -> &str;
 
-    /// Runs statements, several if separated by semicolons.
+    /// Runs one or more statements, separated by semicolons.
     async fn execute(&self, sql: &str);
 
-    /// The first column as text.
+    /// Returns the first column of a query as text.
     async fn texts(&self, sql: &str) -> Vec<String>;
 
-    /// The one number of a query.
+    /// Runs a query that returns a single number.
     async fn number(&self, sql: &str) -> i64;
 
-    /// `count(*)` of a table.
+    /// Returns the number of rows in a table.
     async fn count(&self, table: &str) -> i64 {
         self.number(&format!("SELECT count(*) FROM {table}")).await
     }
 
-    /// Makes every stored offset that goes back without an event that says so an error.
+    /// Installs a trigger that rejects any rewind of a stored offset that no event records.
     async fn guard_offsets(&self);
 
-    /// How often that error came, where that can be counted.
+    /// Returns how many rewinds that trigger has rejected, if the database can count them.
     async fn silent_rewinds(&self) -> i64;
 }
 
-/// A home on a server, which has sessions and accounts.
+/// A test database on a server, which has sessions and accounts.
 pub(crate) trait TestDatabaseServer: TestDatabase {
-    /// The database as messages name it.
+    /// The name of the database product in messages.
     const NAME: &'static str;
 
-    /// A session that is not the sink's.
+    /// A session that does not belong to the sink.
     type Foreign;
 
-    /// Behind a URL that demands TLS.
+    /// The suffix that makes a URL require TLS.
     const DEMANDS_TLS: &'static str;
 
-    /// Runs statements past every trigger and guard, as a restore from a backup would.
+    /// Runs statements that bypass all triggers and guards, as a restore from a backup would.
     async fn execute_unguarded(&self, sql: &str);
 
-    /// A trigger that runs statements for each row that is inserted into a table, where a condition on `NEW` holds. One of a name in a place.
+    /// Returns the DDL of a trigger that runs `statements` for each inserted row that meets a condition on
+    /// `NEW`. The name must be unique in the test database.
     fn after_insert(name: &str, table: &str, condition: &str, statements: &str) -> String;
 
-    /// An expression for a token that nobody has.
+    /// A SQL expression for a token that no owner has.
     const SOME_TOKEN: &'static str;
 
-    /// Makes a transaction wait for so many seconds; a statement for a trigger.
+    /// Returns a statement with which a trigger sleeps for `seconds`.
     fn wait(seconds: u32) -> String;
 
-    /// A text that stands in the statements that write rows into a topic's table, and in no others.
+    /// Returns a text that occurs only in the statements that write rows to the topic's table.
     fn writing(topic: &str) -> String;
 
-    /// A fault that stops a session while the server works at, or reads, the statement that carries its rows.
+    /// Returns a proxy fault that stalls a session while the server reads or runs the statement with its
+    /// rows.
     fn in_mid_statement(topic: &str) -> (Point, Action);
 
-    /// Texts of statements that each take part in a batch, from the first question of a connection on, and of those that settle one.
+    /// `CALLS` identifies the statements of a batch, starting with a connection's first query. `SETTLES`
+    /// identifies those that determine the outcome of an unconfirmed commit.
     const CALLS: &'static [&'static str];
     const SETTLES: &'static [&'static str];
 
-    /// Sessions of a group that [`TestDatabaseServer::wait`] makes wait now.
+    /// Counts the group's sessions that are sleeping in [`TestDatabaseServer::wait`].
     async fn waiting(&self, group: &str) -> i64;
 
-    /// The URL of a further account with this password, which may do everything in the place.
+    /// Creates another account with all privileges on the test database, and returns its URL.
     async fn account(&self, password: &str) -> String;
 
     /// Ends all sessions of an account.
     async fn end_sessions(&self, account: &str);
 
-    /// All of a table, as text.
+    /// Returns the contents of a table as text.
     async fn dump(&self, table: &str) -> Vec<String>;
 
-    /// A session in this place, of an account that may do everything.
+    /// Opens a session with all privileges on the test database.
     async fn foreign(&self) -> Self::Foreign;
 
-    /// Runs statements on such a session, several if separated by semicolons.
+    /// Runs one or more statements, separated by semicolons, on such a session.
     async fn run(foreign: &mut Self::Foreign, sql: &str);
 
-    /// Transactions that sessions of a group have open on the server, also those that came by way of a proxy.
+    /// Returns the open transactions of the group's sessions, including those that come through a proxy.
     async fn transactions(&self, group: &str) -> Vec<OpenTransaction>;
 
-    /// How many they are.
+    /// Counts the open transactions of the group's sessions.
     async fn open_transactions(&self, group: &str) -> i64 {
         self.transactions(group).await.len() as i64
     }

@@ -1,4 +1,4 @@
-//! A pipeline whose file also has a sink into a topic and a relay: one process with every kind of Kafka client.
+//! A pipeline that also has a Kafka sink and a relay, so that one process uses every kind of Kafka client.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::{Launch, Line, Process};
@@ -10,7 +10,7 @@ pub(crate) struct Directions {
 }
 
 impl Directions {
-    /// The pipeline has one partition.
+    /// Adds the Kafka sink and the relay to a pipeline, which must have one partition.
     pub(crate) async fn new(pipeline: TestPipeline) -> Self {
         let all = Self { pipeline };
         for topic in all.outputs() {
@@ -44,7 +44,7 @@ impl Directions {
         assert_eq!(code, 0, "{verb}: {lines:#?}");
     }
 
-    /// One more record and one more event.
+    /// Produces one record and inserts one outbox event.
     pub(crate) async fn send(&mut self) {
         let insert = format!(
             "INSERT INTO oncesink_outbox (aggregate_type, aggregate_id, event_type, payload) VALUES ('order', '1', 'paid', '{}')",
@@ -54,7 +54,7 @@ impl Directions {
         self.pipeline.produce(1).await;
     }
 
-    /// Sends, and waits until all that was ever sent has gone each way once.
+    /// Sends a record and an event, and waits until everything sent so far has reached each target once.
     pub(crate) async fn flow(&mut self, process: &Process) {
         self.send().await;
         let expected = Vec::from_iter(0..self.pipeline.expected());

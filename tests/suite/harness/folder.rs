@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::harness::PATIENCE;
 
-/// A working folder that outlives its commands, and the password that they find in their environment.
+/// A working folder for several commands, and the password that they get as `DATABASE_PASSWORD`.
 pub(crate) struct Folder(tempfile::TempDir, String);
 
 impl Folder {
@@ -13,7 +13,7 @@ impl Folder {
         Self(tempfile::tempdir().expect("a folder"), String::new())
     }
 
-    /// With the password of a URL, if it has one.
+    /// Creates a folder whose commands get the URL's password, if it has one.
     pub(crate) fn with_password_of(url: &str) -> Self {
         let password = url.split_once('@').and_then(|(user, _)| user.splitn(3, ':').nth(2));
         Self(Self::new().0, password.unwrap_or_default().to_owned())
@@ -32,7 +32,7 @@ impl Folder {
         fs::read_dir(&self.0).expect("the folder").count()
     }
 
-    /// Runs a line in a shell; gives its exit code and all that it said.
+    /// Runs a line in a shell, and returns its exit code and all of its output.
     pub(crate) async fn run(&self, line: &str) -> (i32, String) {
         let programs = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("its folder");
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
@@ -50,7 +50,7 @@ impl Folder {
         )
     }
 
-    /// The same, where it must end so and say this.
+    /// Runs a line, and asserts its exit code and that its output contains `words`.
     pub(crate) async fn says(&self, line: &str, code: i32, words: &str) -> String {
         let (ended, said) = self.run(line).await;
         assert!(ended == code && said.contains(words), "{line}: {ended}, not {code} with {words:?}:\n{said}");

@@ -1,4 +1,4 @@
-//! A pipeline on librdkafka's mock cluster, for tests that need no real broker or a fault that it cannot show.
+//! A pipeline on librdkafka's mock cluster, for tests that need no real broker or that inject mock faults.
 
 use oncesink::kafka::MockCluster;
 use oncesink_test_support::eventually_within;
@@ -38,7 +38,7 @@ impl<P: TestDatabase> MockPipeline<P> {
     }
 
     pub(crate) fn config(&self) -> String {
-        // With a short session, a second start does not wait for the member of the first.
+        // The session timeout is short, so that a restart does not wait long for the previous member.
         format!(
             "[kafka]\nbrokers = \"{}\"\n\"session.timeout.ms\" = \"1000\"\n{}\n[http]\nlisten = \"127.0.0.1:0\"\n\
              [sinks.s]\ntopics = [\"orders\"]\ntarget = {{ kind = \"{}\", url = \"{}\" }}\n",
@@ -53,7 +53,7 @@ impl<P: TestDatabase> MockPipeline<P> {
         self.shell(&format!("exec $oncesink {}", args.join(" "))).env("RUST_LOG", "info")
     }
 
-    /// The command by way of a shell, in which `$oncesink` stands for it: for what a pipe or a file does to it.
+    /// Prepares a shell script in which `$oncesink` is the command, for tests of pipes and redirection.
     pub(crate) fn shell(&self, script: &str) -> Launch {
         Launch::new("/bin/sh")
             .file("oncesink.toml", &self.config())

@@ -24,10 +24,11 @@ pub(crate) use sqlite::Sqlite;
 
 use std::time::Duration;
 
-/// Ten times what anything here needs on a busy machine, and twice that.
+/// The deadline of each wait. It is about twenty times what a step takes on a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
-/// One module for each database, with tests that are functions of it: `on_both!(tests: name, ...)` makes `postgres::name` and `mysql::name` of `tests::name`.
+/// Declares tests for functions that are generic over the database. `on_both!(name)` declares
+/// `postgres::name` and `mysql::name`.
 macro_rules! on_both {
     ($($name:ident),+ $(,)?) => {
         mod postgres {
@@ -42,7 +43,7 @@ macro_rules! on_both {
 }
 pub(crate) use on_both;
 
-/// The same with `sqlite::name` beside them, for functions of a [`TestDatabase`].
+/// Like `on_both!`, and also declares `sqlite::name`. The functions may only require [`TestDatabase`].
 macro_rules! on_all {
     ($($name:ident),+ $(,)?) => {
         $crate::harness::on_both!($($name),+);
@@ -54,7 +55,7 @@ macro_rules! on_all {
 }
 pub(crate) use on_all;
 
-/// The same by way of a transaction pooler in front of Postgres: `pooler::name`.
+/// Declares `pooler::name`, which runs the function on Postgres through a transaction pooler.
 macro_rules! on_pooler {
     ($($name:ident),+ $(,)?) => {
         mod pooler {

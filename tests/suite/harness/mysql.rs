@@ -1,4 +1,4 @@
-//! A place in MySQL: a database of the test's own, with sessions that take SQL as the tests write it.
+//! A test database on MySQL, whose sessions accept the SQL syntax that the tests use.
 
 use oncesink::sqlx::mysql::{MySqlPoolOptions, MySqlRow};
 use oncesink::sqlx::{self, Executor, MySqlConnection, MySqlPool, Row};
@@ -12,7 +12,7 @@ use super::database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 const SESSION: &str =
     "SET SESSION sql_mode = 'ANSI_QUOTES,PIPES_AS_CONCAT,STRICT_ALL_TABLES', time_zone = '+00:00'";
 
-/// A database, and sessions in it.
+/// A database and a pool of connections to it.
 pub(crate) struct Mysql {
     pub(crate) database: Database,
     pool: MySqlPool,
@@ -117,7 +117,7 @@ impl TestDatabaseServer for Mysql {
         let sessions: Vec<i64> =
             sqlx::query_scalar(&sql).fetch_all(&mut root).await.expect("the sessions of an account");
         for session in sessions {
-            // One that has ended by itself is as good.
+            // This fails harmlessly if the session has already ended.
             let _ = root.execute(sqlx::raw_sql(&format!("KILL {session}"))).await;
         }
     }
@@ -142,7 +142,8 @@ impl TestDatabaseServer for Mysql {
         foreign.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
-    /// Each test has an account of its own, and so its group; the test's own sessions hold no transaction under it.
+    /// The account identifies the group, because each test has its own. The test's own sessions leave no
+    /// transaction open under that account.
     async fn transactions(&self, _: &str) -> Vec<OpenTransaction> {
         let open = |one: Transaction| {
             let state = match (one.waits, one.is_active) {
@@ -157,14 +158,14 @@ impl TestDatabaseServer for Mysql {
 }
 
 impl TestPipeline<Mysql> {
-    /// A pipeline on a server of the test's own.
+    /// Creates a pipeline on a dedicated database server.
     pub(crate) async fn on_server(server: &Server, stem: &str, partitions: i32) -> Self {
         Self::at(Servers::shared().await.kafka(), Mysql::on(server, stem).await, stem, partitions).await
     }
 }
 
 impl Mysql {
-    /// A new place on a database server of the test's own.
+    /// Creates a test database on a dedicated server.
     pub(crate) async fn on(server: &Server, stem: &str) -> Self {
         let database = server.database(stem).await;
         let options = MySqlPoolOptions::new().max_connections(4).after_connect(|connection, _| {
@@ -174,7 +175,8 @@ impl Mysql {
         Self { database, pool }
     }
 
-    /// Sessions of the sink's account for which a condition on the list of processes holds; our own are not in a transaction when they are done.
+    /// Counts the sessions of the sink's account that meet a condition on the process list. The test's own
+    /// sessions are not in a transaction once their statements have finished.
     async fn sessions(&self, condition: &str) -> i64 {
         let account = self.database.account();
         let sql = format!(
@@ -186,7 +188,7 @@ impl Mysql {
     }
 }
 
-/// What the server answers in text, whatever the driver calls it.
+/// Returns the first column as text, regardless of the type that the driver reports.
 fn text(row: &MySqlRow) -> String {
     row.get_unchecked::<Option<String>, _>(0).unwrap_or_default()
 }

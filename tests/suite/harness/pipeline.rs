@@ -12,40 +12,41 @@ use oncesink_test_support::{Servers, eventually_within};
 
 use super::{CommandOutput, PATIENCE, TestDatabase, ended};
 
-/// What a test works with: on Postgres, unless it names another place.
+/// The topic, table and sink configuration of one test. `P` is the test database, by default on Postgres.
 pub(crate) struct TestPipeline<P = Schema> {
     pub(crate) kafka: &'static Kafka,
     pub(crate) schema: P,
     pub(crate) topic: String,
     pub(crate) partitions: i32,
-    /// Where the sink finds Kafka, when not where the tests do.
+    /// The brokers that the sink connects to, which can differ from those that the test uses.
     pub(crate) brokers: String,
-    /// Where the sink finds the database; a proxy's URL replaces it.
+    /// The database URL of the sink. A test can replace it with that of a proxy.
     pub(crate) url: String,
     /// Further lines for `[kafka]` and for `[sinks.ledger]`.
     pub(crate) kafka_lines: String,
     pub(crate) sink_lines: String,
-    /// Further keys of the target, with a comma in front.
+    /// Additional options for `target`, with a leading comma.
     pub(crate) target_keys: String,
-    /// Further elements of the list of topics, with a comma in front.
+    /// Additional elements for `topics`, with a leading comma.
     pub(crate) more_topics: String,
-    /// Preloaded into the command, such as a disk that can be full.
+    /// A library to preload into the command, for example to simulate a full disk.
     pub(crate) library: Option<PathBuf>,
     produced: Vec<i64>,
 }
 
 impl TestPipeline {
-    /// A topic, a schema with the ledger table, and the tables of the command, guarded against a stored offset that goes back in silence.
+    /// Creates a topic, and a schema with the target table and the internal tables. A trigger rejects
+    /// unrecorded rewinds of the stored offsets.
     pub(crate) async fn new(stem: &str, partitions: i32) -> Self {
         Self::on(Servers::shared().await.postgres(), stem, partitions).await
     }
 
-    /// The same on a database server of the test's own.
+    /// Like [`Self::new`], on a dedicated database server.
     pub(crate) async fn on(postgres: &Postgres, stem: &str, partitions: i32) -> Self {
         Self::between(Servers::shared().await.kafka(), postgres, stem, partitions).await
     }
 
-    /// The same between these two servers.
+    /// Like [`Self::new`], on the given Kafka cluster and database server.
     pub(crate) async fn between(
         kafka: &'static Kafka,
         postgres: &Postgres,
@@ -57,12 +58,12 @@ impl TestPipeline {
 }
 
 impl<P: TestDatabase> TestPipeline<P> {
-    /// The same in a new place of any database.
+    /// Creates a pipeline in a new test database of type `P`.
     pub(crate) async fn of(stem: &str, partitions: i32) -> Self {
         Self::at(Servers::shared().await.kafka(), P::make(stem).await, stem, partitions).await
     }
 
-    /// The same in this place, which is empty.
+    /// Creates a pipeline in the given test database, which must be empty.
     pub(crate) async fn at(kafka: &'static Kafka, schema: P, stem: &str, partitions: i32) -> Self {
         let pipeline = Self::unmigrated_at(kafka, schema, stem, partitions).await;
         pipeline.migrate().await;
@@ -104,7 +105,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         self.schema.guard_offsets().await;
     }
 
-    /// The configuration file.
+    /// Returns the text of the configuration file.
     pub(crate) fn config(&self) -> String {
         format!(
             "[kafka]\nbrokers = \"{}\"\n{}\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.ledger]\ntopics = [\"{}\"{}]\ngroup = \"{}\"\n{}\n\
@@ -121,7 +122,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         )
     }
 
-    /// The command with this pipeline's file.
+    /// Prepares the command with this pipeline's configuration.
     pub(crate) fn command(&self, args: &[&str]) -> Launch {
         let mut all = vec!["--config", "oncesink.toml"];
         all.extend(args);
@@ -144,7 +145,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         self.schema.count(&self.topic).await
     }
 
-    /// A running sink.
+    /// Starts `oncesink run`.
     pub(crate) fn run(&self) -> Process {
         self.command(&["run"]).env("RUST_LOG", "info").start()
     }
@@ -155,7 +156,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         assert_eq!(code, 0, "run --until-end: {lines:#?}");
     }
 
-    /// `count` records more for each partition.
+    /// Produces `count` more records to each partition.
     pub(crate) async fn produce(&mut self, count: i64) {
         let mut records = Vec::new();
         for partition in 0..self.partitions {
@@ -164,13 +165,14 @@ impl<P: TestDatabase> TestPipeline<P> {
         self.kafka.produce(&self.topic, records).await;
     }
 
-    /// The same by an idempotent producer, which takes longer to begin: each is in the log once, also where a broker in trouble acknowledges late and is sent it again.
+    /// Like [`Self::produce`], with an idempotent producer, which takes longer to start. Each record is in
+    /// the log once, even if a late acknowledgement causes a retry.
     pub(crate) async fn produce_idempotently(&mut self, count: i64) {
         let records = (0..self.partitions).flat_map(|partition| self.records(partition, count)).collect();
         self.send_idempotently(records).await;
     }
 
-    /// Sends these in the same way.
+    /// Sends the records with an idempotent producer.
     pub(crate) async fn send_idempotently(&self, records: Vec<Record>) {
         let (kafka, topic) = (self.kafka, self.topic.clone());
         let sending = tokio::task::spawn_blocking(move || kafka.producer(PATIENCE).send(&topic, &records));
@@ -179,7 +181,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         }
     }
 
-    /// The next `count` records of a partition.
+    /// Builds the next `count` records of a partition, and counts them as produced.
     pub(crate) fn records(&mut self, partition: i32, count: i64) -> Vec<Record> {
         let next = &mut self.produced[partition as usize];
         let first = *next;
@@ -187,38 +189,39 @@ impl<P: TestDatabase> TestPipeline<P> {
         (first..first + count).map(|seq| Record::to(partition).value(row(partition, seq))).collect()
     }
 
-    /// How many records each partition has been sent.
+    /// Returns the number of records that were produced to each partition.
     pub(crate) fn produced_each(&self) -> Vec<i64> {
         self.produced.clone()
     }
 
-    /// Counts records that somebody else has sent, the same number to each partition.
+    /// Accounts for `each` records that another producer has sent to every partition.
     pub(crate) fn add_produced(&mut self, each: i64) {
         self.produced.iter_mut().for_each(|produced| *produced += each);
     }
 
-    /// Rows that must be there.
+    /// Returns the number of rows that the table must end up with.
     pub(crate) fn expected(&self) -> i64 {
         self.produced.iter().sum()
     }
 
-    /// Waits until the table has as many rows as were produced, then looks at each of them.
+    /// Waits until the table has as many rows as records were produced, and calls [`Self::each_once`].
     pub(crate) async fn all_once(&self) {
         self.rows_reach(self.expected()).await;
         self.each_once().await;
     }
 
-    /// Waits for a number of rows in a table.
+    /// Waits until `table` has at least this many rows.
     pub(crate) async fn rows_reach_in(&self, table: &str, rows: i64) {
         eventually_within(PATIENCE, || self.schema.count(table), |count| *count >= rows).await;
     }
 
-    /// Waits for a number of rows.
+    /// Waits until the target table has at least this many rows.
     pub(crate) async fn rows_reach(&self, rows: i64) {
         eventually_within(PATIENCE, || self.schema.count(&self.topic), |count| *count >= rows).await;
     }
 
-    /// No record missing, doubled or out of a partition's sequence, and no attempt at it that only the tests' guard over the offsets refused.
+    /// Asserts that each partition's sequence has no gaps or duplicates, and that the trigger on the offsets
+    /// did not have to reject a rewind.
     pub(crate) async fn each_once(&self) {
         let sql = format!(
             "SELECT concat('p', partition_id, ': ', n, ' rows, ', d, ' distinct, ', lo, '..', hi) FROM (
@@ -236,7 +239,7 @@ impl<P: TestDatabase> TestPipeline<P> {
         assert_eq!(self.schema.count(&self.topic).await, self.expected());
     }
 
-    /// Stored offset of a partition.
+    /// Returns the stored offset of a partition.
     pub(crate) async fn stored(&self, partition: i32) -> i64 {
         let sql = format!(
             "SELECT last_offset FROM kafka_offsets WHERE topic = '{}' AND partition_id = {partition}",
@@ -246,7 +249,7 @@ impl<P: TestDatabase> TestPipeline<P> {
     }
 }
 
-/// A record's value.
+/// Returns the JSON value of a record.
 pub(crate) fn row(partition: i32, seq: i64) -> String {
     format!(
         "{{\"partition_id\":{partition},\"seq\":{seq},\"note\":\"n-{seq}\",\"amount\":{}.25}}",

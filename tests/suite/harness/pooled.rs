@@ -1,6 +1,7 @@
-//! A schema of Postgres whose sink comes by way of PgBouncer in transaction mode, among all other such sinks of this process: one pool, one account.
+//! A Postgres schema that the sink reaches through PgBouncer in transaction mode. All such sinks of a test
+//! process share one pool and one account.
 //!
-//! The tests themselves look past the pooler.
+//! The tests' own queries bypass the pooler.
 
 use oncesink::sqlx::PgConnection;
 use oncesink_test_support::Servers;
@@ -10,13 +11,13 @@ use tokio::sync::OnceCell;
 
 use super::database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 
-/// Sessions of the pool: for the sinks of all tests that run at the same time, frozen ones included.
+/// The pool size. It must suffice for the sinks of all concurrent tests, including suspended sinks.
 const SESSIONS: u32 = 60;
 
-/// It ends with the process.
+/// The shared pooler, which ends with the test process.
 static POOLER: OnceCell<Pooler> = OnceCell::const_new();
 
-/// A schema, and the way to it.
+/// A schema and its URL through the pooler.
 pub(crate) struct Pooled {
     pub(crate) schema: Schema,
     url: String,
@@ -80,7 +81,7 @@ impl TestDatabaseServer for Pooled {
         Schema::wait(seconds)
     }
 
-    /// Every transaction names its group, which is the topic's namesake here: only the table stands in double quotes.
+    /// Every transaction mentions the group, which has the topic's name. Only the table is in double quotes.
     fn writing(topic: &str) -> String {
         format!("\"{topic}\"")
     }

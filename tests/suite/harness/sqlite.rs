@@ -1,10 +1,10 @@
-//! A home in a SQLite file.
+//! A test database in a SQLite file.
 
 use oncesink_test_support::sqlite::File;
 
 use super::database::TestDatabase;
 
-/// A file of the test's own.
+/// The database file of one test.
 pub(crate) struct Sqlite {
     pub(crate) file: File,
     url: String,
@@ -39,7 +39,7 @@ impl TestDatabase for Sqlite {
         self.file.guard_offsets().await;
     }
 
-    /// None is counted: what is refused leaves nothing behind in the file, and rows are missing.
+    /// SQLite cannot count them, because a rejected rewind leaves no trace. It shows as missing rows instead.
     async fn silent_rewinds(&self) -> i64 {
         0
     }

@@ -1,4 +1,4 @@
-//! What the mapping does not use is accounted for, at any depth.
+//! Fields that the mapping does not use are reported, at any depth.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;

@@ -1,4 +1,4 @@
-//! A log that cannot be written ends nothing, and one that nobody reads stops nothing.
+//! The sink keeps running if its log cannot be written or is not being read.
 
 use crate::harness::{MockPipeline, PATIENCE, Sqlite, ended};
 

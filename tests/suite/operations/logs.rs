@@ -1,4 +1,4 @@
-//! What is logged: never a record's content, at whatever level; JSON lines when nobody looks on.
+//! The log contains no record content at any level, and consists of JSON lines unless it goes to a terminal.
 
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;

@@ -1,4 +1,5 @@
-//! Secrets: in no log at whatever level, no metric, no answer about health, no state in the database, no verb's output, no error and no `Debug`.
+//! Secrets never appear in logs at any level, metrics, health responses, stored state, command output, errors
+//! or `Debug` output.
 
 use std::error::Error;
 use std::fmt::Write as _;

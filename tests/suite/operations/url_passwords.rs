@@ -1,4 +1,4 @@
-//! No character of what stands before the last `@` of a URL is told, whatever the URL looks like, and nothing of it is looked up as a host.
+//! Nothing before the last `@` of a URL is printed or resolved as a host name, even if the URL is malformed.
 
 use oncesink_test_support::process::Launch;
 

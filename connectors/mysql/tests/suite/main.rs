@@ -1,4 +1,5 @@
-//! The sink against a real server: what its tables accept and refuse. What MySQL shares with other databases is tested where they are compared.
+//! Tests the sink on a real MySQL or MariaDB server. Behaviour that all databases share is tested in the
+//! workspace's `tests/suite/mapping`.
 
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

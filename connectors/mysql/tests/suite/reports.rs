@@ -1,4 +1,4 @@
-//! Faults that were met on a real server, each with the value that is right.
+//! Regression tests for bugs that were found on a real server.
 
 use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::store::Store;

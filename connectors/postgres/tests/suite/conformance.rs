@@ -1,4 +1,4 @@
-//! The bundled sink in the kit that third parties run.
+//! Runs the conformance kit on the bundled sink.
 
 use oncesink::testing::{Kit, TestRecord};
 use oncesink_postgres::Tables;

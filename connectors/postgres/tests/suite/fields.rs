@@ -1,4 +1,4 @@
-//! Fields and columns: unknown ones, missing ones, nulls, tombstones, and where a bad record says that it is.
+//! Unknown fields, missing fields, nulls, tombstones, and the location that is reported for a bad record.
 
 use oncesink::{Batch, Reason};
 

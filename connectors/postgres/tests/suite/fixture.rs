@@ -1,4 +1,4 @@
-//! A schema, a store in it, and batches made of literals.
+//! Opens sinks on a test database, and writes batches that are built from literals.
 
 use std::sync::Arc;
 
@@ -10,14 +10,14 @@ use oncesink_postgres::{TableSink, Tables};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Schema;
 
-/// One test's world.
+/// The database and the store of one test.
 pub(crate) struct Fixture {
     pub(crate) schema: Schema,
     store: Postgres,
 }
 
 impl Fixture {
-    /// A fresh schema in which these statements were run.
+    /// Creates a schema and runs the statements in it.
     pub(crate) async fn new(stem: &str, sql: &str) -> Self {
         Self::on(Servers::shared().await.postgres(), stem, sql).await
     }
@@ -34,20 +34,20 @@ impl Fixture {
         Self { schema, store }
     }
 
-    /// The same schema through another role of the server.
+    /// Returns a fixture that connects to the same schema as another role.
     pub(crate) fn acting_as(&self, role: &str) -> Self {
         let (before, host) = self.schema.url().split_once('@').unwrap();
         let scheme = before.split_once("://").unwrap().0;
         Self { schema: self.schema.clone(), store: store(&format!("{scheme}://{role}@{host}")) }
     }
 
-    /// An open transaction.
+    /// Begins a transaction.
     pub(crate) async fn begin(&self) -> Tx {
         let session = self.store.connect().await.unwrap();
         self.store.begin(session, oncesink::Statements::Foreign).await.unwrap()
     }
 
-    /// A sink for these topics; the keys as JSON.
+    /// Opens a sink for the topics. `config` holds its options in JSON.
     pub(crate) async fn open(&self, config: &str, topics: &[&str]) -> Result<Tables, SinkError> {
         let config: Config = serde_json::from_str(config).unwrap();
         let topics: Vec<_> = topics.iter().map(|topic| (*topic).to_owned()).collect();
@@ -57,7 +57,7 @@ impl Fixture {
         opened
     }
 
-    /// The message by which a start is refused.
+    /// Expects opening the sink to fail with a fatal error, and returns the message.
     pub(crate) async fn refusal(&self, config: &str, topic: &str) -> String {
         match self.open(config, &[topic]).await {
             Err(SinkError::Failed(failure)) => {
@@ -68,7 +68,7 @@ impl Fixture {
         }
     }
 
-    /// Encodes, writes, guards and commits.
+    /// Encodes and writes a batch, checks that the transaction is intact, and commits.
     pub(crate) async fn write<C>(
         &self,
         sink: &TableSink<C>,
@@ -89,7 +89,7 @@ impl Fixture {
         }
     }
 
-    /// Writes in a transaction of a given session, rolls back, and gives the session back if it is still usable.
+    /// Writes a batch on the session and rolls back. Returns the session if it is still usable.
     pub(crate) async fn try_on(
         &self,
         session: Session,
@@ -101,7 +101,7 @@ impl Fixture {
         (written, self.store.rollback(tx).await)
     }
 
-    /// Writes in a transaction of a given session, commits, and gives the session back.
+    /// Writes a batch on the session, commits, and returns the session.
     pub(crate) async fn commit_on(
         &self,
         session: Session,
@@ -114,12 +114,12 @@ impl Fixture {
         Ok(self.store.commit(tx).await.unwrap())
     }
 
-    /// A session between transactions.
+    /// Opens a session without beginning a transaction.
     pub(crate) async fn session(&self) -> Session {
         self.store.connect().await.unwrap()
     }
 
-    /// Opens with these keys and writes these values of topic `t`, partition 0.
+    /// Opens a sink with `config`, and writes the values as partition 0 of topic `t`.
     pub(crate) async fn put(&self, config: &str, values: &[&str]) -> Result<Written, SinkError> {
         let sink = self.open(config, &["t"]).await?;
         self.write(&sink, &mut batch(values)).await
@@ -134,7 +134,7 @@ impl Fixture {
         self.write(&opened?, &mut batch).await
     }
 
-    /// The bad records that these values are.
+    /// Expects the values to be rejected, and returns the bad records.
     pub(crate) async fn bad(&self, config: &str, values: &[&str]) -> Vec<BadRecord> {
         match self.put(config, values).await {
             Err(SinkError::Bad(bad)) => bad,
@@ -142,7 +142,7 @@ impl Fixture {
         }
     }
 
-    /// All rows of a query as text, sorted.
+    /// Returns the rows of a query as JSON text, sorted.
     pub(crate) async fn rows(&self, sql: &str) -> Vec<String> {
         self.schema.column(&format!("SELECT row_to_json(r)::text FROM ({sql}) AS r ORDER BY 1")).await
     }
@@ -152,7 +152,7 @@ fn store(url: &str) -> Postgres {
     Postgres::new(PostgresConfig::new(url), "sink-tests").unwrap()
 }
 
-/// The failure behind an error.
+/// Returns the failure in an error. Panics if the error reports bad records.
 pub(crate) fn failure(error: SinkError) -> Failure {
     match error {
         SinkError::Failed(failure) => failure,
@@ -160,12 +160,12 @@ pub(crate) fn failure(error: SinkError) -> Failure {
     }
 }
 
-/// Values of topic `t`, partition 0, from offset 0.
+/// Builds a batch of values for partition 0 of topic `t`, starting at offset 0.
 pub(crate) fn batch<V: AsRef<[u8]>>(values: &[V]) -> Batch {
     Batch::new(vec![part("t", 0, values.iter().map(|value| Some(value.as_ref())))])
 }
 
-/// Records of topic `t`, partition 0, from offset 0: key and value.
+/// Builds a batch of keys and values for partition 0 of topic `t`, starting at offset 0.
 pub(crate) fn keyed(records: &[(&str, Option<&str>)]) -> Batch {
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
     for (offset, (key, value)) in records.iter().enumerate() {
@@ -174,7 +174,7 @@ pub(crate) fn keyed(records: &[(&str, Option<&str>)]) -> Batch {
     Batch::new(vec![Part::whole(Arc::new(slice.build()))])
 }
 
-/// Values of one partition, from offset 0; none is a tombstone.
+/// Builds one partition's part of a batch, starting at offset 0. `None` is a tombstone.
 pub(crate) fn part<'v>(topic: &str, partition: i32, values: impl Iterator<Item = Option<&'v [u8]>>) -> Part {
     let mut slice = SliceBuilder::new(TopicPartition::new(topic, partition), 0);
     for (offset, value) in values.enumerate() {

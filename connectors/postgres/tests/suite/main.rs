@@ -1,4 +1,4 @@
-//! The Postgres sink on a real server. One binary, one server for all; each test has its own schema.
+//! Tests the Postgres sink on a real server. The tests share the server, and each has its own schema.
 
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

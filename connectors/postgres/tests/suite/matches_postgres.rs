@@ -1,6 +1,7 @@
-//! The twin and the store on Postgres, through the same random steps: they must give the same answers.
+//! The model of the store (the twin) and the Postgres store must give the same results for random operations.
 //!
-//! A thousand sequences, or ten thousand, each on two partitions of its own. Many go side by side, so that one statement serves them all; what one of them does touches no other.
+//! There are 1,000 or 10,000 independent sequences, each on two partitions of its own. Many run together, so
+//! that one statement serves them all.
 
 use std::collections::HashMap;
 

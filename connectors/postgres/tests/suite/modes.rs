@@ -1,4 +1,4 @@
-//! Rows by key: whatever the size of the batch decides about the way of writing, the table is the same.
+//! Writing by key gives the same rows for every batch size and kind of statement.
 
 use oncesink::{Batch, Counts, SinkError};
 

@@ -1,4 +1,4 @@
-//! Names of every kind reach the catalog as they are, and never become SQL.
+//! Unusual names are looked up unchanged, and are never interpreted as SQL.
 
 use crate::fixture::{Fixture, batch, part};
 use oncesink::postgres::Postgres;

@@ -1,4 +1,5 @@
-//! Random numbers and times: what the sink's binary form becomes on the server equals what the server makes of the text.
+//! The binary encoding of random numbers and times gives the same values as the server's parsing of their
+//! text.
 
 use oncesink_test_support::cases;
 use proptest::collection::vec;

@@ -1,4 +1,4 @@
-//! Starts that are refused, each by one message that names the object and the remedy; and a catalog that changes under an open sink.
+//! Startup errors name the object and the fix. This module also tests catalog changes under an open sink.
 
 use oncesink::{Batch, Class};
 

@@ -1,4 +1,4 @@
-//! Faults that users met.
+//! Regression tests for reported bugs.
 
 use crate::fixture::Fixture;
 

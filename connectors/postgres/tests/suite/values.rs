@@ -1,4 +1,5 @@
-//! Nothing is altered in silence: what a column would change is a bad record, with its place, its column and no value.
+//! A value that its column would change is a bad record. The error names record and column, but not the
+//! value.
 
 use oncesink::Reason::{
     self, Inexact, InvalidJson, NotANumber, NotATime, NullCharacter, OutOfRange, TooLong, WrongType,

@@ -1,4 +1,4 @@
-//! Many rows, many shapes, many columns.
+//! The sink with many rows, many combinations of fields and many columns.
 
 use oncesink::sqlx;
 

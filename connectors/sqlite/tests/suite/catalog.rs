@@ -1,4 +1,4 @@
-//! What the catalog says of a table: its keys, its nulls, its defaults, and whether it is still the same.
+//! Reading a table's keys, nullability and defaults from the catalog, and detecting changes to them.
 
 use oncesink::{Class, Reason};
 

@@ -1,4 +1,4 @@
-//! A file, a store on it, and batches made of literals.
+//! Opens sinks on a test database, and writes batches that are built from literals.
 
 use std::sync::Arc;
 
@@ -9,14 +9,14 @@ use oncesink::{BadRecord, Batch, Class, Failure, Part, SinkError, SliceBuilder, 
 use oncesink_sqlite::Tables;
 use oncesink_test_support::sqlite::File;
 
-/// One test's world.
+/// The database and the store of one test.
 pub(crate) struct Fixture {
     pub(crate) file: File,
     store: Sqlite,
 }
 
 impl Fixture {
-    /// A fresh file in which these statements were run.
+    /// Creates a database and runs the statements in it.
     pub(crate) async fn new(sql: &str) -> Self {
         let file = File::new("sink");
         file.execute(sql).await;
@@ -24,22 +24,22 @@ impl Fixture {
         Self { file, store }
     }
 
-    /// The first column of a query as text, in the query's order.
+    /// Returns the first column of a query as text, in the query's order.
     pub(crate) async fn rows(&self, sql: &str) -> Vec<String> {
         self.file.column(sql).await
     }
 
-    /// An open transaction.
+    /// Begins a transaction.
     pub(crate) async fn begin(&self) -> Tx {
         self.store.begin(self.store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap()
     }
 
-    /// Ends it.
+    /// Rolls the transaction back.
     pub(crate) async fn roll_back(&self, tx: Tx) {
         self.store.rollback(tx).await;
     }
 
-    /// A sink for these topics; the keys as JSON.
+    /// Opens a sink for the topics. `config` holds its options in JSON.
     pub(crate) async fn open(&self, config: &str, topics: &[&str]) -> Result<Tables, SinkError> {
         let config: Config = serde_json::from_str(config).unwrap();
         let topics: Vec<_> = topics.iter().map(|topic| (*topic).to_owned()).collect();
@@ -49,7 +49,7 @@ impl Fixture {
         opened
     }
 
-    /// The message by which a start is refused.
+    /// Expects opening the sink to fail with a fatal error, and returns the message.
     pub(crate) async fn refusal(&self, config: &str, topic: &str) -> String {
         match self.open(config, &[topic]).await {
             Err(SinkError::Failed(failure)) => {
@@ -60,14 +60,14 @@ impl Fixture {
         }
     }
 
-    /// Encodes, writes, guards and commits.
+    /// Encodes and writes a batch, checks that the transaction is intact, and commits.
     pub(crate) async fn write(&self, sink: &Tables, batch: &mut Batch) -> Result<Written, SinkError> {
         batch.set_encoded(sink.encode(batch)?);
         let tx = self.begin().await;
         self.write_in(tx, sink, batch).await
     }
 
-    /// The same in a transaction that was prepared.
+    /// Writes an encoded batch in the given transaction, and commits if that succeeds.
     pub(crate) async fn write_in(
         &self,
         mut tx: Tx,
@@ -86,13 +86,13 @@ impl Fixture {
         written
     }
 
-    /// Opens with these keys and writes these values of topic `t`, partition 0.
+    /// Opens a sink with `config`, and writes the values as partition 0 of topic `t`.
     pub(crate) async fn put<V: AsRef<[u8]>>(&self, config: &str, values: &[V]) -> Result<Written, SinkError> {
         let sink = self.open(config, &["t"]).await?;
         self.write(&sink, &mut batch(values)).await
     }
 
-    /// The bad records that these values are.
+    /// Expects the values to be rejected, and returns the bad records.
     pub(crate) async fn bad<V: AsRef<[u8]>>(&self, config: &str, values: &[V]) -> Vec<BadRecord> {
         match self.put(config, values).await {
             Err(SinkError::Bad(bad)) => bad,
@@ -101,7 +101,7 @@ impl Fixture {
     }
 }
 
-/// The failure behind an error.
+/// Returns the failure in an error. Panics if the error reports bad records.
 pub(crate) fn failure(error: SinkError) -> Failure {
     match error {
         SinkError::Failed(failure) => failure,
@@ -109,17 +109,17 @@ pub(crate) fn failure(error: SinkError) -> Failure {
     }
 }
 
-/// Values of topic `t`, partition 0, from offset 0.
+/// Builds a batch of values for partition 0 of topic `t`, starting at offset 0.
 pub(crate) fn batch<V: AsRef<[u8]>>(values: &[V]) -> Batch {
     batch_of("t", values)
 }
 
-/// Values of a topic's partition 0, from offset 0.
+/// Builds a batch of values for partition 0 of a topic, starting at offset 0.
 pub(crate) fn batch_of<V: AsRef<[u8]>>(topic: &str, values: &[V]) -> Batch {
     records(topic, values.iter().map(|value| (None, Some(value.as_ref()))))
 }
 
-/// Records of topic `t`, partition 0, from offset 0: key and value.
+/// Builds a batch of keys and values for partition 0 of topic `t`, starting at offset 0.
 pub(crate) fn keyed(pairs: &[(&str, Option<&str>)]) -> Batch {
     records("t", pairs.iter().map(|(key, value)| (Some(key.as_bytes()), value.map(str::as_bytes))))
 }

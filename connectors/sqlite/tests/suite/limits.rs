@@ -1,4 +1,4 @@
-//! How many variables a statement may bind is a matter of how SQLite was built, so it is asked.
+//! The limit on bound parameters depends on the SQLite build, so the sink reads it from the connection.
 #![allow(unsafe_code)]
 
 use libsqlite3_sys as native;

@@ -1,4 +1,5 @@
-//! The sink against files of its own: what its tables accept and refuse. What SQLite shares with other databases is tested where they are compared.
+//! Tests the sink on SQLite files. Behaviour that all databases share is tested in the workspace's
+//! `tests/suite/mapping`.
 
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

@@ -1,4 +1,4 @@
-//! A sink's successor for more topics: which tables it reads again.
+//! Which table definitions a sink reads again when topics are added.
 
 use oncesink::Sink;
 use oncesink::sqlite::Sqlite;

@@ -1,4 +1,4 @@
-//! Names of tables and columns: compared exactly, although SQLite itself folds their case, and quoted whatever they hold.
+//! Names are always quoted, and are compared exactly although SQLite ignores their case.
 
 use oncesink::Reason;
 

@@ -1,4 +1,4 @@
-//! Values as SQLite keeps them: their storage class, and what comes back.
+//! The storage classes of values in SQLite, and the values that are read back.
 
 use oncesink::Reason;
 

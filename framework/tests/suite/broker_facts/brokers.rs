@@ -1,4 +1,4 @@
-//! Brokers that go away, and disks that lie.
+//! Broker failures and corrupted log files.
 
 use std::fs;
 use std::sync::Arc;

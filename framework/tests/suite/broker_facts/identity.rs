@@ -1,4 +1,4 @@
-//! A topic that is another one under the same name, and a log that was cut.
+//! Recreated topics and truncated logs.
 
 use std::sync::Arc;
 use std::time::Duration;

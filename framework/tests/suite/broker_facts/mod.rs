@@ -1,7 +1,7 @@
-//! What Kafka and librdkafka were found to do, and what the framework rests on: one test for each rule that it keeps. A new version of either that
-//! behaves otherwise fails here first, by name.
+//! One test for each behaviour of Kafka and librdkafka that the framework relies on. If a new version behaves
+//! differently, the failing test names the assumption.
 //!
-//! The rules are numbered as they were when they were found out; each test says its own in words.
+//! The rule numbers are only identifiers. Each test states its rule.
 
 mod brokers;
 mod identity;

@@ -1,4 +1,4 @@
-//! Queues used the wrong way, to see what happens then. The framework's own module does not offer this.
+//! Lets tests misuse librdkafka's queues, which the framework's own wrapper does not allow.
 
 #![allow(unsafe_code)]
 

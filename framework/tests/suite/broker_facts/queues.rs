@@ -1,4 +1,4 @@
-//! Shared queues: what forwarding and destroying them does.
+//! The effects of forwarding and destroying shared queues.
 
 use std::time::{Duration, Instant};
 

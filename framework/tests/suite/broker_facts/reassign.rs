@@ -1,4 +1,4 @@
-//! The same partition, again from elsewhere: nothing old comes, nothing new is missed.
+//! Assigning a partition again at another offset delivers no stale record and misses no new one.
 
 use std::time::Duration;
 

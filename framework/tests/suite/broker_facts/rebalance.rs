@@ -1,4 +1,4 @@
-//! What the group wants, and what it takes for an answer.
+//! The rebalance events of a consumer group, and the responses that it accepts.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;

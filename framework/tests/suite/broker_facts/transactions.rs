@@ -1,4 +1,4 @@
-//! Control records, open transactions, and the offsets that are asked for beside them.
+//! How control records and open transactions affect the offsets that Kafka reports.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

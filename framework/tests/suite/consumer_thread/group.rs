@@ -1,4 +1,4 @@
-//! Joining, sharing out and giving back.
+//! Joining a group, and the assignment and revocation of partitions.
 
 use std::time::{Duration, Instant};
 

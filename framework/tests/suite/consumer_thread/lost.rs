@@ -1,4 +1,4 @@
-//! Membership lost, and clients that die.
+//! Lost group membership and fatal client errors.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The consumer thread: what it sends, what it does when asked, and what when nobody asks.
+//! The events that the consumer thread sends, its responses to commands, and what it does on its own.
 
 mod group;
 mod lost;

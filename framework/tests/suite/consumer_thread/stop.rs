@@ -1,4 +1,4 @@
-//! The end of the thread.
+//! Shutting down the consumer thread.
 
 use std::time::{Duration, Instant};
 

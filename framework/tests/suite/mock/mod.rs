@@ -1,5 +1,5 @@
-//! The framework's parts against the cluster within this process, which demonstrations and examples run on, and which can answer as brokers of before Kafka
-//! 2.8 do.
+//! Tests the framework on the in-process mock cluster that the demo and the examples use. The mock can also
+//! imitate brokers older than Kafka 2.8.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Mistakes in the file: exit 2, file and line and key, nothing contacted.
+//! Configuration errors exit with 2 and name the file, line and key. No server is contacted.
 
 use super::fixture::{Row, Run};
 

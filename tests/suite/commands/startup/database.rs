@@ -1,4 +1,4 @@
-//! The database as such: what refuses ends both verbs, what does not answer is waited for by `run`.
+//! `check` and `run` fail if the database refuses the connection. `run` waits if it does not answer.
 
 use super::fixture::{Row, Run, refused};
 

@@ -1,4 +1,4 @@
-//! What a row works with: a topic that all share, and a schema and a group of its own.
+//! Runs tables of startup cases. The cases share a topic, and each has its own schema and consumer group.
 
 use std::sync::Arc;
 
@@ -10,30 +10,31 @@ use tokio::sync::Semaphore;
 
 use crate::harness::PATIENCE;
 
-/// How `run` ends where `check` ends with 3.
+/// What `run` does in a case where `check` fails.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Run {
-    /// In the same way, with the same words, where nobody waits for a person to mend it: `run --until-end`.
+    /// `run --until-end`, which does not wait for a repair, exits with the same code and message.
     Ends,
-    /// What does not answer is waited for.
+    /// `run` keeps waiting, for example for a server that does not answer.
     Waits,
 }
 
-/// An input and its message.
+/// One case: an input and the message that it must produce.
 pub(super) struct Row {
     pub(super) what: &'static str,
-    /// Runs in the schema, which has the target and our tables. `@t` is the topic and its table, `@s` the schema, `@r` a role of the row's own that may
-    /// do all that is needed.
+    /// SQL to run in the schema, which has the target table and the internal tables. `@t` is the topic and
+    /// its table, `@s` is the schema, and `@r` is a role of this case that has all required privileges.
     pub(super) sql: &'static str,
-    /// Replacements in the file, with the same names; `@url` is the URL of the database, `@role` the same URL for the row's role.
+    /// Replacements in the configuration file, with the same placeholders. In addition, `@url` is the
+    /// database URL, and `@role` is that URL for the role of this case.
     pub(super) file: &'static [(&'static str, &'static str)],
     pub(super) exit: i32,
-    /// What the message contains: file and key or the object, and the remedy.
+    /// Texts that the message must contain: the file and key or the database object, and the fix.
     pub(super) says: &'static [&'static str],
     pub(super) run: Run,
 }
 
-/// A row in which both verbs end with 3.
+/// Returns a case in which both `check` and `run` exit with 3.
 pub(super) const fn refused(
     what: &'static str,
     sql: &'static str,
@@ -43,12 +44,12 @@ pub(super) const fn refused(
     Row { what, sql, file, exit: 3, says, run: Run::Ends }
 }
 
-/// What all rows of a kind share.
+/// The servers and the topic that a table of cases shares.
 pub(super) struct StartupCases {
     kafka: &'static Kafka,
     postgres: &'static Postgres,
     topic: String,
-    /// `migrate --print` for this schema.
+    /// A schema name and the output of `migrate --print` for that schema.
     tables: (String, String),
 }
 
@@ -118,7 +119,7 @@ impl StartupCases {
         schema
     }
 
-    /// What is wrong with a row's outcome, for people.
+    /// Runs a case, and describes any difference from the expected outcome.
     async fn row(&self, row: &Row) -> Option<String> {
         let schema = self.schema(row).await;
         let file = self.file(&schema, row.file);
@@ -156,7 +157,7 @@ impl StartupCases {
     ) {
         let text: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
         let text = text.join("\n");
-        // In a line of JSON a quote is escaped.
+        // Quotes are escaped in JSON log lines.
         let plain = text.replace("\\\"", "\"").replace("\\\\", "\\");
         let missing: Vec<String> = row
             .says
@@ -178,7 +179,7 @@ fn launch(file: &str, verb: &[&str]) -> Launch {
     Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", file).args(verb.iter().copied())
 }
 
-/// `run` until it says that it waits; then it is stopped.
+/// Starts `run`, and stops it once it logs that it is waiting.
 async fn waits(file: &str) -> (i32, Vec<Line>) {
     let process = launch(file, &["run"]).start();
     eventually(PATIENCE, || async {

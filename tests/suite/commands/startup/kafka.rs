@@ -1,4 +1,4 @@
-//! Brokers: what does not answer is waited for by `run`, and named by `check`.
+//! `run` waits for brokers that do not answer, and `check` reports them.
 
 use super::fixture::{Row, Run};
 

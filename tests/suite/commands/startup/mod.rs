@@ -1,6 +1,7 @@
-//! Bad input: for each mistake, what the command says and how it ends, before anything is consumed.
+//! The message and exit code for each mistake that is detected before any record is consumed.
 //!
-//! The rows stand by kind in the modules below. `check` and `run` must agree, and after them no offset is stored and the group is not there.
+//! The modules group the cases by kind. `check` and `run` must agree, and must neither store an offset nor
+//! create the consumer group.
 
 mod configuration;
 mod database;

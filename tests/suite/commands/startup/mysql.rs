@@ -1,4 +1,4 @@
-//! What a start on MySQL refuses: by `check` and `run` alike, with the object and the remedy, before anything is consumed.
+//! On MySQL, `check` and `run` refuse the same setups before consuming, and name the object and the fix.
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::process::Launch;

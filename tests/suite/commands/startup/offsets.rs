@@ -1,4 +1,4 @@
-//! Our own tables: missing, of others, of another time, not durable, not ours to use.
+//! Internal tables that are missing, foreign, of another version, not durable or not accessible.
 
 use super::fixture::refused;
 

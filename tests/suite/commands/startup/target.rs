@@ -1,4 +1,4 @@
-//! Target tables that cannot take rows exactly once, or not at all.
+//! Target tables that cannot be written exactly once, or cannot be written at all.
 
 use super::fixture::refused;
 

@@ -1,4 +1,4 @@
-//! A named topic that is not there: `check` says so, and `run` waits for it.
+//! `check` reports a configured topic that does not exist, and `run` waits for it.
 
 use oncesink_test_support::kafka::Record;
 

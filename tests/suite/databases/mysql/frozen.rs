@@ -1,4 +1,4 @@
-//! An owner that is stopped by SIGSTOP while the server goes on with its statement, or while nobody comes to take over.
+//! An owner is suspended with SIGSTOP while its statement is still running, or while no process takes over.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point};

@@ -1,4 +1,4 @@
-//! `kill -9` of the sink and the end of its sessions, again and again, with triggers that count what reaches the table.
+//! Repeatedly kills the sink and terminates its sessions. Triggers count the rows that reach the table.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! What MySQL and MariaDB alone do, or do otherwise, beside the tests that run on every database: statements that outlive their client, timeouts of the server
-//! by which it frees what a silent client holds, servers of the test's own.
+//! Behaviour that is specific to MySQL and MariaDB: statements that outlive their client, server timeouts
+//! that release a silent client's locks, and server outages.
 
 mod frozen;
 mod kills;

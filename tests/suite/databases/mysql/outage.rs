@@ -1,4 +1,4 @@
-//! A server of the test's own that is killed, or stopped for a while.
+//! A dedicated server is killed or temporarily stopped.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! Commits that do not wait for the disk, on a file: a machine that crashes takes the end of the log, and the next process reads it again.
+//! With asynchronous commits, a machine crash loses the end of the WAL. The next process rewrites those
+//! records.
 
 use std::fs::File;
 

@@ -1,4 +1,4 @@
-//! What the tests of SQLite add to the shared pipeline.
+//! Additions to `TestPipeline` for the SQLite tests.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use oncesink_test_support::process::Process;
 use crate::harness::{PATIENCE, Sqlite, TestPipeline};
 
 impl TestPipeline<Sqlite> {
-    /// Whether somebody is inside a transaction that writes.
+    /// Whether another connection holds the write lock.
     pub(super) async fn is_locked(&self) -> bool {
         let mut connection = self.schema.file.connection().await;
         connection.execute("PRAGMA busy_timeout = 0").await.unwrap();
@@ -18,23 +18,23 @@ impl TestPipeline<Sqlite> {
         locked
     }
 
-    /// Waits until a partition stands like this.
+    /// Waits until a partition has the given offset and state.
     pub(super) async fn wait_for_offset_and_state(&self, partition: i32, wanted: &str) {
         eventually_within(PATIENCE, || self.offset_and_state(partition), |stored| stored == wanted).await;
     }
 
-    /// Offset and state of a partition.
+    /// Returns the offset and the state of a partition, separated by a space.
     pub(super) async fn offset_and_state(&self, partition: i32) -> String {
         let sql = "SELECT last_offset || ' ' || state FROM kafka_offsets WHERE partition_id";
         self.schema.file.value(&format!("{sql} = {partition}")).await
     }
 }
 
-/// Waits until a process has said this.
+/// Waits until the process prints a line that contains `words`.
 pub(super) async fn says(process: &Process, words: &str) {
     let words = words.to_owned();
     process.wait_for_line(move |line| line.text.contains(&words), PATIENCE).await;
 }
 
-/// So long a poll for a moment inside a transaction takes at most; then the kill comes anyway.
+/// How long to poll for an open transaction before the process is killed regardless.
 pub(super) const MOMENT: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! `kill -9` again and again, most of them inside a transaction: what the file holds then is exact.
+//! Each record is stored once despite repeated kills, most of which interrupt a transaction.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! The command and a SQLite file: kills at any moment, one process a file, one writer, and the operator's verbs.
+//! The command on SQLite: kills, the limits of one process and one writer, and the operator's commands.
 
 mod asynchronous;
 mod harness;

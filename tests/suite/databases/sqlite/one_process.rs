@@ -1,4 +1,4 @@
-//! One process a file and one writer a process, and what is said to those who want more.
+//! A second process on the same file, or a second writer, is refused with an explanation.
 
 use crate::harness::{Sqlite, TestPipeline};
 

@@ -1,4 +1,5 @@
-//! Records that cannot become rows, under the policies that go on behind them: kept once, passed over once, and nothing else with them.
+//! Under the policies that continue after a bad record, it is stored or skipped once and affects no other
+//! record.
 
 mod mysql;
 mod postgres;

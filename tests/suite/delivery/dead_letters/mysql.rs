@@ -1,4 +1,4 @@
-//! What is kept of a bad record on MySQL, with what it commits, and what is told of it.
+//! The contents of dead letters on MySQL, the transaction that commits them, and how they are reported.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;

@@ -1,4 +1,4 @@
-//! What is kept of a bad record, with what it commits, and what is told of it.
+//! The contents of dead letters on Postgres, the transaction that commits them, and how they are reported.
 
 use std::time::Instant;
 

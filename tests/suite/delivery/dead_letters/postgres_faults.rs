@@ -1,4 +1,4 @@
-//! Dead letters and offsets commit together or not at all, and no fault of a server or a network becomes one.
+//! Dead letters and offsets commit atomically. A server or network failure never produces a dead letter.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A record that refers to a row which is not there yet, under a policy that goes on behind it: it waits once, together with its like.
+//! Records that refer to missing rows share a single wait before they become dead letters.
 
 use std::time::{Duration, Instant};
 

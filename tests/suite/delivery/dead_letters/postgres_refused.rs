@@ -1,4 +1,5 @@
-//! Bad records that only the server finds, by a statement, at the guard or at COMMIT: looked for, set aside, and nothing beside them.
+//! Records that the server rejects in a statement, in the pre-commit check or at COMMIT are isolated. Only
+//! they become dead letters.
 
 use std::time::Instant;
 

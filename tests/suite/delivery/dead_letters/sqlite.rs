@@ -1,4 +1,4 @@
-//! The same into a file, which has one writer and needs no server.
+//! Dead letters on SQLite, which has one writer and needs no server.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Commits that do not wait for the disk: what a crash of the server takes, it takes as rows and offset together, and it is read again.
+//! With asynchronous commits, a server crash loses rows and offsets together, and the records are read again.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::PostgresServer;

@@ -1,4 +1,4 @@
-//! Everything at once, in an order that a seed decides: what must hold is what must hold after each fault alone.
+//! Combines faults in a seeded random order. The guarantees are the same as for each fault alone.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

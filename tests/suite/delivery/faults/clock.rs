@@ -1,4 +1,4 @@
-//! A wall clock that jumps decides nothing: neither what is read, nor whose a partition is.
+//! Jumps of the wall clock affect neither which records are read nor who owns a partition.
 
 use oncesink_test_support::scrape::Http;
 

@@ -1,4 +1,4 @@
-//! COMMIT lost on the way there and on the way back, again and again: only the stored offset decides.
+//! COMMIT requests and responses are lost repeatedly. Only the stored offset determines the outcome.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;

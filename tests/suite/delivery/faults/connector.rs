@@ -1,4 +1,4 @@
-//! Connectors that break the contract, run in this process by the library: ended and named, with nothing doubled.
+//! In-process connectors that break the contract are stopped and reported, and no row is duplicated.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A server without room for a row: the rows wait, and come once when there is some.
+//! The sink waits while the server's disk is full, and then writes each row once.
 
 use oncesink_test_support::disk::Disk;
 use oncesink_test_support::postgres::PostgresServer;

@@ -1,4 +1,4 @@
-//! Errors of the server that are nobody's fault, at a statement and at COMMIT, and errors without any code.
+//! Transient server errors in a statement or at COMMIT, and errors that have no code.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! A primary that dies, and a standby that takes its place without the last commits: read again there, and the old primary is never gone back to.
+//! A standby that lacks the last commits is promoted. The sink writes those records again, and never returns
+//! to the old primary.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::{PostgresServer, with_address};

@@ -1,4 +1,4 @@
-//! One bad record among many: its partition stops exactly there, everything else is written, and one command goes on.
+//! A bad record stops only its own partition, at exactly its offset. One command lets the partition continue.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;

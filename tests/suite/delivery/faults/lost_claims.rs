@@ -1,4 +1,4 @@
-//! A claim whose answer never comes, and books that somebody empties while the sink runs.
+//! Claims that get no response, and internal tables that are emptied while the sink runs.
 
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 

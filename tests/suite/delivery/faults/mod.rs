@@ -1,4 +1,4 @@
-//! What breaks between the sink and its database, one idea a module, and what must be in the tables afterwards.
+//! Failures between the sink and its database. Each module injects one kind and checks the tables afterwards.
 
 mod asynchronous;
 mod chaos;

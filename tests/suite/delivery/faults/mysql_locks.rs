@@ -1,9 +1,10 @@
-//! Lock wait timeouts (1205) and deadlocks (1213) under load, while two processes write with upserts: after the one the server leaves the transaction open,
-//! after the other it is gone, and neither may lose or double a row.
+//! Lock wait timeouts (1205) and deadlocks (1213) while two processes upsert under load. A timeout leaves the
+//! transaction open, and a deadlock rolls it back. Neither may lose or duplicate a row.
 //!
-//! Each row that is written counts itself in a table of one row per partition. A foreign session holds such a row: for longer than the sink waits, or until
-//! it asks for the offset's row of the same partition, which the waiting sink holds. It has written more than the sink, so that the server ends the sink's
-//! transaction and not its own.
+//! Each write increments a counter row for its partition, which another session locks. For a timeout, that
+//! session holds the lock for longer than the sink waits. For a deadlock, it requests the partition's offset
+//! row, which the waiting sink holds. It has written more than the sink, so the server aborts the sink's
+//! transaction.
 
 use std::time::Duration;
 

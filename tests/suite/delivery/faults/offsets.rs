@@ -1,4 +1,4 @@
-//! The offsets table itself, or the role, out of order for a while: no record is blamed, and work goes on by itself.
+//! While the offsets table or the role is unusable, no record is treated as bad. The sink recovers by itself.
 
 use oncesink_test_support::{eventually_within, unique};
 

@@ -1,4 +1,5 @@
-//! A record that refers to a row which is not there yet: waited for, for a while, without holding up those who bring it.
+//! A record that refers to a missing row waits for a limited time, without blocking the record that creates
+//! it.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! The database away: in silence, with an answer, by a crash. The group is kept, the process can be stopped, and work resumes where it stood.
+//! The database hangs, refuses connections or crashes. The process stays in its group, can still be stopped,
+//! and resumes at the stored offsets.
 
 use std::time::{Duration, Instant};
 

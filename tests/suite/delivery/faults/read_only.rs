@@ -1,4 +1,4 @@
-//! A server that may only be read: waited for, and left by those who are connected.
+//! The sink disconnects from a read-only server, and waits until it is writable.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::PostgresServer;

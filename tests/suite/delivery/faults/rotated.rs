@@ -1,4 +1,4 @@
-//! A password that is changed while the sink runs needs no restart: what stands in a file is read again at every connect.
+//! A password change needs no restart, because the password file is read for every new connection.
 
 use super::several::says;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline};

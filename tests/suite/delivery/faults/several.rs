@@ -1,4 +1,4 @@
-//! Several sinks in one process: one that ends does not end the others, and says why at once.
+//! If one of several sinks in a process fails, it reports the cause immediately and the others continue.
 
 use oncesink_test_support::process::{Launch, Process};
 

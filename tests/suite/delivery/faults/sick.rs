@@ -1,4 +1,4 @@
-//! Two topics, two tables, one of them sick: the other one's rows flow on, and the sick one goes on by itself when it is fixed.
+//! An unusable table holds up only its own topic, which resumes by itself once the table is fixed.
 
 use std::time::Instant;
 

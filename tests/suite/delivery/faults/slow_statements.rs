@@ -1,4 +1,4 @@
-//! Rows that take longer than a statement may.
+//! Batches that exceed the statement timeout.
 
 use crate::harness::TestPipeline;
 

@@ -1,4 +1,4 @@
-//! Sessions ended by an operator, again and again, and triggers that count what reaches the table.
+//! An operator repeatedly terminates the sink's sessions. Triggers count the rows that reach the table.
 
 use oncesink_test_support::eventually_within;
 

@@ -1,4 +1,4 @@
-//! Rows that somebody holds must not make whoever waits for them crowd the database.
+//! Waiting for many locked offset rows must use only a few database connections.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Over from another consumer, and back. With a real Kafka Connect: `scripts/debezium --move`.
+//! Migrating from another consumer and back. `scripts/debezium --move` tests this with a real Kafka Connect.
 
 mod import;
 mod mirror;

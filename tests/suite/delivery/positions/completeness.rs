@@ -1,4 +1,4 @@
-//! What SQL can know: until when a topic is complete, and whether one record is there. Asked by the statements of the manual.
+//! Runs the manual's queries for how far a topic is complete and whether a given record has been written.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

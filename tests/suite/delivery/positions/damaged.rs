@@ -1,4 +1,5 @@
-//! A damaged batch on the broker's disk: nothing of it or behind it is written, the other partitions flow on, and once it is whole again everything arrives.
+//! A corrupted batch on the broker's disk stops only its partition. Nothing in or after the batch is written
+//! until it is repaired, and then every record arrives.
 
 use std::fs::File;
 

@@ -1,4 +1,4 @@
-//! Offsets that follow each other with a gap: those of the log are counted and passed over, and none arises between reading and writing.
+//! Gaps in the log's offsets are counted and skipped. No gap arises between reading and writing.
 
 use std::fs;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! A first claim into a table that has rows needs a word: after a group was renamed it would write everything twice.
+//! A first start on a table that has rows needs confirmation, because a renamed group would duplicate them.
 
 use oncesink_test_support::database::Session;
 

@@ -1,4 +1,4 @@
-//! A partition without a leader holds back nobody but itself.
+//! A partition without a leader does not hold up the other partitions.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Where a partition begins, which positions cannot be, and what happens at each of them.
+//! Where a partition starts, and how invalid positions are handled.
 
 mod completeness;
 mod damaged;

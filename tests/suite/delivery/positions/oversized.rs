@@ -1,4 +1,5 @@
-//! A record that is larger than the client takes: its partition stops right before it, with the limit and its key in the log; the others flow on, and with a higher limit everything is read.
+//! A record that exceeds the client's size limit stops only its partition, and the log names the limit and
+//! its option. With a higher limit, every record is read.
 
 use oncesink_test_support::kafka::Record;
 

@@ -1,4 +1,4 @@
-//! Topics by a pattern: those that match now and those that come later, under both protocols of the group.
+//! A topic pattern matches existing topics and those created later, under both group protocols.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;

@@ -1,4 +1,4 @@
-//! A restore or a failover that lost the last commits: rows and offsets went back together, and what is missing is read again.
+//! A restore or failover loses the last rows together with their offsets, and the records are read again.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::proxy::{Action, Point, Proxy};

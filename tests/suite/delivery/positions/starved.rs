@@ -1,4 +1,5 @@
-//! A client that looks healthy and fetches nothing: noticed by the ends of the log, and replaced. One that is only answered slowly keeps its connection.
+//! A client that looks healthy but fetches nothing is detected from the log end offsets and replaced. A
+//! client whose broker is merely slow keeps its connection.
 
 use std::time::Duration;
 

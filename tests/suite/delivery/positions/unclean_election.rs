@@ -1,7 +1,7 @@
-//! An unclean leader election: a follower that lacks the tail of the log becomes its leader, and other records take the offsets of that tail.
+//! In an unclean election, a follower that lacks the end of the log becomes leader, and offsets are reused.
 //!
-//! The partition stops, whether the sink runs or is started later; nothing of the new records is mixed in; and the stop names the offsets, a query that lists
-//! their rows, and the command that goes on.
+//! The partition stops without writing the new records, whether the sink is running or starts later. The
+//! message gives the offsets, a query for their rows, and the command to continue.
 
 use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually_within};

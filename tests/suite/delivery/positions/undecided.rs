@@ -1,8 +1,10 @@
-//! What the brokers leave open of a transaction that they call committed: rows are what the log says in the end.
+//! If brokers report a transaction as committed but leave it open, the rows follow its final outcome in the
+//! log.
 //!
-//! A coordinator that has to end a transaction in a partition without a leader takes that partition for deleted, writes no marker there, and tells the producer
-//! that all is done (KAFKA-20734, in 4.4.0; where that is fixed, the marker comes late and there is nothing to try here). The records there stay open, hold up
-//! everything behind them, and share the fate of what the producer writes there next.
+//! A coordinator treats a partition without a leader as deleted. It writes no marker there, but reports
+//! success to the producer (KAFKA-20734, seen in 4.4.0). The records stay uncommitted, block all later
+//! records, and share the outcome of the producer's next transaction in that partition. On a fixed broker,
+//! the marker only arrives late, and there is nothing to test.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

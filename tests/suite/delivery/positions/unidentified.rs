@@ -1,4 +1,5 @@
-//! Brokers that tell no topic ids, as before Kafka 2.8: said, stored as nothing, and never believed where an id was told before.
+//! Brokers without topic ids, as before Kafka 2.8. The sink reports this and stores no id. If an id is
+//! already stored, the sink waits until the brokers report one.
 
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Process;

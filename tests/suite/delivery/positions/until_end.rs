@@ -1,4 +1,4 @@
-//! `run --until-end`: the ends that were read at the start, whoever reaches them.
+//! `run --until-end` exits when any process has reached the end offsets that were read at startup.
 
 use oncesink_test_support::kafka::Record;
 

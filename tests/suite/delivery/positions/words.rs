@@ -1,4 +1,4 @@
-//! Words from outside: what a person orders from another process is noticed by a live owner.
+//! A running owner notices the operator commands that another process runs.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! How long each partition's stored offset stands still, watched from the database.
+//! Polls the database to measure how long each partition's stored offset does not advance.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

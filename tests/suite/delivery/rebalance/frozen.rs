@@ -1,6 +1,7 @@
-//! An owner that is stopped by SIGSTOP, replaced, and woken up: it writes nothing any more, says so, and works again.
+//! An owner is suspended with SIGSTOP, replaced and resumed. It commits no stale batch, reports the loss of
+//! its partitions, and then works again.
 //!
-//! Each test proves by the database's own view that it froze the owner at the moment that it is named after.
+//! Each test confirms in the database that the owner was suspended at the intended moment.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Who owns what, as the database tells it, and what a process has open there.
+//! Reads the owners of partitions and their open transactions from the database.
 
 use std::time::{Duration, Instant};
 

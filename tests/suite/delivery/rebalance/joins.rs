@@ -1,4 +1,4 @@
-//! Joins and leaves without any fault, under load, by both group protocols: the plainest thing that doubles rows elsewhere.
+//! Processes join and leave under load, with both group protocols. This alone duplicates rows in other sinks.
 
 use std::time::Duration;
 

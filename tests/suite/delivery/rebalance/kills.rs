@@ -1,4 +1,4 @@
-//! Ends of every kind while rows flow: `kill -9` again and again, a graceful stop, and a stop that is aborted by a second signal.
+//! Repeated kills, a graceful shutdown, and a shutdown that a second signal aborts, all under load.
 
 use std::time::Duration;
 

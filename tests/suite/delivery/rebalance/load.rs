@@ -1,6 +1,6 @@
-//! Records that keep coming while a test does its damage.
+//! Produces records continuously while a test injects faults.
 //!
-//! Invariant: what was sent is counted only when the broker has acknowledged it.
+//! A record is counted only after the broker has acknowledged it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,5 @@
-//! One offset row of ten held by somebody else: the other nine partitions flow, and only a frozen session of our own is ended.
+//! While one of ten offset rows is locked, the other nine partitions continue. The session that holds the
+//! lock is terminated only if it is a stalled session of the sink.
 
 use std::time::Duration;
 

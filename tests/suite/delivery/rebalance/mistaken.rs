@@ -1,4 +1,4 @@
-//! A group that forgets a member and takes him, coming back, for another one with his name: he is alone, and goes on.
+//! A group forgets its only member, and mistakes it for a duplicate when it rejoins. The member must recover.
 
 use oncesink_test_support::postgres::Schema;
 

@@ -1,4 +1,4 @@
-//! Owners that come, go, freeze and wake up, with the real command as processes: rows exist once whatever they do to one another.
+//! Each row is written once while real processes join, leave, are suspended and resume.
 
 mod flow;
 pub(crate) mod frozen;

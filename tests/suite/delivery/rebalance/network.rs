@@ -1,4 +1,5 @@
-//! The network to the brokers breaks and the one to the database does not: a process that the group has given up on could go on writing, and only the fence is against it.
+//! A process loses the brokers but still reaches the database. After the group has removed it, only fencing
+//! prevents it from writing.
 
 use std::time::{Duration, Instant};
 

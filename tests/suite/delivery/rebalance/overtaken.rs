@@ -1,7 +1,7 @@
-//! A former owner whose advance meets the commit of the new one: nothing of what both have read is written twice.
+//! A former owner's offset update races with the new owner's commit. No record is written twice.
 //!
-//! An owner that is frozen and wakes up hears from Kafka at once that it lost its partitions, most often before it gets to its next COMMIT; so a test that
-//! freezes it does not tell whether the fence holds. Here the advance is known to be under way.
+//! A suspended owner usually learns from Kafka that it lost its partitions before its next COMMIT, so
+//! suspending it does not test fencing. These tests make sure that the update is already in progress.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;

@@ -1,4 +1,4 @@
-//! Where a partition is read from after it was given to somebody: at the stored offset, whatever Kafka or the process remembers.
+//! An assigned partition is read from its stored offset, regardless of what Kafka or the process remembers.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;

@@ -1,4 +1,5 @@
-//! A partition is taken away: the others flow on, and its transaction is committed, rolled back, or waited for, never half.
+//! When a partition is revoked, the others continue. Its transaction is committed, rolled back or awaited,
+//! and is never applied in part.
 
 use std::time::{Duration, Instant};
 

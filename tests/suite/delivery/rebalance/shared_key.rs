@@ -1,5 +1,5 @@
-//! Two partitions write one key, and one of them belongs to somebody else when their batch comes to its advance: what is written then is the net effect of the
-//! other one alone.
+//! Two partitions write the same key in one batch, and one of them is lost before the offsets advance. Only
+//! the net effect of the remaining partition is written.
 
 use oncesink_test_support::eventually_within;
 

@@ -1,4 +1,4 @@
-//! A connector of one's own, in one's own program.
+//! Deduplication with a custom connector that is embedded in an application.
 
 use std::sync::Arc;
 

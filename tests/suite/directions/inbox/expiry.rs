@@ -1,4 +1,4 @@
-//! Old ids go, and no others.
+//! Only expired event ids are deleted.
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;

@@ -1,4 +1,4 @@
-//! `dedupe`: of all records with one event id, one has its rows.
+//! With `dedupe`, only one of the records that share an event id is written.
 
 mod bad;
 mod debezium;

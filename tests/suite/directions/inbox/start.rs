@@ -1,4 +1,4 @@
-//! The table of ids is asked for only with `dedupe`, and what is wrong is said before a record is read.
+//! The table of event ids is required only with `dedupe`. Problems are reported before any record is read.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;

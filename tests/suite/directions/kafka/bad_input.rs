@@ -1,4 +1,4 @@
-//! One clear message each, nothing left out and nothing doubled.
+//! Each invalid input gets one clear message, and no record is lost or duplicated.
 
 use oncesink::kafka::OutgoingRecord;
 use oncesink::kafka::producer::Producer;

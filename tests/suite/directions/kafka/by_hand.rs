@@ -1,4 +1,4 @@
-//! The store and its consumer, with the test as their writer: it can be as late as no real one is on demand.
+//! Lets a test act as the writer for a store and its consumer, so that it can delay any step.
 
 use std::sync::Arc;
 use std::time::Duration;

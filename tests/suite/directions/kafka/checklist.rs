@@ -1,4 +1,4 @@
-//! What `check` says of transactions.
+//! What `check` reports about Kafka transactions.
 
 use oncesink::kafka::producer::{CommitOutcome, Producer};
 use oncesink::kafka::{Monitor, OutgoingRecord};

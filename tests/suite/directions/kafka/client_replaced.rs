@@ -1,4 +1,5 @@
-//! A client that was just made is in no group, and the classic protocol takes offsets in such a one's name from anybody.
+//! A new client must not commit before it has joined, because the classic protocol does not fence
+//! non-members.
 
 use oncesink::kafka::GroupProtocol::Cooperative;
 

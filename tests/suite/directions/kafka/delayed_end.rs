@@ -1,4 +1,4 @@
-//! librdkafka sends a commit again in silence, and the first copy arrives within the next transaction.
+//! librdkafka silently retries a commit, and the original request arrives during the next transaction.
 
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions, Late};
 

@@ -1,4 +1,4 @@
-//! A connector of one's own, and the conformance kit over it and over the bundled one.
+//! Tests a custom Kafka connector, and runs the conformance kit on it and on the bundled one.
 
 #[path = "../../../../examples/totals.rs"]
 #[expect(dead_code, reason = "its main")]

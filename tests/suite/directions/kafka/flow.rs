@@ -1,4 +1,4 @@
-//! Records, first claims and the verbs, where nothing breaks.
+//! Copying records, first starts and operator commands, without failures.
 
 use oncesink_test_support::kafka::{Read, Record};
 

@@ -1,4 +1,4 @@
-//! From Kafka to Kafka: what a `read_committed` reader finds in the output, whatever happens on the way.
+//! Kafka to Kafka: checks the output as a `read_committed` consumer sees it, with and without failures.
 
 mod bad_input;
 mod broker_bugs;

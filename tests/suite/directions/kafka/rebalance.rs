@@ -1,5 +1,6 @@
-//! Once the group has given a partition to another, its former owner commits nothing of it. The other has not claimed yet in these tests, so the stored
-//! fence is no help: he may have read the offset that he will go on from.
+//! A former owner commits nothing for a partition that the group has reassigned. The new owner has not
+//! claimed it yet in these tests, so the stored fence does not help, but it may already have read its start
+//! offset.
 
 use std::time::Duration;
 

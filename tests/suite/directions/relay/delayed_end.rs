@@ -1,4 +1,4 @@
-//! The commit's connection breaks.
+//! The connection breaks while the relay commits a Kafka transaction.
 
 use oncesink_test_support::kafka::{ApiKey, Cut, Late};
 

@@ -1,4 +1,4 @@
-//! A relay is replaced while it has something under way.
+//! A relay is replaced while it is publishing.
 
 use oncesink::kafka::producer::CommitOutcome;
 use oncesink_test_support::kafka::ApiKey;

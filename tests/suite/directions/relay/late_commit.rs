@@ -1,4 +1,4 @@
-//! Positions are not taken in the order of commits.
+//! Outbox positions are not assigned in commit order.
 
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};

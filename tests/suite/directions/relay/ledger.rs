@@ -1,4 +1,4 @@
-//! The ledger, the relay's name and its transactional.id are the relay's alone.
+//! A relay must not share its ledger, its name or its `transactional.id`.
 
 use oncesink_test_support::kafka::Record;
 

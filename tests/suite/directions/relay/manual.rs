@@ -1,4 +1,4 @@
-//! `docs/guides/outbox.md`, as it is written.
+//! Runs the examples of `docs/guides/outbox.md` unchanged.
 
 use oncesink::config::{
     Config, Environment, LibrdkafkaValidator, RELAY_REFERENCE, SinkKind, SupportedKindsAndProperties,

@@ -1,4 +1,5 @@
-//! An outbox, a topic, and the relay between them. Payloads are numbers that rise, so that missing, doubled and reordered events all show.
+//! Tests the outbox relay. Payloads are increasing numbers, which reveals lost, duplicated and reordered
+//! events.
 
 mod altered;
 mod bad_events;

@@ -1,4 +1,4 @@
-//! Nor are the ids of transactions taken in the order of commits.
+//! Transaction ids are not assigned in commit order, so the order of events cannot rely on them.
 
 use super::*;
 use crate::harness::TestDatabaseServer;

@@ -1,4 +1,4 @@
-//! Nothing breaks.
+//! The relay in normal operation, without failures.
 
 use oncesink::metrics::RELAY_METRICS;
 use oncesink_test_support::proxy::{Action, Point, Proxy};

@@ -1,4 +1,4 @@
-//! Outboxes that the application has made.
+//! Outbox tables that the application has created.
 
 use super::*;
 use crate::harness::{Mysql, TestDatabaseServer, on_both};

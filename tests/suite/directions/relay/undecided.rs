@@ -1,4 +1,4 @@
-//! A committed record of the ledger stands behind a transaction that is open.
+//! A committed ledger record follows a transaction that is still open.
 
 use oncesink::kafka::producer::CommitOutcome;
 use oncesink_test_support::kafka::Record;

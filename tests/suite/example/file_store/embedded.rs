@@ -1,4 +1,4 @@
-//! The same store and sink inside somebody's own program, without the command and without a server.
+//! Embeds the file store and its sink in an application, without the command or a server.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What a reader of the directory finds.
+//! Reads the lines that the file store has written to its directory.
 
 use std::collections::BTreeMap;
 use std::path::Path;

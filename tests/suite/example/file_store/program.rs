@@ -1,4 +1,4 @@
-//! The program: a third party's kind and store beside the bundled ones, with every verb, killed and frozen as a process.
+//! Runs the commands of a program that adds the file store to the bundled targets, and kills and suspends it.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! On MariaDB: whatever a hook does that would part rows from offset changes nothing in the target, and ends the sink by name.
+//! On MySQL, a hook that would separate rows from their offset changes nothing, and stops the sink with an
+//! error.
 
 use oncesink::sqlx::{Connection, Executor, MySqlConnection};
 use oncesink_test_support::eventually_within;

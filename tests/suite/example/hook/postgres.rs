@@ -1,4 +1,4 @@
-//! On Postgres.
+//! The transaction hook example on Postgres.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;

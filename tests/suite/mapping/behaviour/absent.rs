@@ -1,4 +1,4 @@
-//! Records that carry some of the columns: what is absent is not touched.
+//! A column is left unchanged if the record has no field for it.
 
 use super::case::{Case, kv, v};
 

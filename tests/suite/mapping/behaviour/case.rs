@@ -1,4 +1,5 @@
-//! A case as data: tables, keys, records, and what they come to. `{schema}` in a text is the schema that the case runs in, where a database has schemas.
+//! A case consists of tables, options, records and the expected result. On databases with schemas, `{schema}`
+//! stands for the schema in which the case runs.
 
 /// A database that the table runs on.
 pub(crate) use oncesink::plan::capability::Target as Database;

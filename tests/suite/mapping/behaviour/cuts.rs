@@ -1,4 +1,5 @@
-//! A case in every cut of its records into batches. Bad records are left out and the rest is written again, as under the policy `dead-letter`.
+//! Runs a case with every division of its records into batches. Bad records are removed and the rest is
+//! retried, as under the policy `dead-letter`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Records without a value: what they delete, and what comes before and behind them.
+//! What tombstones delete, and how they combine with earlier and later records.
 
 use super::case::{Case, gone, kv, v};
 

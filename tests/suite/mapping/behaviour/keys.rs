@@ -1,4 +1,4 @@
-//! Keys: where they come from, which are equal, and that each is written once.
+//! The sources of keys and their equality. Each key is written once.
 
 use super::case::{Case, Database, gone, kv, v};
 

@@ -1,8 +1,9 @@
-//! The behaviour table: what records become, written down as data and run on every database.
+//! Mapping cases that are written as data and run on every database.
 //!
-//! A case is a table, the keys of the file, records, and what must be there afterwards. It runs on each database in every cut of its records into batches, and
-//! once more among so many others that the large way of writing is taken: the rows and the bad records must always be the same. Where a database differs, the
-//! case says how and why; where a case makes no sense on one, it says so, and `tests/cases.tsv` repeats it.
+//! A case has a table, options, records and an expected result. It runs with every division of its records
+//! into batches, and once more in a batch that is large enough for bulk writing. The rows and the bad records
+//! must always be the same. A case explains any difference between databases. If it does not apply to one,
+//! both the case and `tests/cases.tsv` say so.
 
 mod case;
 mod cuts;

@@ -1,4 +1,4 @@
-//! Modes: what becomes of a row that is there, and of one that is not.
+//! How each write mode treats existing and missing rows.
 
 use super::case::{Case, Database, gone, kv, v};
 

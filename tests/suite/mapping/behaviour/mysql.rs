@@ -1,4 +1,4 @@
-//! Cases on MySQL: a database of their own.
+//! Runs cases in a dedicated MySQL database.
 
 use oncesink::mysql::{Mysql as Store, MysqlConfig};
 use oncesink::plan::ConfiguredTableMappings;

@@ -1,4 +1,4 @@
-//! Names: of schemas, tables, columns and fields, compared exactly.
+//! The names of schemas, tables, columns and fields are compared exactly.
 
 use super::case::{Case, Database, gone, kv, v};
 

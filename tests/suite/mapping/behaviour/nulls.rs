@@ -1,4 +1,4 @@
-//! Null and absent are told apart.
+//! A null field is distinguished from a missing field.
 
 use super::case::{Case, kv, v};
 

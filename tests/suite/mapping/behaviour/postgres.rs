@@ -1,4 +1,4 @@
-//! Cases on Postgres: a schema of their own.
+//! Runs cases in a dedicated Postgres schema.
 
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::postgres::{Postgres as Store, PostgresConfig};

@@ -1,4 +1,4 @@
-//! Records that users sent and that went wrong, each with the right outcome.
+//! Regression cases for records that were reported to be mapped incorrectly.
 
 use super::case::{Case, Database, kv, v};
 

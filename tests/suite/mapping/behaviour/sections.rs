@@ -1,4 +1,4 @@
-//! One record into several rows and tables, and records that are more than a row.
+//! Records that produce several rows or write to several tables.
 
 use super::case::{Case, gone, kv, v};
 

@@ -1,4 +1,4 @@
-//! Records of few keys in a random order: one batch of them ends as one batch for each does.
+//! Randomly ordered records with few keys give the same rows in one batch as in separate batches.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 

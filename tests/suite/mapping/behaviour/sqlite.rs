@@ -1,4 +1,4 @@
-//! Cases on SQLite: a file of their own.
+//! Runs cases in a dedicated SQLite file.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `sql`: a statement of the file for each record.
+//! The option `sql`, which runs a configured statement for each record.
 
 use super::case::{Case, Database, kv, v};
 

@@ -1,4 +1,4 @@
-//! `add` and `newer`: what a record does depends on the row that is there, and not on where a batch ends.
+//! With `add` and `newer`, the effect of a record depends on the stored row, but not on batch boundaries.
 
 use super::case::{Case, Database, gone, kv};
 

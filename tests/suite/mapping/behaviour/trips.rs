@@ -1,4 +1,4 @@
-//! C165: how many round trips a batch takes does not depend on its size.
+//! Counts the round trips for batches of different sizes (case C165).
 
 use std::sync::Arc;
 

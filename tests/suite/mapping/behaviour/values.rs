@@ -1,4 +1,4 @@
-//! Values whose fate is the same on every database, whatever it would do by itself.
+//! Values that are handled alike on every database, regardless of the database's own conversions.
 
 use super::case::{Case, Database, v};
 

@@ -1,4 +1,4 @@
-//! What a case needs of a database.
+//! The interface through which cases use a database.
 
 use oncesink::Sink;
 use oncesink::plan::ConfiguredTableMappings;

@@ -1,4 +1,4 @@
-//! Modes and keys of the file: each is asked for as the table says that it goes, and as it says that it does not.
+//! Tries each mode and option both where the capability table allows it and where it does not.
 
 use oncesink::plan::Mode;
 use oncesink::plan::capability::{self, OptionRule, OptionalFeature, Support, Target};

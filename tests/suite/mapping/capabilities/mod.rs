@@ -1,4 +1,4 @@
-//! The table of what holds on which database, tried cell by cell on the databases themselves, and the manual that is written from it.
+//! Checks each cell of the capability table on a real database, and generates the manual page from the table.
 
 mod keys;
 pub(crate) mod manual;

@@ -1,4 +1,4 @@
-//! For each type of the table: how a column of it is declared, and a value that it takes.
+//! A column declaration and a valid value for each type in the capability table.
 
 use oncesink::plan::capability::{Class, Target};
 use oncesink_test_support::postgres::extension;

@@ -1,4 +1,4 @@
-//! A sink that is opened on a table, and one record that is written by it.
+//! Opens a sink on a table and writes one record.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The classes of column types: a value of each type, in a row and as a key.
+//! Writes a value of each column type, both as an ordinary column and as a key.
 
 use oncesink::plan::capability::{self, Class, Support, Target};
 

@@ -1,6 +1,6 @@
 //! The files of `tests/payloads`, whose README says what their members mean.
 //!
-//! Invariant: a member that is not known is refused, since a misspelt expectation would be none.
+//! Unknown members are rejected, because a misspelt expectation would otherwise go unchecked.
 
 use std::collections::BTreeMap;
 use std::fs;

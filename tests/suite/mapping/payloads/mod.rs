@@ -1,9 +1,10 @@
-//! The cases of `tests/payloads`, each through the real command on every database: whole, in batches of one, and with a kill in the middle.
+//! Runs the cases of `tests/payloads` through the command on every database: all records at once, in batches
+//! of one, and with a kill halfway.
 //!
-//! A case that fails hides no other: all are run, and all differences are told.
+//! All cases run even if one fails, and all differences are reported.
 //!
-//! The start of a sink costs far more than its few records. So for each commit cases share their sinks; in `scripts/test --all`, and where some are
-//! named, each has its own.
+//! Starting a sink costs far more than writing a few records, so cases share sinks by default. Each has its
+//! own sink under `scripts/test --all`, or when cases are selected by name.
 
 pub(crate) mod case;
 mod names;

@@ -1,6 +1,7 @@
-//! A case under names of its own, so that it can share a broker with other tests, and a sink with other cases.
+//! Gives a case unique names, so that it can share a broker with other tests and a sink with other cases.
 //!
-//! A topic gets a further part, which `${topic[n]}` does not notice. In company, what the case's statements create gets a number behind its name.
+//! A topic name gets an extra segment, which does not affect `${topic[n]}`. If the sink is shared, the
+//! objects that the case's statements create get a numeric suffix.
 
 use std::collections::BTreeMap;
 

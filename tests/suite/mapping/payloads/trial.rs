@@ -1,6 +1,8 @@
-//! Some cases on one database. Each way is a sink with a place of its own; all read the same topics.
+//! Runs cases on one kind of database. Each variant has its own sink and test database, and reads the same
+//! topics.
 //!
-//! A first process has the way `killed` alone, and dies behind half of the records. A second one has all three, and finds the topics full.
+//! The first process runs only the variant `killed`, and is killed after half of the records. The second runs
+//! all three variants, and starts when the topics contain all records.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Tables and dead letters against what a case says of them: nothing is missing, and nothing else is there.
+//! Checks that the tables and dead letters contain exactly what a case expects.
 
 use oncesink_test_support::database::{Printed, Session};
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! Records in Avro, and a real registry behind a front that fails in every way.
+//! Avro records with a real schema registry, behind a proxy that injects failures.
 
 mod contexts;
 mod outages;

@@ -1,4 +1,4 @@
-//! Whatever befalls the registry, records wait and none is bad.
+//! During any registry failure, records wait and are not treated as bad.
 
 use std::time::Duration;
 

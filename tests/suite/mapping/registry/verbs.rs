@@ -1,4 +1,4 @@
-//! The verbs that hand records to a sink fetch their schemas too.
+//! The commands that pass records to a sink also fetch their schemas.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::registry::{Mood, Registry, framed};

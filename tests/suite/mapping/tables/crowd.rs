@@ -1,4 +1,4 @@
-//! Many that want the same table, and the same column, at the same moment.
+//! Concurrent attempts to create the same table or add the same column.
 
 use oncesink_test_support::eventually_within;
 

@@ -1,4 +1,4 @@
-//! Tables that go and come behind the sink's back.
+//! Tables that are dropped and recreated without the sink's knowledge.
 
 use super::*;
 use crate::harness::on_all;

@@ -1,4 +1,4 @@
-//! Tables that make themselves: `create`, `unknown_fields = "add"`, and the verbs that show their statements.
+//! Automatic DDL: `create`, `unknown_fields = "add"`, and the commands that show the statements.
 
 mod crowd;
 mod dropped;

@@ -1,4 +1,4 @@
-//! What cannot be done stops the partition with its statement, whatever `on_bad_record` says.
+//! DDL that cannot be applied stops the partition and is reported, regardless of `on_bad_record`.
 
 use super::*;
 use crate::harness::{TestDatabaseServer, on_both};

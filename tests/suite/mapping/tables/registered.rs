@@ -1,4 +1,4 @@
-//! All payloads in a registry's formats, into tables that nobody wrote.
+//! Writes all payloads that use a schema registry to automatically created tables.
 
 use std::collections::BTreeMap;
 

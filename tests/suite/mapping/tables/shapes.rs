@@ -1,4 +1,4 @@
-//! Which columns come of which records and keys.
+//! The columns that are created for given records and keys.
 
 use super::*;
 use crate::harness::on_all;

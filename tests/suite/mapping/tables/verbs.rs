@@ -1,4 +1,4 @@
-//! What people are shown before a table is made, and that its statements do what they say.
+//! The commands show the DDL before a table is created, and that DDL works.
 
 use super::*;
 use crate::harness::on_all;

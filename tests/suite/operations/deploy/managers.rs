@@ -1,4 +1,4 @@
-//! What systemd and Kubernetes are told.
+//! Integration with systemd and Kubernetes.
 
 use oncesink_test_support::process::Launch;
 use tokio::net::UnixDatagram;

@@ -1,4 +1,4 @@
-//! The files of `deploy/`, held against the running command.
+//! Checks the files in `deploy/` against the running command.
 
 mod managers;
 mod prometheus;

@@ -1,6 +1,7 @@
-//! Amazon MSK's login, with stand-ins for all of Amazon.
+//! Amazon MSK authentication, with local stand-ins for all AWS services.
 //!
-//! Invariant: each command is made by [`Cloud::command`], which points STS and the instance's metadata at loopback and hides the credentials of whoever runs the tests.
+//! Every command must come from [`Cloud::command`], which points STS and the instance metadata service at
+//! loopback, and hides the credentials of the user who runs the tests.
 
 use std::sync::Mutex;
 

@@ -1,4 +1,4 @@
-//! What the file can get wrong of a login. `config` makes no client.
+//! Mistakes in the authentication options. The tests use `config`, which creates no client.
 
 use super::*;
 

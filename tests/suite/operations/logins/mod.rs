@@ -1,4 +1,4 @@
-//! Logins by token, and secrets that change under a running process. Every secret here has `s3cret` in it.
+//! Token authentication, and secrets that change while a process runs. Every secret here contains `s3cret`.
 
 mod aws;
 mod keys;

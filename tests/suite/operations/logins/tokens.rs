@@ -1,4 +1,4 @@
-//! Tokens of an issuer and of files, at a broker that checks them and ends a session with its token.
+//! Tokens from an issuer or a file. The broker validates them, and closes a session when its token expires.
 
 use oncesink_test_support::tokens::token;
 use oncesink_test_support::web;

@@ -1,4 +1,5 @@
-//! The books: read = written + collapsed + deleted + skipped + dead-lettered, by topic, also when topics share batches.
+//! For each topic, read = written + collapsed + deleted + skipped + dead-lettered, even if topics share
+//! batches.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;

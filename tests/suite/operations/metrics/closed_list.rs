@@ -1,4 +1,4 @@
-//! The list is closed: what a run shows and what the list says are the same names, types and labels.
+//! A running process exports exactly the listed metric names, types and labels.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! `/healthz` tells of this process alone; `/readyz` of its part in the group.
+//! `/healthz` reports on the process alone, and `/readyz` on its participation in the group.
 
 use std::net::TcpListener;
 

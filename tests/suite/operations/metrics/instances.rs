@@ -1,4 +1,5 @@
-//! Several instances of one group, and several groups in one process: each series is at one place, and sums are right.
+//! With several processes in a group, or several groups in a process, each series appears once and sums are
+//! right.
 
 use std::collections::BTreeSet;
 

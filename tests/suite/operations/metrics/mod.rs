@@ -1,4 +1,4 @@
-//! `/metrics`, `/healthz`, `/readyz` of the real command on real servers: values against the brokers' and the database's own answers.
+//! Compares `/metrics`, `/healthz` and `/readyz` with the state of real brokers and databases.
 
 mod accounting;
 mod closed_list;

@@ -1,4 +1,4 @@
-//! Counters of what went wrong: fenced, rewound, in doubt, rolled back.
+//! The counters for fencing, rewinds, unconfirmed commits and rollbacks.
 
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 use oncesink_test_support::scrape::Scrape;

@@ -1,4 +1,4 @@
-//! What is said of a partition against what the brokers and the database say of it.
+//! Compares the metrics of a partition with what the brokers and the database report.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

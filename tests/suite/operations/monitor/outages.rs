@@ -1,4 +1,4 @@
-//! A side that does not answer is reported, and its lag is withdrawn.
+//! If Kafka or the database does not answer, the monitor reports it and stops exporting the lag.
 
 use oncesink_test_support::kafka::Network;
 use oncesink_test_support::proxy::Proxy;

@@ -1,4 +1,4 @@
-//! The system's certificate authorities, where it keeps them as a list and in a folder.
+//! The system's certificate authorities, in a bundle file and in a directory.
 
 use std::fs;
 use std::path::Path;

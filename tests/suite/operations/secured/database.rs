@@ -1,4 +1,4 @@
-//! What a secured database refuses, and what the command says.
+//! The messages for connections that a secured database refuses.
 
 use super::fixture::{Row, SecuredPipeline, refused};
 use crate::harness::TestDatabaseServer;

@@ -1,4 +1,4 @@
-//! What these tests work with: a pipeline between the secured servers, and what a refused connection must say.
+//! A pipeline between the secured servers, and checks of the messages for refused connections.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,14 +12,14 @@ use tokio::sync::Semaphore;
 
 use crate::harness::{Mysql, PATIENCE, TestDatabaseServer, TestPipeline};
 
-/// Bears a marker: no line of the command may hold it.
+/// A recognisable password, which must never appear in the command's output.
 pub(super) const PASSWORD: &str = "hunter2-s3cret";
 
-/// A pipeline whose sink comes to Kafka as a user and to the database as a role or account of its own; on Postgres unless it says otherwise.
+/// A pipeline whose sink has its own Kafka user and database account. The default database is Postgres.
 pub(super) struct SecuredPipeline<P = Schema> {
     pub(super) secured: Arc<Secured>,
     pub(super) pipeline: TestPipeline<P>,
-    /// The name of the user, and of the role or account.
+    /// The name of both the Kafka user and the database account.
     pub(super) name: String,
 }
 
@@ -29,7 +29,7 @@ impl SecuredPipeline {
         Self::on(&secured, &secured.postgres, stem, partitions).await
     }
 
-    /// The same on a database server of the test's own.
+    /// Creates a pipeline on a dedicated database server.
     pub(super) async fn on(
         secured: &Arc<Secured>,
         postgres: &SecuredPostgres,
@@ -62,13 +62,13 @@ impl SecuredPipeline {
 }
 
 impl SecuredPipeline<Mysql> {
-    /// The same on MariaDB.
+    /// Creates a pipeline on the shared secured MySQL or MariaDB server.
     pub(super) async fn mysql(stem: &str, partitions: i32) -> Self {
         let secured = Secured::shared().await;
         Self::mysql_on(&secured, secured.mysql().await, stem, partitions).await
     }
 
-    /// The same on a database server of the test's own.
+    /// Creates a pipeline on a dedicated MySQL or MariaDB server.
     pub(super) async fn mysql_on(
         secured: &Arc<Secured>,
         mysql: &SecuredMysql,
@@ -102,7 +102,7 @@ impl SecuredPipeline<Mysql> {
 }
 
 impl<P: TestDatabaseServer> SecuredPipeline<P> {
-    /// The same with the user in Kafka.
+    /// Creates the Kafka user, and configures the pipeline to log in with it.
     async fn entered(secured: &Arc<Secured>, mut pipeline: TestPipeline<P>, name: String) -> Self {
         let (user, shared) = (name.clone(), Arc::clone(secured));
         tokio::task::spawn_blocking(move || shared.kafka.set_password(&user, PASSWORD)).await.unwrap();
@@ -111,7 +111,7 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
         Self { secured: Arc::clone(secured), pipeline, name }
     }
 
-    /// The file with these changes.
+    /// Returns the configuration with these replacements.
     fn changed(&self, changes: &[(String, String)]) -> String {
         let mut file = self.pipeline.config();
         for (from, to) in changes {
@@ -121,7 +121,7 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
         file
     }
 
-    /// What is wrong with a row's outcome, for people.
+    /// Runs a case, and describes any difference from the expected outcome.
     async fn row(&self, row: &Row) -> Option<String> {
         let file = self.changed(&row.changes);
         let command = |verb| self.pipeline.command(&[verb]).file("oncesink.toml", &file);
@@ -134,7 +134,7 @@ impl<P: TestDatabaseServer> SecuredPipeline<P> {
         (!problems.is_empty()).then(|| format!("## {}\n{}", row.what, problems.join("\n")))
     }
 
-    /// Runs all rows, some at a time.
+    /// Runs all cases, three at a time.
     pub(super) async fn all(self, rows: Vec<Row>) {
         let (fixture, few) = (Arc::new(self), Arc::new(Semaphore::new(3)));
         let mut running = tokio::task::JoinSet::new();
@@ -169,15 +169,15 @@ pub(super) fn url(scheme: &str, place: &str, parameters: &[(&str, &str)]) -> Str
     format!("{scheme}://{place}?{}", parameters.join("&"))
 }
 
-/// A change of the file, and what comes of it.
+/// One case: changes to the configuration, and the message that they must produce.
 pub(super) struct Row {
     pub(super) what: &'static str,
     pub(super) changes: Vec<(String, String)>,
-    /// What the one line contains: the side, the cause, the key.
+    /// Texts that exactly one line must contain: the server, the cause and the configuration key.
     pub(super) says: Vec<String>,
 }
 
-/// A row in which both verbs end with 3.
+/// Returns a case in which both `check` and `run` exit with 3.
 pub(super) fn refused(what: &'static str, changes: &[(&str, &str)], says: &[&str]) -> Row {
     let changes = changes.iter().map(|(from, to)| ((*from).to_owned(), (*to).to_owned())).collect();
     Row { what, changes, says: says.iter().map(|part| (*part).to_owned()).collect() }
@@ -186,7 +186,7 @@ pub(super) fn refused(what: &'static str, changes: &[(&str, &str)], says: &[&str
 fn look(row: &Row, verb: &str, (code, expected): (i32, i32), lines: &[Line], problems: &mut Vec<String>) {
     let text: Vec<&str> = lines.iter().map(|line| line.text.as_str()).collect();
     let text = text.join("\n");
-    // In a line of JSON a quote is escaped.
+    // Quotes are escaped in JSON log lines.
     let plain = |line: &Line| line.text.replace("\\\"", "\"").replace("\\\\", "\\");
     let says = |line: &Line| row.says.iter().all(|part| plain(line).contains(part.as_str()));
     if text.contains(PASSWORD) || text.contains("PRIVATE KEY") {
@@ -196,7 +196,7 @@ fn look(row: &Row, verb: &str, (code, expected): (i32, i32), lines: &[Line], pro
     let troubled = |line: &&Line| {
         line.stream == Stream::Err
             && !line.text.contains("CONFWARN")
-            // A broker on a busy machine, which is waited for before anything is refused.
+            // On a busy machine, the command may wait for the broker before it is refused.
             && !line.text.contains("Kafka does not answer")
             && (line.text.contains("\"level\":\"WARN\"") || line.text.contains("\"level\":\"ERROR\""))
     };

@@ -1,4 +1,4 @@
-//! Rows flow once through TLS on both sides, also when the sink is killed.
+//! Each row is written once with TLS to both Kafka and the database, even if the sink is killed.
 
 use oncesink_test_support::eventually;
 

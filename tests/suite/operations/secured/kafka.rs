@@ -1,4 +1,4 @@
-//! What a secured broker refuses, and what the command says.
+//! The messages for connections that a secured broker refuses.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! What the command needs of the system when it runs, and how open connections are said to be.
+//! The system libraries that the command needs, and how it reports unencrypted connections.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! Kafka and the databases behind TLS, passwords and certificates: rows flow once, and whatever is refused is said in one line.
+//! With TLS, passwords and certificates, each row is written once and each refusal is reported in one line.
 
 mod authorities;
 mod ca_files;

@@ -1,4 +1,4 @@
-//! One way of not moving, from a sink that flows, or begins, to one that flows again.
+//! Stalls a starting or running sink in one way, removes the cause, and checks that the sink recovers.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ use crate::harness::{PATIENCE, TestPipeline};
 const FIRST: &str = "first-4711";
 const SECOND: &str = "second-4711";
 
-/// What keeps it from moving, and lets go when it is dropped.
+/// A resource that stalls the sink until it is dropped.
 #[allow(dead_code, reason = "held, and not looked at")]
 enum Holding<S: Site> {
     Nothing,
@@ -26,13 +26,13 @@ enum Holding<S: Site> {
     Row(S::Holder),
 }
 
-/// A sink, and what is done to it.
+/// A sink and the fault that stalls it.
 pub(super) struct StallScenario<S: Site> {
     way: Way,
     pipeline: TestPipeline<S>,
     disk: Option<(Disk, S::Server)>,
     holding: Holding<S>,
-    /// Rows that will never be there.
+    /// The number of records that are not expected in the table.
     lost: i64,
 }
 
@@ -46,7 +46,7 @@ impl<S: Site> StallScenario<S> {
         } else {
             (None, TestPipeline::of(&stem, 2).await)
         };
-        // One line for each writer that cannot write: one.
+        // Each stalled writer logs a line, so a single writer makes the count predictable.
         pipeline.sink_lines = "writers = 1".into();
         Self { way, pipeline, disk, holding: Holding::Nothing, lost: 0 }
     }
@@ -67,7 +67,7 @@ impl<S: Site> StallScenario<S> {
         assert_eq!(process.wait_exit(PATIENCE).await, 0, "{:?}: {}", self.way, process.text());
     }
 
-    /// What is wrong before the sink begins.
+    /// Sets up the faults that exist before the sink starts.
     async fn before(&mut self) {
         let topic = self.pipeline.topic.clone();
         self.pipeline.produce(EACH).await;
@@ -89,7 +89,7 @@ impl<S: Site> StallScenario<S> {
         }
     }
 
-    /// What goes wrong while it runs.
+    /// Injects the faults that occur while the sink runs.
     async fn meanwhile(&mut self) {
         let topic = self.pipeline.topic.clone();
         if matches!(self.way, Way::Group | Way::Assignor | Way::TableAtStart | Way::Expired) {
@@ -98,7 +98,7 @@ impl<S: Site> StallScenario<S> {
         self.pipeline.all_once().await;
         match self.way {
             Way::Topic => {
-                // Whoever writes to it is another user from now on.
+                // From now on, the topic's ACL admits only another user.
                 let right = ["--allow-principal", "User:other", "--operation", "Read", "--topic", &topic];
                 return self.pipeline.kafka.acls(&right).await;
             }
@@ -111,11 +111,11 @@ impl<S: Site> StallScenario<S> {
             }
             _ => {}
         }
-        // More than the last pages have room for.
+        // On a full disk, the rows must exceed the free space in the table's last pages.
         self.pipeline.produce(if self.way == Way::Disk { 2_000 } else { EACH }).await;
     }
 
-    /// By the command that the log proposes, as it stands, or by letting go of what was in the way.
+    /// Removes the fault, by running the command from the log unchanged if there is one.
     async fn mend(&mut self, command: Option<&str>) {
         if let Some(command) = command {
             return match command.strip_prefix("kafka-acls.sh ") {
@@ -159,11 +159,11 @@ impl<S: Site> StallScenario<S> {
         lines.iter().map(|line| format!("{}\n", line.text)).collect()
     }
 
-    /// The message in the log; then the other three places.
+    /// Waits for the stall in the log, and then checks `/readyz`, the metrics and `status`.
     async fn told(&self, process: &Process, http: &Http) -> String {
         let way = self.way;
         let Told { says, cause, whole, .. } = way.told::<S>();
-        // In a line of JSON a quote is escaped.
+        // Quotes are escaped in JSON log lines.
         let escaped = says.replace('"', "\\\"");
         let line = process.wait_for_line(move |line| line.text.contains(&escaped), PATIENCE).await;
         eventually(PATIENCE, || async {
@@ -179,7 +179,7 @@ impl<S: Site> StallScenario<S> {
         message(&line.text)
     }
 
-    /// It flows, and none of the four places says otherwise.
+    /// Checks that rows are written again, and that the log, `/readyz`, the metrics and `status` agree.
     async fn clean(&self, process: &Process, http: &Http) {
         let (way, Told { says, lines, .. }) = (self.way, self.way.told::<S>());
         self.pipeline.rows_reach(self.pipeline.expected() - self.lost).await;
@@ -210,7 +210,7 @@ impl<S: Site> StallScenario<S> {
     }
 }
 
-/// The message of a line of JSON.
+/// Returns the message of a JSON log line.
 fn message(line: &str) -> String {
     let line: serde_json::Value =
         serde_json::from_str(line).unwrap_or_else(|error| panic!("{line}: {error}"));

@@ -1,5 +1,5 @@
-//! Whatever does not move says why in four places: once in the log with what mends it, in `status`, in `/readyz` and as a metric. When the cause is gone it goes on by
-//! itself, and all four are clean again.
+//! A stall is reported in four places: once in the log with its fix, in `status`, in `/readyz` and as a
+//! metric. When the cause is removed, the sink resumes by itself and the reports clear.
 
 mod fixture;
 mod others;

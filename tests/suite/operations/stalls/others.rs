@@ -1,4 +1,4 @@
-//! Partitions that stand still beside others that flow: in a stranger's hands, and blocked.
+//! Partitions that are blocked or assigned to an unrelated consumer, while other partitions continue.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What Kafka refuses: settings, rights, and topics that are not there.
+//! Stalls that Kafka causes: rejected settings, missing permissions and missing topics.
 
 use oncesink_test_support::scrape::Http;
 use tokio::task::JoinSet;

@@ -1,4 +1,4 @@
-//! What differs from one database to the next where a sink stands still.
+//! The database-specific parts of the stall scenarios.
 
 use oncesink::sqlx::{Executor, SqliteConnection};
 use oncesink_test_support::disk::Disk;

@@ -1,4 +1,4 @@
-//! Ten ways of not moving, on each database: what is said of each, and the tests.
+//! Ten causes of stalls, their expected messages, and the tests that run them on each database.
 
 use std::rc::Rc;
 

@@ -1,4 +1,4 @@
-//! Whether a table is still the same as when its rows were made.
+//! The sink detects that a table has changed since the rows were encoded.
 
 use oncesink::Class;
 use oncesink::mysql::{Mysql, MysqlConfig};

@@ -1,4 +1,4 @@
-//! The table of the documentation names exactly the types that the code writes.
+//! The README lists exactly the column types that the connector supports.
 
 use oncesink::plan::AcceptedValueKind;
 

@@ -1,4 +1,4 @@
-//! The same values by every way of writing: the rows are what the server makes of the literals.
+//! Every kind of statement stores the same values as the equivalent SQL literals.
 
 use crate::fixture::{Fixture, batch};
 

@@ -1,4 +1,4 @@
-//! Cases from the field: what other sinks do to values on MySQL.
+//! Values that other sinks are reported to corrupt on MySQL.
 
 use oncesink::{Class, Reason};
 

@@ -1,4 +1,4 @@
-//! Values that the server takes for equal are one key, in one batch and in the next.
+//! Values that the server considers equal are the same key, within a batch and across batches.
 
 use oncesink::{Class, SinkError};
 

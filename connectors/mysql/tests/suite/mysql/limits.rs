@@ -1,4 +1,4 @@
-//! Statements are cut by what the server takes: bytes of a packet, and places for parameters.
+//! Statements are split to fit the server's limits on packet size and number of parameters.
 
 use oncesink::sqlx::{Executor, Row};
 use oncesink::{Class, Reason};

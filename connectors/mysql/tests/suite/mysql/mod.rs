@@ -1,4 +1,4 @@
-//! By subject.
+//! The tests of the MySQL sink, with one module for each subject.
 
 mod altered;
 mod documented;

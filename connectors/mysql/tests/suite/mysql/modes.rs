@@ -1,4 +1,4 @@
-//! Rows by key, whatever the shapes of the statements that write them.
+//! Writing by key gives the same rows for every batch size and kind of statement.
 
 use oncesink::sqlx::Executor;
 use oncesink::{Reason, SinkError};

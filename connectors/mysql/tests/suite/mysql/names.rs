@@ -1,4 +1,4 @@
-//! Names of tables and columns: compared exactly, although MySQL itself folds the case of columns, and quoted whatever they hold.
+//! Names are always quoted, and are compared exactly although MySQL ignores the case of column names.
 
 use oncesink::Reason;
 use oncesink_test_support::mysql::MysqlServer;

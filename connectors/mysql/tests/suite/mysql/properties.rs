@@ -1,4 +1,4 @@
-//! Random values: what is sent becomes what the server makes of the text.
+//! Random values are stored exactly as the server would parse their text.
 
 use oncesink_test_support::cases;
 use proptest::collection::vec;

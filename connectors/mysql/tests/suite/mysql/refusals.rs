@@ -1,4 +1,4 @@
-//! Tables and keys that a start refuses, by name and with what helps.
+//! Unsuitable tables and keys are refused at startup, with a message that names the object and the fix.
 
 use oncesink::{Reason, SinkError};
 

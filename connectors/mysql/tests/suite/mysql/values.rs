@@ -1,4 +1,4 @@
-//! What a column cannot hold as it stands is a bad record, found before the server could cut, round, fold or pad it.
+//! A value that does not fit its column is rejected before the server can truncate, round, fold or pad it.
 
 use oncesink::Reason;
 

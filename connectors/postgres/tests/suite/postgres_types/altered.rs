@@ -1,4 +1,4 @@
-//! Tables that change under an open sink and on a connection that knows them: noticed, and right again once the sink is opened anew.
+//! An open sink detects an altered table, even with cached statements, and works again once it is reopened.
 
 use oncesink::{Class, Reason};
 

@@ -1,4 +1,4 @@
-//! The table of the documentation names exactly the types that the code writes.
+//! The README lists exactly the column types that the connector supports.
 
 #[test]
 fn every_type_is_documented_and_every_documented_type_is_there() {

@@ -1,4 +1,4 @@
-//! Domains: what they are made of is ours to encode; their rules are the server's.
+//! The sink encodes the base type of a domain, and the server checks its constraints.
 
 use oncesink::{Class, Reason};
 

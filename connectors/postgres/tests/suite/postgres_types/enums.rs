@@ -1,4 +1,4 @@
-//! Enums: a label goes as the column's own type; which labels there are, the server says.
+//! Enum labels are cast to the column's type and validated by the server.
 
 use oncesink::Class;
 

@@ -1,4 +1,4 @@
-//! The same values by COPY, UNNEST, VALUES, a staging table and an update: the rows are what the server makes of the literals.
+//! COPY, UNNEST, VALUES, staging tables and updates all store the same values as the equivalent SQL literals.
 
 use crate::fixture::{Fixture, batch};
 

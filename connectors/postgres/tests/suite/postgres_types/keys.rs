@@ -1,4 +1,4 @@
-//! Key columns of every kind that can be one: values that the server takes for equal are one key, in one batch and in the next.
+//! Values that the server considers equal are the same key, within a batch and across batches.
 
 use crate::fixture::{Fixture, batch, keyed};
 

@@ -1,4 +1,5 @@
-//! Column types: each takes what the documentation says, by every way of writing, and gives back what the server makes of the text.
+//! Each column type accepts the documented values in every kind of statement, and stores them as the server
+//! would parse their text.
 
 mod altered;
 mod documented;

@@ -1,4 +1,4 @@
-//! Times: exact whatever their unit, zone and year; what is infinite in the table is never read by us.
+//! Times are exact in every unit, zone and year. The sink never reads infinite values from the table.
 
 use oncesink::Reason::{NotATime, OutOfRange};
 use proptest::prelude::*;

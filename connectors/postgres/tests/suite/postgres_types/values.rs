@@ -1,4 +1,4 @@
-//! What a column would alter, or what is not said clearly, is a bad record: named, and never quoted.
+//! Ambiguous values, and values that a column would change, are rejected without being quoted.
 
 use oncesink::Reason::{self, Inexact, NotANumber, NotATime, NullCharacter, OutOfRange, TooLong, WrongType};
 use oncesink_test_support::postgres::extension;

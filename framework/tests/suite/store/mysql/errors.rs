@@ -1,4 +1,4 @@
-//! Errors of a real server: class, place, and never a value.
+//! Database errors are classified and name their location, but never contain a value.
 
 use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::store::Store;

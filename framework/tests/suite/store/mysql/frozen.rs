@@ -1,4 +1,5 @@
-//! Sessions that hold a row and do not move: ours are ended, idle, in mid-packet or in mid-statement; foreign ones never.
+//! A stalled session of the sink that locks an offset row is terminated, whether it is idle or in the middle
+//! of a packet or statement. Other applications' sessions are never terminated.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! What a connector can do to a transaction, refused by the server or found before COMMIT: statements of all kinds, within XA and without.
+//! A connector's misuse of a transaction is refused by the server or detected before COMMIT, with or without
+//! XA.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Rows that a session holds: claims wait for them one by one and for no others, and a settle ends its own old session.
+//! A claim waits for each locked row separately and for no other rows. Settling terminates the old session.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Our tables: created once, by one of many, never over somebody else's, and made whole again after a migration that was cut off.
+//! Concurrent migrations create the internal tables once, and never overwrite another application's tables.
+//! An interrupted migration can be completed.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The store on a real MySQL or MariaDB, whose defaults are those of a careless administrator.
+//! Tests the store on a real MySQL or MariaDB server whose defaults are deliberately unsafe.
 
 #[path = "../shared/admin.rs"]
 mod admin;
@@ -35,20 +35,20 @@ use super::{claimed, names, starts, step, topic, wanted};
 /// The store that the shared tests run on.
 type Db = Mysql;
 
-/// A database with our tables, and the trigger that refuses an offset that goes back in silence.
+/// A database with the internal tables, and a trigger that rejects unrecorded rewinds of offsets.
 struct StoreFixture {
     schema: Database,
     group: String,
 }
 
 impl StoreFixture {
-    /// An empty database.
+    /// Creates an empty database.
     async fn empty(stem: &str) -> Self {
         let schema = Servers::shared().await.mysql().await.database(stem).await;
         Self { schema, group: format!("group of {stem}") }
     }
 
-    /// With tables.
+    /// Creates the internal tables and the trigger that guards the offsets.
     async fn new(stem: &str) -> Self {
         let fixture = Self::empty(stem).await;
         fixture.store().apply(None).await.unwrap();
@@ -56,14 +56,14 @@ impl StoreFixture {
         fixture
     }
 
-    /// With tables, and topic `t` registered with `count` partitions that begin at 10.
+    /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
     async fn registered(stem: &str, count: i32) -> Self {
         let fixture = Self::new(stem).await;
         fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
         fixture
     }
 
-    /// The same with a table for rows: `items (n bigint)`; `rows` is a reserved word here.
+    /// Like [`Self::registered`], and creates the table `items (n bigint)`. MySQL reserves the name `rows`.
     async fn with_rows(stem: &str, count: i32) -> Self {
         let fixture = Self::registered(stem, count).await;
         fixture.schema.execute("CREATE TABLE items (n bigint PRIMARY KEY) ENGINE = InnoDB").await;
@@ -79,7 +79,7 @@ impl StoreFixture {
         self.store_at(self.schema.url())
     }
 
-    /// A store that waits for its turn among many.
+    /// Returns a store whose lock timeout is long enough for many concurrent callers.
     fn patient_store(&self) -> Mysql {
         self.store()
     }
@@ -103,7 +103,7 @@ impl StoreFixture {
         claimed(&claims[0])
     }
 
-    /// A transaction that has moved partition 0 from 10 to 12.
+    /// Begins a transaction and advances partition 0 from offset 10 to 12.
     async fn begun(&self, store: &Mysql, statements: oncesink::Statements) -> Tx {
         let fence = self.claim(store, 0).await.fence;
         let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
@@ -111,7 +111,7 @@ impl StoreFixture {
         tx
     }
 
-    /// Epoch and offset of a partition of topic `t`.
+    /// Returns the owner epoch and the stored offset of a partition of topic `t`.
     async fn stands(&self, partition: i32) -> (i64, i64) {
         let sql =
             format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
@@ -125,12 +125,12 @@ impl StoreFixture {
         self.schema.value(&sql).await
     }
 
-    /// Stored offset and number of rows of `items`.
+    /// Returns the stored offset of partition 0 and the number of rows in `items`.
     async fn target(&self) -> (i64, i64) {
         (self.offset(0).await, self.schema.count("items").await)
     }
 
-    /// The kinds of all events, in order.
+    /// Returns the kinds of all events except `started`, in order.
     async fn events(&self) -> Vec<String> {
         self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }

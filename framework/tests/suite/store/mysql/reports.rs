@@ -1,4 +1,4 @@
-//! Faults of the store that were met on a real server, each with the value that is right.
+//! Regression tests for bugs of the store that were found on a real server.
 
 use oncesink::store::Store;
 use oncesink::{Class, Failure, Statements};

@@ -1,4 +1,4 @@
-//! TLS: what is demanded of the server's certificate, the client's own, and why it failed, in words.
+//! TLS: verification of the server's certificate, client certificates, and the messages for failures.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Sessions: pinned whatever the server's defaults, only on servers that may be written to, none waited for longer than said.
+//! Sessions override the server's defaults, use only writable servers, and respect their timeouts.
 
 use std::time::{Duration, Instant};
 

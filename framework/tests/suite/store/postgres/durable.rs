@@ -1,4 +1,4 @@
-//! Commits that do not wait for the disk, and claims, which do.
+//! Claims are flushed to disk even if batches are committed asynchronously.
 
 use oncesink::Statements;
 use oncesink::config::Durability;

@@ -1,4 +1,4 @@
-//! Sessions that hold a row and do not move: ours are ended, foreign ones never.
+//! Stalled sessions that lock an offset row are terminated only if they belong to the sink.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What a connector can do to a transaction, found before COMMIT.
+//! A connector's misuse of a transaction is detected before COMMIT.
 
 use oncesink::postgres::{Postgres, Tx};
 use oncesink::store::Store;

@@ -1,4 +1,4 @@
-//! Rows that a session holds: claims wait for them one by one, and a settle waits for its own old session.
+//! A claim waits for each locked row separately. Settling a commit waits for the old session.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Our tables: created once, by one of many, and never over somebody else's.
+//! Concurrent migrations create the internal tables once, and never overwrite another application's tables.
 
 use oncesink::Class;
 use oncesink::postgres::{Postgres, PostgresConfig};

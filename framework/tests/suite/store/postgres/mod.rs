@@ -1,4 +1,4 @@
-//! The store on a real Postgres.
+//! Tests the store on a real Postgres server.
 
 #[path = "../shared/admin.rs"]
 mod admin;
@@ -37,20 +37,20 @@ use super::{claimed, names, starts, step, topic, wanted};
 /// The store that the shared tests run on.
 type Db = Postgres;
 
-/// A schema with our tables, and the trigger that refuses an offset that goes back in silence.
+/// A database with the internal tables, and a trigger that rejects unrecorded rewinds of offsets.
 struct StoreFixture {
     schema: Schema,
     group: String,
 }
 
 impl StoreFixture {
-    /// An empty schema.
+    /// Creates an empty schema.
     async fn empty(stem: &str) -> Self {
         let schema = Servers::shared().await.postgres().schema(stem).await;
         Self { schema, group: format!("group of {stem}") }
     }
 
-    /// On a server of the test's own: with tables, a table for rows, and topic `t` with one partition that begins at 10.
+    /// Like [`Self::with_rows`] with one partition, on a dedicated server.
     async fn on(server: &PostgresServer, stem: &str) -> Self {
         let fixture = Self { schema: server.schema(stem).await, group: format!("group of {stem}") };
         fixture.store().apply(None).await.unwrap();
@@ -60,7 +60,7 @@ impl StoreFixture {
         fixture
     }
 
-    /// With tables.
+    /// Creates the internal tables and the trigger that guards the offsets.
     async fn new(stem: &str) -> Self {
         let fixture = Self::empty(stem).await;
         fixture.store().apply(None).await.unwrap();
@@ -68,14 +68,14 @@ impl StoreFixture {
         fixture
     }
 
-    /// With tables, and topic `t` registered with `count` partitions that begin at 10.
+    /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
     async fn registered(stem: &str, count: i32) -> Self {
         let fixture = Self::new(stem).await;
         fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
         fixture
     }
 
-    /// The same with a table for rows: `rows (n bigint)`.
+    /// Like [`Self::registered`], and creates the table `rows (n bigint)`.
     async fn with_rows(stem: &str, count: i32) -> Self {
         let fixture = Self::registered(stem, count).await;
         fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
@@ -86,7 +86,7 @@ impl StoreFixture {
         self.store_at(self.schema.url())
     }
 
-    /// A store that waits for its turn among many.
+    /// Returns a store whose lock timeout is long enough for many concurrent callers.
     fn patient_store(&self) -> Postgres {
         self.store()
     }
@@ -110,7 +110,7 @@ impl StoreFixture {
         claimed(&claims[0])
     }
 
-    /// Epoch and offset of a partition of topic `t`.
+    /// Returns the owner epoch and the stored offset of a partition of topic `t`.
     async fn stands(&self, partition: i32) -> (i64, i64) {
         let sql =
             format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
@@ -124,7 +124,7 @@ impl StoreFixture {
         self.schema.value(&sql).await
     }
 
-    /// The kinds of all events, in order.
+    /// Returns the kinds of all events except `started`, in order.
     async fn events(&self) -> Vec<String> {
         self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }

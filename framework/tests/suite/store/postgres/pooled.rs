@@ -1,4 +1,4 @@
-//! Behind a transaction pooler with one session, which is everybody's: nothing stays in it, whoever wrote the statements.
+//! Neither the store nor a connector leaves state in the single shared session of a transaction pooler.
 
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::{Claim, Settled, Store};

@@ -1,4 +1,4 @@
-//! Sessions: only writable ones, none left open, none waited for longer than said.
+//! Sessions use only writable servers, are not left open, and respect their timeouts.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! The verbs: compared, fenced, told.
+//! Operator commands check the stored state, fence the owner and record an event.
 
 use oncesink::TopicPartition;
 use oncesink::position::StartPolicy;

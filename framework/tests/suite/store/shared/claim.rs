@@ -1,4 +1,4 @@
-//! Claims: who owns a row, what is compared before anything is raised.
+//! Claims: who owns an offset row, and what is checked before its epoch is raised.
 
 use oncesink::store::{Claim, Store, TopicIdentity, Wanted};
 

@@ -1,4 +1,5 @@
-//! The time until which a topic is complete: believed by the stored offsets alone, taken back by a reset, and brought by version 2 of the tables.
+//! The time up to which a topic is complete. It counts only once the stored offsets confirm it, is withdrawn
+//! by a reset, and needs version 2 of the internal tables.
 
 use oncesink::TopicPartition;
 use oncesink::store::operate::{ResetRequest, ResetTarget};

@@ -1,4 +1,4 @@
-//! Dead letters: on the transaction that passes over them, all of them, and once a row each.
+//! Dead letters commit in the transaction that advances past their records, with one row for each record.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The fence of the advance: epoch, token and expected offset. Each test doubles a row when its condition is taken away.
+//! Advancing an offset checks the epoch, the token and the expected offset. Each test would duplicate a row
+//! without its check.
 
 use oncesink::store::{Fence, Step, Store};
 use sqlx::Executor;

@@ -1,4 +1,4 @@
-//! Tables of ours that somebody dropped: missed by the checks before a start, made again, and no partition begins anew in silence.
+//! Dropped internal tables are detected at startup and can be recreated. No partition silently starts over.
 
 use oncesink::store::operate::{ResetRequest, ResetTarget};
 use oncesink::store::{Claim, Store};

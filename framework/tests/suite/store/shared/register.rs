@@ -1,4 +1,4 @@
-//! First rows: once, for all partitions, at offsets resolved once.
+//! The initial offsets of all partitions are resolved and stored once.
 
 use oncesink::store::{Claim, Store};
 

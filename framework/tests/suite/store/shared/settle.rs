@@ -1,4 +1,4 @@
-//! Settling a transaction in doubt: every verdict, again, and against the old session.
+//! Settling an unconfirmed commit: each outcome, repeated attempts, and races with the old session.
 
 use oncesink::store::{Settled, Store};
 use uuid::Uuid;

@@ -1,4 +1,4 @@
-//! Another connection holds the write lock of the file: what waits, what does not, and what is said of the holder.
+//! Which operations wait while another connection holds the write lock, and how the holder is reported.
 
 use std::time::{Duration, Instant};
 

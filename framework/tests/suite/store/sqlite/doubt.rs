@@ -1,4 +1,5 @@
-//! A COMMIT whose answer nobody took, and connections that go on after their caller: a settle waits for them and judges what they did.
+//! A connection can continue after its COMMIT was cancelled. Settling waits for it and determines the
+//! outcome.
 
 use std::time::Duration;
 

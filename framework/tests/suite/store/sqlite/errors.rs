@@ -1,4 +1,4 @@
-//! Errors of a real SQLite: class, place, and never a value.
+//! Database errors are classified and name their location, but never contain a value.
 
 use oncesink::store::Store;
 use oncesink::{Class, Failure, Reason};

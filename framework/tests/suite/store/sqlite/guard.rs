@@ -1,4 +1,4 @@
-//! What a connector can do to a transaction: refused by SQLite at once, or found before COMMIT.
+//! A connector's misuse of a transaction is refused by SQLite or detected before COMMIT.
 
 use oncesink::sqlite::{Sqlite, Tx};
 use oncesink::store::Store;

@@ -1,4 +1,4 @@
-//! Our tables: created once, by one of many, in a file that may not be there, and never over somebody else's.
+//! Concurrent migrations create the file and the internal tables once, and never overwrite other tables.
 
 use oncesink::Class;
 use oncesink::sqlite::{Sqlite, SqliteConfig, unfit};

@@ -1,4 +1,4 @@
-//! The store on SQLite files.
+//! Tests the store on SQLite files.
 
 #[path = "../shared/admin.rs"]
 mod admin;
@@ -35,19 +35,19 @@ use super::{claimed, names, starts, step, topic, wanted};
 /// The store that the shared tests run on.
 type Db = Sqlite;
 
-/// A file with our tables, and the trigger that refuses an offset that goes back in silence.
+/// A database with the internal tables, and a trigger that rejects unrecorded rewinds of offsets.
 struct StoreFixture {
     schema: File,
     group: String,
 }
 
 impl StoreFixture {
-    /// No file yet.
+    /// Chooses a path without creating the file.
     fn empty(stem: &str) -> Self {
         Self { schema: File::new(stem), group: format!("group of {stem}") }
     }
 
-    /// With tables.
+    /// Creates the internal tables and the trigger that guards the offsets.
     async fn new(stem: &str) -> Self {
         let fixture = Self::empty(stem);
         fixture.store().apply(None).await.unwrap();
@@ -55,14 +55,14 @@ impl StoreFixture {
         fixture
     }
 
-    /// With tables, and topic `t` registered with `count` partitions that begin at 10.
+    /// Like [`Self::new`], and registers topic `t` with `count` partitions that start at offset 10.
     async fn registered(stem: &str, count: i32) -> Self {
         let fixture = Self::new(stem).await;
         fixture.store().register(&fixture.identity("setup"), &starts("t", count, 10)).await.unwrap();
         fixture
     }
 
-    /// The same with a table for rows: `rows (n bigint)`.
+    /// Like [`Self::registered`], and creates the table `rows (n bigint)`.
     async fn with_rows(stem: &str, count: i32) -> Self {
         let fixture = Self::registered(stem, count).await;
         fixture.schema.execute("CREATE TABLE rows (n bigint PRIMARY KEY)").await;
@@ -73,7 +73,7 @@ impl StoreFixture {
         Sqlite::new(SqliteConfig::new(self.schema.url()), &self.group).unwrap()
     }
 
-    /// A store that waits for its turn among many.
+    /// Returns a store whose lock timeout is long enough for many concurrent callers.
     fn patient_store(&self) -> Sqlite {
         let mut config = SqliteConfig::new(self.schema.url());
         config.lock = Duration::from_secs(20);
@@ -95,7 +95,7 @@ impl StoreFixture {
         claimed(&claims[0])
     }
 
-    /// Epoch and offset of a partition of topic `t`.
+    /// Returns the owner epoch and the stored offset of a partition of topic `t`.
     async fn stands(&self, partition: i32) -> (i64, i64) {
         let sql =
             format!("SELECT owner_epoch FROM kafka_offsets WHERE topic = 't' AND partition_id = {partition}");
@@ -109,7 +109,7 @@ impl StoreFixture {
         self.schema.value(&sql).await
     }
 
-    /// The kinds of all events, in order.
+    /// Returns the kinds of all events except `started`, in order.
     async fn events(&self) -> Vec<String> {
         self.schema.column("SELECT kind FROM oncesink_events WHERE kind <> 'started' ORDER BY id").await
     }

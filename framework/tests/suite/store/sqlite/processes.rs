@@ -1,4 +1,5 @@
-//! Several processes on one file: one claims, the others are told who; what a killed one leaves is nothing but a free file.
+//! Only one process can claim a file, and the others are told which. A killed process leaves the file
+//! unlocked.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};

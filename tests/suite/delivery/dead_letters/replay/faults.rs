@@ -1,4 +1,4 @@
-//! A replay that is held up in its transaction while others act, or that hears no answer to its COMMIT.
+//! A replay stalls in its transaction while other processes act, or loses the response to its COMMIT.
 
 use oncesink_test_support::process::Process;
 use oncesink_test_support::proxy::{Action, Point, Proxy};

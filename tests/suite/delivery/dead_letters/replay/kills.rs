@@ -1,4 +1,4 @@
-//! Many letters, a replay that is killed again and again, and a sink that runs beside it.
+//! A replay of many dead letters is killed repeatedly while a sink is running.
 
 use std::ops::Range;
 

@@ -1,6 +1,7 @@
-//! Dead letters go home: each once, and never over something newer.
+//! Each dead letter is replayed once, and never overwrites newer data.
 //!
-//! A record's key in Kafka is that of its row, so that the same holds whether or not a sink can say which rows a record touches.
+//! The Kafka key of each record is also its row's key, so the results do not depend on whether the sink can
+//! tell which rows a record changes.
 
 mod deleting;
 mod faults;

@@ -1,4 +1,4 @@
-//! What came behind a letter: newer records, resets, another log.
+//! Replays after newer records, a reset or the replacement of the log.
 
 use oncesink_test_support::postgres::Schema;
 

@@ -1,4 +1,4 @@
-//! The four verbs as a person uses them.
+//! The `dead-letters` subcommands, as an operator uses them.
 
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
