@@ -1,7 +1,7 @@
-//! `servers -- COMMAND...`: starts one Kafka, one Postgres and one MySQL or MariaDB, names them in the environment, runs the command, ends
-//! them, and exits with the command's status.
+//! `servers -- COMMAND...` starts Kafka, Postgres, and MySQL or MariaDB, and runs the command with their
+//! addresses in its environment. It then stops the servers and exits with the command's status.
 //!
-//! Also tells the versions, as the running servers report them, alone on a line.
+//! It also prints the versions that the servers report, on a line of their own.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, ExitCode};
@@ -37,7 +37,7 @@ async fn main() -> ExitCode {
     let status = command.status();
     drop((kafka, postgres, mysql));
     match status {
-        // As a shell tells it: 128 and the signal for a command that a signal ended.
+        // As in a shell, a command that a signal ended has the status 128 plus the signal number.
         Ok(status) => {
             let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
             ExitCode::from(u8::try_from(code).unwrap_or(1))

@@ -1,13 +1,14 @@
-//! The folder outside of the tree where jars, the class archive, programs of servers and the templates of databases are kept between runs.
+//! A folder outside the repository that caches jars, the class archive, server programs and database
+//! templates.
 //!
-//! Invariant: an entry is whole or absent. It is made beside its place under a lock and renamed into it, so that two
-//! test processes, or one that was killed, never leave half an entry.
+//! An entry is built under a lock and then renamed into place, so concurrent or killed test processes never
+//! leave a partial entry.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-/// `$XDG_CACHE_HOME/oncesink-tests`, by default in `~/.cache`, and in `/var/cache` for root: a server that refuses to run as root must be able to
-/// read its programs, and root's own folder is shut to others.
+/// Returns `$XDG_CACHE_HOME/oncesink-tests`. The default parent is `~/.cache`, or `/var/cache` for root,
+/// because a server that drops root privileges cannot read programs in root's home.
 pub(crate) fn folder() -> PathBuf {
     let base = match std::env::var_os("XDG_CACHE_HOME") {
         Some(set) if !set.is_empty() => PathBuf::from(set),
@@ -17,7 +18,7 @@ pub(crate) fn folder() -> PathBuf {
     base.join("oncesink-tests")
 }
 
-/// The entry `name`, made by `make` at the path it is given unless it is there already.
+/// Returns the path of an entry. If the entry is missing, `make` creates it at the path that it is given.
 pub(crate) fn entry(name: &str, make: impl FnOnce(&Path)) -> PathBuf {
     let place = folder().join(name);
     if place.exists() {

@@ -1,7 +1,7 @@
-//! A child process that never outlives its parent, and is only ever ended by its own pid.
+//! A child process that does not outlive its parent, and is only ever signalled by its pid.
 //!
-//! Invariant: the kernel's "signal me when my parent dies" counts the *thread* that forked as the parent, and every
-//! test has its own thread. So one thread that lives as long as the process forks all children.
+//! The kernel sends the parent-death signal when the *thread* that forked ends, and every test has its own
+//! thread. All children are therefore forked by one thread that lives as long as the process.
 
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -53,7 +53,7 @@ pub(crate) struct Guarded {
 }
 
 impl Guarded {
-    /// Starts `command`; the child gets `at_parents_death` when this process ends, however it ends.
+    /// Starts `command`. The child receives `at_parents_death` when this process ends for any reason.
     pub(crate) fn spawn(mut command: Command, at_parents_death: Signal) -> io::Result<Self> {
         set_parent_death_signal(&mut command, at_parents_death);
         let child = on_forking_thread(move || command.spawn())?;
@@ -65,12 +65,12 @@ impl Guarded {
         self.pid.as_raw().cast_unsigned()
     }
 
-    /// Takes the child's pipes or anything else that only `Child` has.
+    /// Gives access to the underlying `Child`, for example to take its pipes.
     pub(crate) fn with<T>(&self, work: impl FnOnce(&mut Child) -> T) -> T {
         work(&mut self.child.lock().expect("the child's lock"))
     }
 
-    /// Sends a signal, unless the child has ended and been reaped, so that its pid may be another's by now.
+    /// Sends a signal unless the child has been reaped, in which case its pid may have been reused.
     pub(crate) fn signal(&self, signal: Signal) {
         self.with(|child| {
             if child.try_wait().expect("asking for the child's end").is_none() {
@@ -98,7 +98,7 @@ impl Guarded {
         }
     }
 
-    /// SIGKILL, and the child is gone when this returns.
+    /// Sends SIGKILL and waits until the process has exited.
     pub(crate) fn kill(&self) {
         self.signal(Signal::SIGKILL);
         let _ = self.with(Child::wait);
@@ -111,7 +111,7 @@ impl Drop for Guarded {
     }
 }
 
-/// The exit code as a shell tells it: 128 and the signal for a child that a signal ended.
+/// Returns the exit code as a shell does: 128 plus the signal number if a signal ended the child.
 pub(crate) fn shell_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
 }

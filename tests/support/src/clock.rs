@@ -1,18 +1,18 @@
-//! A wall clock of a child's own, which jumps when it is told to.
+//! Gives a child process its own wall clock, which a test can move.
 //!
-//! libfaketime plays the clock; that which only ever rises is untouched, as when a clock is set. What was already being waited for then does not get longer, as it would
-//! where somebody waits by the wall clock.
+//! libfaketime fakes the wall clock and leaves the monotonic clock alone, as setting a real clock does.
+//! Unlike a real jump, it does not lengthen a wait on the wall clock that is already in progress.
 
 use std::fs;
 use std::path::PathBuf;
 
 use crate::process::{Launch, Process};
 
-/// In the child's working folder.
+/// The file in the child's working folder that holds the clock offset.
 const FILE: &str = "clock";
 
 impl Launch {
-    /// With a wall clock of its own, which is right until [`Process::set_clock`].
+    /// Gives the child its own wall clock, which is correct until [`Process::set_clock`] is called.
     ///
     /// # Panics
     /// When libfaketime is not installed.
@@ -24,10 +24,10 @@ impl Launch {
 }
 
 impl Process {
-    /// Sets its clock so many hours off the true time; it notices within a second.
+    /// Offsets the child's clock from the real time by `hours`. This takes effect within a second.
     pub fn set_clock(&self, hours: i64) {
         let next = self.folder().join("next");
-        // At once, or it might read half of it.
+        // The file is replaced atomically, so that the child never reads part of it.
         fs::write(&next, format!("{hours:+}h"))
             .and_then(|()| fs::rename(next, self.folder().join(FILE)))
             .expect("setting a child's clock");

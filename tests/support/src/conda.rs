@@ -1,6 +1,7 @@
-//! Servers in versions that the system does not have, from conda-forge, installed once into the cache.
+//! Installs server versions that the system lacks from conda-forge into the cache.
 //!
-//! Some programs look for their files where they were installed, so the folder itself is never renamed: the entry of the cache is a link to it.
+//! Some programs depend on their installation path, so the folder is never renamed. The cache entry links to
+//! it.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -9,8 +10,8 @@ use std::process::{Command, Stdio};
 
 use crate::cache;
 
-/// The folder with the programs of `package`, in the newest release of `version`, such as `8.4`. `otherwise` says what a person can do who has no
-/// `micromamba`.
+/// Returns the folder with the programs of the newest release of `version`, such as `8.4`. `otherwise` is the
+/// advice for a user who has no `micromamba`.
 pub(crate) fn programs(package: &str, version: &str, otherwise: &str) -> PathBuf {
     programs_with(package, version, &[], otherwise)
 }

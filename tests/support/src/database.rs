@@ -1,6 +1,7 @@
-//! Connections to a place in any of the databases, for harnesses that ask all of them the same: integers and lines come back, no types.
+//! Connections for harnesses that run the same queries on every database. Results are integers or text.
 //!
-//! What is asked is the caller's; a question that fails while the server is down is an error for whoever tries, and a panic for whoever does not.
+//! The caller supplies the SQL. If a query fails, the `try_` methods return the error, and their plain
+//! counterparts panic.
 
 use std::time::Duration;
 
@@ -9,17 +10,17 @@ use sqlx::postgres::{PgConnection, PgPool, PgPoolOptions};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqlitePool, SqlitePoolOptions};
 use sqlx::{Column, ConnectOptions, Connection, Executor, Row, TypeInfo};
 
-/// How long a question waits for a connection, or for a file's lock.
+/// How long a query waits for a connection or for a file lock.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A few pooled connections.
 #[derive(Debug, Clone)]
 pub enum Database {
-    /// To Postgres.
+    /// A Postgres pool.
     Postgres(PgPool),
-    /// To MySQL or MariaDB.
+    /// A MySQL or MariaDB pool.
     Mysql(MySqlPool),
-    /// To a SQLite file.
+    /// A SQLite pool.
     Sqlite(SqlitePool),
 }
 
@@ -55,10 +56,10 @@ impl Database {
         self.try_execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
     }
 
-    /// The same, where the server may be down.
+    /// Like [`Self::execute`], for a server that may be down.
     ///
     /// # Errors
-    /// What the driver says.
+    /// Returns the driver's error.
     pub async fn try_execute(&self, sql: &str) -> sqlx::Result<()> {
         on!(self, pool => pool.execute(sqlx::raw_sql(sql)).await.map(drop))
     }
@@ -68,15 +69,15 @@ impl Database {
         self.table::<1>(sql).await.into_iter().map(|[value]| value).collect()
     }
 
-    /// Rows of integers of any width; NULL is 0.
+    /// Returns rows of integers of any size. NULL is returned as 0.
     pub async fn table<const N: usize>(&self, sql: &str) -> Vec<[i64; N]> {
         self.try_table(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"))
     }
 
-    /// The same, where the server may be down.
+    /// Like [`Self::table`], for a server that may be down.
     ///
     /// # Errors
-    /// What the driver says.
+    /// Returns the driver's error.
     pub async fn try_table<const N: usize>(&self, sql: &str) -> sqlx::Result<Vec<[i64; N]>> {
         on!(self, pool => {
             let rows = sqlx::query(sql).fetch_all(pool).await?;
@@ -91,32 +92,33 @@ impl Database {
         })
     }
 
-    /// Lines for people, or why there are none.
+    /// Returns the first column as lines for a report, or the error text if the query fails.
     pub async fn lines(&self, sql: &str) -> Vec<String> {
         let lines = on!(self, pool => sqlx::query_scalar(sql).fetch_all(pool).await);
         lines.unwrap_or_else(|error| vec![error.to_string()])
     }
 }
 
-/// A row of [`Session::printed`]; NULL is none.
+/// A row returned by [`Session::printed`], with `None` for NULL.
 pub type Printed = Vec<Option<Vec<u8>>>;
 
-/// One connection, for a transaction of one's own that stays open between two statements. Dropping it ends the transaction.
+/// A single connection, which can keep a transaction open between statements. Dropping it ends the
+/// transaction.
 #[derive(Debug)]
 pub enum Session {
-    /// To Postgres.
+    /// A Postgres connection.
     Postgres(PgConnection),
-    /// To MySQL or MariaDB.
+    /// A MySQL or MariaDB connection.
     Mysql(MySqlConnection),
-    /// To a SQLite file.
+    /// A SQLite connection.
     Sqlite(SqliteConnection),
 }
 
 impl Session {
-    /// Opens one, as the driver does it: nothing is pinned.
+    /// Opens a connection with the driver's default settings.
     ///
     /// # Errors
-    /// What the driver says.
+    /// Returns the driver's error.
     pub async fn open(url: &str) -> sqlx::Result<Self> {
         if url.starts_with("mysql:") {
             MySqlConnection::connect(url).await.map(Self::Mysql)
@@ -131,7 +133,7 @@ impl Session {
     /// Runs statements without a result.
     ///
     /// # Errors
-    /// What the driver says.
+    /// Returns the driver's error.
     pub async fn execute(&mut self, sql: &str) -> sqlx::Result<()> {
         match self {
             Self::Postgres(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
@@ -140,11 +142,12 @@ impl Session {
         }
     }
 
-    /// All rows, each value as the database prints it (times in UTC), bytes as they are, and MySQL's bits as digits without leading zeros.
+    /// Returns all rows as the database prints them. Times are in UTC, bytes are unchanged, and MySQL bit
+    /// values are digits without leading zeros.
     pub async fn printed(&mut self, sql: &str) -> Vec<Printed> {
         macro_rules! rows {
             ($connection:expr, |$row:ident, $at:ident, $kind:pat_param| $value:expr) => {{
-                // Not prepared, so that the servers send text.
+                // The statement is not prepared, so that the servers send text.
                 let rows = $connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
                 let printed = rows.iter().map(|$row| {
                     let kinds = $row.columns().iter().map(|column| column.type_info().name());
@@ -171,10 +174,10 @@ impl Session {
         }
     }
 
-    /// Closes it.
+    /// Closes the connection.
     ///
     /// # Errors
-    /// What the driver says.
+    /// Returns the driver's error.
     pub async fn close(self) -> sqlx::Result<()> {
         match self {
             Self::Postgres(connection) => connection.close().await,

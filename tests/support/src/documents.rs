@@ -1,4 +1,4 @@
-//! The pages of the repository as tests read them: their prose, their blocks and the commands that they show.
+//! Reads the prose, code blocks and commands of the repository's Markdown pages.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ const FOLDERS: [&str; 11] = [
 pub struct Page {
     /// Its path below the root of the repository.
     pub name: String,
-    /// All of it.
+    /// The whole text.
     pub text: String,
 }
 
@@ -54,7 +54,7 @@ fn names(folder: &Path) -> Vec<String> {
 }
 
 impl Page {
-    /// The page of this path below the root.
+    /// Reads the page at this path, relative to the repository root.
     pub fn read(name: &str) -> Self {
         let text = fs::read_to_string(root().join(name)).unwrap_or_else(|error| panic!("{name}: {error}"));
         Self { name: name.to_owned(), text }
@@ -79,7 +79,7 @@ impl Page {
         prose.collect()
     }
 
-    /// What the page shows as commands, in backticks or behind a `$`, each in the words that a shell makes of it.
+    /// Returns the commands in backticks or after a `$`, each split into words as a shell would split it.
     pub fn commands(&self) -> Vec<Vec<String>> {
         let prose: Vec<&str> = self.prose().into_iter().map(|(_, line)| line).collect();
         let prose = prose.join("\n");
@@ -91,7 +91,7 @@ impl Page {
     }
 }
 
-/// Parts between blanks, quotes taken off; a `#` in front of a word begins a comment.
+/// Splits at spaces and removes quotes. A `#` at the start of a word begins a comment.
 fn words(command: &str) -> Vec<String> {
     let (mut words, mut word, mut quote): (Vec<String>, Option<String>, Option<char>) =
         (Vec::new(), None, None);

@@ -4,13 +4,13 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::time::{Duration, Instant};
 
-/// The pause before the next look. Whoever has waited for long loses little by looking less often, and the servers are spared: a dozen tests that each counted
-/// rows fifty times a second kept a core busy.
+/// Returns the pause before the next poll. It grows with the time waited, which adds little delay and spares
+/// the servers: a dozen tests that each count rows fifty times a second occupy a whole core.
 fn pause(waited: Duration) -> Duration {
     (waited / 20).clamp(Duration::from_millis(20), Duration::from_millis(150))
 }
 
-/// Calls `look` until it gives `Some`, at least once.
+/// Calls `look` at least once, and until it returns `Some`.
 ///
 /// # Panics
 /// When `deadline` has passed.
@@ -33,7 +33,7 @@ where
     }
 }
 
-/// Calls `look` until `wanted` holds for what it gives, and gives that back.
+/// Calls `look` until its result satisfies `wanted`, and returns that result.
 ///
 /// # Panics
 /// When `deadline` has passed; the message shows the last value seen.

@@ -1,10 +1,9 @@
-//! Real servers and rude helpers for the tests of oncesink: Apache Kafka, Postgres, MySQL and MariaDB on loopback, a proxy that sees
-//! a COMMIT, the command as a child process, and polling with a deadline.
+//! Support for the tests of oncesink: real Kafka and database servers on loopback, proxies that inject
+//! faults, child processes, and polling with a deadline.
 //!
-//! Invariant: nothing started here outlives the test process, and nothing here waits by sleeping for luck; every wait
-//! polls for a state and has a deadline. Servers named by `ONCESINK_TEST_KAFKA`,
-//! `ONCESINK_TEST_POSTGRES` and `ONCESINK_TEST_MYSQL` are foreign: only topics, schemas, databases and accounts made here
-//! are touched on them.
+//! Nothing that is started here outlives the test process. Every wait polls for a state and has a deadline.
+//! On external servers, which `ONCESINK_TEST_KAFKA`, `ONCESINK_TEST_POSTGRES` and `ONCESINK_TEST_MYSQL` name,
+//! this crate changes only the topics, schemas, databases and accounts that it has created.
 //!
 //! This is test code: it panics where a test should fail.
 
@@ -48,7 +47,7 @@ pub use secured::Secured;
 pub use servers::{KAFKA_VARIABLE, MYSQL_VARIABLE, POSTGRES_VARIABLE, Servers};
 pub use sockets::tcp_ports;
 
-/// How many random inputs a test tries that tries `all` in `scripts/test --all`: a third of them for each commit.
+/// Returns the number of random inputs to try: `all` under `scripts/test --all`, and otherwise a third of it.
 pub fn cases(all: u32) -> u32 {
     if std::env::var_os("ONCESINK_TEST_EVERYTHING").is_some() { all } else { all.div_ceil(3) }
 }

@@ -1,6 +1,6 @@
-//! Names that no other test has: a stem for people and random digits, valid as topic, schema and consumer group.
+//! Unique names for topics, schemas and consumer groups, made of a readable stem and random digits.
 
-/// `orders` becomes `orders_3f9c0a51d2e4`: letters, digits and underscores, never longer than the stem and 13.
+/// Appends an underscore and 12 random hexadecimal digits, so that `orders` becomes `orders_3f9c0a51d2e4`.
 pub fn unique(stem: &str) -> String {
     let random = uuid::Uuid::new_v4().simple().to_string();
     format!("{stem}_{}", &random[..12])

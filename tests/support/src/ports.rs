@@ -1,7 +1,7 @@
 //! Free loopback ports for servers that must be told their port before they start.
 //!
-//! They lie below the range from which the kernel takes ports for outgoing connections, so that a stopped server finds
-//! its port still free when it is started again.
+//! They lie below the range from which the kernel takes ports for outgoing connections, so that a stopped
+//! server finds its port still free when it is started again.
 
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, UdpSocket};
@@ -12,14 +12,14 @@ use tokio::net::TcpSocket;
 const FIRST: u16 = 10_100;
 const COUNT: u16 = 20_000;
 
-/// So many servers are between `free` and their first `listen` at most.
+/// The maximum number of servers that have a port from `free` but are not listening yet.
 const PROMISED: usize = 100;
 
-/// UDP sockets on the ports that were given out last. The kernel binds such a socket once over all processes and leaves the
-/// TCP port alone, so that two servers that start at the same time never get one port.
+/// UDP sockets that reserve the most recently returned ports across processes, while leaving the TCP ports
+/// free. Two servers that start at the same time therefore never get the same port.
 static GIVEN: Mutex<VecDeque<UdpSocket>> = Mutex::new(VecDeque::new());
 
-/// A port that nobody listens on now, and that nobody else was given a moment ago.
+/// Returns a port that has no listener and has not recently been given to another caller.
 pub fn free() -> u16 {
     for _ in 0..1_000 {
         let random = uuid::Uuid::new_v4().as_u128() % u128::from(COUNT);
@@ -37,8 +37,8 @@ pub fn free() -> u16 {
     panic!("no free port between {FIRST} and {}", FIRST + COUNT);
 }
 
-/// Fails where somebody listens. It must not listen itself: a child that another thread forks just then has a copy of the socket until it runs its program,
-/// and would keep the port from whoever we give it to.
+/// Fails if the port has a listener. The probe must not listen itself: a child that another thread forks
+/// holds a copy of the socket until it calls exec, and would block the port.
 fn probe(port: u16) -> std::io::Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;

@@ -1,7 +1,7 @@
-//! The command under test as a child: its configuration in a folder of its own, its lines read as they come.
+//! Runs the command under test as a child process in its own folder, and collects its output.
 //!
-//! Invariant: the pipes are read all the time, so that the child never blocks on a full one; the child ends with the
-//! value, or with the test process.
+//! The pipes are read continuously, so the child never blocks on them. The child is killed when its handle is
+//! dropped or the test process ends.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
@@ -24,7 +24,7 @@ pub enum Stream {
     Err,
 }
 
-/// A line that the child wrote, without its end.
+/// A line of the child's output, without the line terminator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     /// The stream it came on.
@@ -33,7 +33,7 @@ pub struct Line {
     pub text: String,
 }
 
-/// How the child was started, and where.
+/// A command that is ready to start, and its working folder.
 #[derive(Debug)]
 pub struct Launch {
     command: Command,
@@ -61,8 +61,7 @@ struct Captured {
 }
 
 impl Launch {
-    /// A launch of the program at `binary`, which the caller knows as `env!("CARGO_BIN_EXE_oncesink")`. The working
-    /// folder is new and empty.
+    /// Prepares to run `binary`, usually `env!("CARGO_BIN_EXE_oncesink")`, in a new, empty working folder.
     pub fn new(binary: impl AsRef<Path>) -> Self {
         let folder = Workdir::new("process");
         let mut command = Command::new(binary.as_ref());
@@ -81,19 +80,19 @@ impl Launch {
         self.folder.path().join(name)
     }
 
-    /// One more argument.
+    /// Adds an argument.
     pub fn arg(mut self, argument: &str) -> Self {
         self.command.arg(argument);
         self
     }
 
-    /// More arguments.
+    /// Adds several arguments.
     pub fn args<'a>(mut self, arguments: impl IntoIterator<Item = &'a str>) -> Self {
         self.command.args(arguments);
         self
     }
 
-    /// A variable of the child's environment.
+    /// Sets an environment variable.
     pub fn env(mut self, name: &str, value: &str) -> Self {
         self.command.env(name, value);
         self
@@ -109,7 +108,7 @@ impl Launch {
         Process { child, lines, folder: self.folder }
     }
 
-    /// Starts the child and waits for its end; gives its exit code and all of its lines.
+    /// Runs the child until it exits, and returns its exit code and output.
     pub async fn run(self, deadline: Duration) -> (i32, Vec<Line>) {
         let process = self.start();
         let code = process.wait_exit(deadline).await;
@@ -132,7 +131,8 @@ impl Lines {
         });
     }
 
-    /// The first line from `from` on that `wanted` holds for, or all lines if there is none in time.
+    /// Finds the first line at or after index `from` that satisfies `wanted`. If none arrives in time,
+    /// returns all lines.
     fn find(
         &self,
         from: usize,
@@ -162,12 +162,12 @@ impl Process {
         self.child.pid()
     }
 
-    /// Whether the process runs; a frozen one runs.
+    /// Whether the process is running or suspended.
     pub fn is_running(&self) -> bool {
         self.child.ended().is_none()
     }
 
-    /// The most memory that has been resident so far, in MB; none when the process has ended.
+    /// Returns the peak resident memory in MB, or `None` if the process has ended.
     pub fn peak_mb(&self) -> Option<f64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.pid())).ok()?;
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
@@ -202,7 +202,7 @@ impl Process {
         self.wait_for_line_after(0, wanted, deadline).await.1
     }
 
-    /// Waits for a line with an index of `from` or more; gives its index, too.
+    /// Waits for a matching line at or after index `from`, and also returns its index.
     ///
     /// # Panics
     /// As `wait_for_line`.
@@ -219,37 +219,38 @@ impl Process {
             .unwrap_or_else(|all| panic!("no such line within {deadline:?}; all lines:\n{}", joined(&all)))
     }
 
-    /// `kill -9`; the process is gone when this returns.
+    /// Sends SIGKILL and waits until the process has exited.
     pub fn kill9(&self) {
         self.child.kill();
     }
 
-    /// SIGSTOP.
+    /// Suspends the process with SIGSTOP.
     pub fn freeze(&self) {
         self.child.signal(Signal::SIGSTOP);
     }
 
-    /// SIGCONT.
+    /// Resumes the process with SIGCONT.
     pub fn thaw(&self) {
         self.child.signal(Signal::SIGCONT);
     }
 
-    /// SIGTERM.
+    /// Sends SIGTERM.
     pub fn terminate(&self) {
         self.child.signal(Signal::SIGTERM);
     }
 
-    /// SIGHUP.
+    /// Sends SIGHUP.
     pub fn hang_up(&self) {
         self.child.signal(Signal::SIGHUP);
     }
 
-    /// SIGINT.
+    /// Sends SIGINT.
     pub fn interrupt(&self) {
         self.child.signal(Signal::SIGINT);
     }
 
-    /// Waits for the end and for the last line; gives the exit code, or 128 and the number of the signal that ended it.
+    /// Waits until the child has exited and its output is read. Returns the exit code, or 128 plus the signal
+    /// number.
     ///
     /// # Panics
     /// When the child still runs at the deadline; the message shows all lines.
@@ -273,14 +274,15 @@ impl Process {
     }
 }
 
-/// The command under test: the one that `ONCESINK_TEST_COMMAND` names, or the one that was built with this program.
+/// The command under test: the one that `ONCESINK_TEST_COMMAND` names, or the one that was built with this
+/// program.
 pub fn program() -> PathBuf {
     const NAMED: &str = "ONCESINK_TEST_COMMAND";
     let named = std::env::var_os(NAMED).map(|path| std::fs::canonicalize(path).expect(NAMED));
     named.unwrap_or_else(|| sibling("oncesink"))
 }
 
-/// A program that was built with this one: beside it, or one folder up, as the command is for examples and tests.
+/// Finds a program of the same build in this program's folder or, for examples and tests, in its parent.
 pub fn sibling(name: &str) -> PathBuf {
     let own = std::env::current_exe().expect("our own path");
     let found = own.ancestors().skip(1).take(2).map(|folder| folder.join(name)).find(|path| path.exists());

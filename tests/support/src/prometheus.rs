@@ -1,4 +1,4 @@
-//! A Prometheus on loopback that scrapes the given processes and talks to nobody else, and its `promtool`.
+//! Runs `promtool`, and a Prometheus server on loopback that contacts only the given processes.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -16,7 +16,8 @@ fn program(name: &str) -> PathBuf {
     named.unwrap_or_else(|| cache::entry("prometheus", unpack).join("usr/bin")).join(name)
 }
 
-/// Debian's, since conda-forge's has no `promtool`. Installing it would start a service that listens on every address.
+/// Unpacks Debian's package, because conda-forge's lacks `promtool`. Installing the package would start a
+/// service that listens on every address.
 fn unpack(place: &Path) {
     std::fs::create_dir(place).expect("making a folder");
     // Later releases have promtool in a package of its own.
@@ -40,19 +41,19 @@ pub fn promtool() -> Launch {
     Launch::new(program("promtool"))
 }
 
-/// Ends when it is dropped.
+/// A running Prometheus, which stops when it is dropped.
 pub struct Prometheus {
     url: String,
     _process: Process,
 }
 
 impl Prometheus {
-    /// Scrapes, and evaluates these rules, every second.
+    /// Starts a server that scrapes the target and evaluates the rules every second.
     pub async fn start(target: &Http, rules: &Path) -> Self {
         Self::scraping(&[target], rules).await
     }
 
-    /// The same for several processes.
+    /// Like [`Self::start`], for several processes.
     pub async fn scraping(targets: &[&Http], rules: &Path) -> Self {
         let targets: Vec<&str> = targets.iter().map(|target| target.0.as_str()).collect();
         let address = format!("127.0.0.1:{}", ports::free());
@@ -70,7 +71,7 @@ impl Prometheus {
         Self { url: format!("http://{address}/api/v1/query"), _process: process }
     }
 
-    /// The numbers that a query gives now; NaN is none.
+    /// Returns the current values of a query, without NaNs.
     pub async fn query(&self, query: &str) -> Vec<f64> {
         let url = format!("{}?query={}", self.url, utf8_percent_encode(query, NON_ALPHANUMERIC));
         let (_, lines) =

@@ -1,4 +1,4 @@
-//! `/metrics` as a scraper sees it: families and samples, read strictly, so that a text that a scraper would refuse fails here.
+//! Fetches `/metrics` and parses it strictly, so that output which a scraper would reject fails the test.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -29,7 +29,7 @@ pub struct Sample {
 pub struct Scrape {
     /// Type of each family.
     pub types: BTreeMap<String, String>,
-    /// Families that say what they are.
+    /// The families that have a HELP line.
     pub helped: BTreeSet<String>,
     /// All lines.
     pub samples: Vec<Sample>,
@@ -46,14 +46,14 @@ impl Http {
         Self::logged(process).expect("the line that was waited for")
     }
 
-    /// The same without waiting.
+    /// Like [`Self::of`], without waiting.
     pub(crate) fn logged(process: &Process) -> Option<Self> {
         let line = process.lines().into_iter().find(|line| line.text.contains(LISTENS))?;
         let (_, rest) = line.text.split_once("http://").expect("an address");
         Some(Self(rest.chars().take_while(|c| c.is_ascii_digit() || matches!(c, '.' | ':')).collect()))
     }
 
-    /// The metrics of a process; none of one that does not listen yet, is frozen or has ended.
+    /// Returns the metrics of a process, or `None` if it is not listening yet, is suspended or has ended.
     pub async fn try_scrape(process: &Process) -> Option<Scrape> {
         let http = Self::logged(process)?;
         let (_, text) =
@@ -66,12 +66,12 @@ impl Http {
         format!("http://{}", self.0)
     }
 
-    /// Status and body.
+    /// Sends a GET request, and returns the status and the body.
     pub async fn get(&self, path: &str) -> (u16, String) {
         self.try_get(path).await.expect("an answer of the listener")
     }
 
-    /// The same, where the command may have ended.
+    /// Like [`Self::get`], for a command that may have ended.
     pub(crate) async fn try_get(&self, path: &str) -> io::Result<(u16, String)> {
         let mut stream = TcpStream::connect(&self.0).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: oncesink\r\nConnection: close\r\n\r\n");
@@ -84,7 +84,7 @@ impl Http {
         Ok((status, body.to_owned()))
     }
 
-    /// What `/metrics` says now.
+    /// Fetches and parses `/metrics`.
     pub async fn scrape(&self) -> Scrape {
         let (status, text) = self.get("/metrics").await;
         assert_eq!(status, 200, "{text}");
@@ -94,7 +94,7 @@ impl Http {
 
 impl Scrape {
     /// # Panics
-    /// For a line that is none of the format, a family that comes twice, a sample outside of its family, a series that comes twice.
+    /// On a malformed line, a duplicate family or series, or a sample outside its family.
     pub(crate) fn read(text: &str) -> Self {
         let mut scrape = Self::default();
         let mut family = String::new();
@@ -128,7 +128,7 @@ impl Scrape {
         })
     }
 
-    /// The value of the one sample; none when there is none.
+    /// Returns the value of the only matching sample, or `None` if none matches.
     pub fn value(&self, name: &str, labels: &[(&str, &str)]) -> Option<f64> {
         let mut found = self.of(name, labels);
         let value = found.next().map(|sample| sample.value);

@@ -1,6 +1,7 @@
-//! One secured Kafka, one secured Postgres and one secured MySQL for all tests of a process that need them, and the certificates of their clients.
+//! The secured Kafka, Postgres and MySQL servers that the tests of a process share, and their client
+//! certificates.
 //!
-//! Invariant: they are started by the first test that asks and end with the process, as the plain ones.
+//! Like the plain servers, they start on first use and end with the process.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,14 +14,15 @@ use crate::postgres::SecuredPostgres;
 use crate::tls::{Authority, Identity};
 use crate::workdir::Workdir;
 
-/// The secured servers. Tests may not stop or configure them, but make topics, schemas, users and roles of their own.
+/// The secured servers. Tests must not stop or reconfigure them, but may create their own topics, schemas,
+/// users and roles.
 pub struct Secured {
     /// The broker.
     pub kafka: SecuredKafka,
     /// The database server.
     pub postgres: SecuredPostgres,
     mysql: OnceLock<SecuredMysql>,
-    /// Who signed the servers' certificates, and whom they believe.
+    /// The authority that has signed the servers' certificates, and that they trust.
     pub authority: Authority,
     folder: Workdir,
 }
@@ -58,7 +60,7 @@ impl Secured {
         secured
     }
 
-    /// The MySQL or MariaDB server; started by the first who asks, as the plain one.
+    /// Returns the MySQL or MariaDB server, and starts it on first use.
     pub async fn mysql(self: &Arc<Self>) -> &SecuredMysql {
         let shared = Arc::clone(self);
         let start = move || {
@@ -81,18 +83,19 @@ impl Secured {
         self.path("stranger.pem")
     }
 
-    /// A client's certificate and key as files, signed by the authority; their paths.
+    /// Issues a client certificate, and returns the paths of the certificate and its key.
     pub fn client(&self, common_name: &str) -> (PathBuf, PathBuf) {
         self.client_files(common_name, &self.authority.issue(common_name, &[]))
     }
 
-    /// The same for an identity made elsewhere, or later under the same name, which replaces the files.
+    /// Writes an identity's certificate and key, and returns their paths. Files of the same name are
+    /// replaced.
     pub fn client_files(&self, common_name: &str, identity: &Identity) -> (PathBuf, PathBuf) {
         let certificate = self.write(&format!("{common_name}.pem"), &identity.certificate);
         (certificate, self.write(&format!("{common_name}.key"), &identity.key))
     }
 
-    /// A file of these clients.
+    /// Returns the path of a file in the folder of the client certificates.
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -104,14 +107,15 @@ impl Secured {
     }
 }
 
-/// In one step, as whoever rotates certificates should: nobody reads half a file.
+/// Replaces a file atomically, as certificate rotation should, so that no reader sees part of it.
 fn write_whole(path: &Path, text: &str) {
     let half = path.with_extension("half");
     fs::write(&half, text).expect("writing a certificate or key");
     fs::rename(half, path).expect("putting a certificate or key in its place");
 }
 
-/// Statics are not dropped. Without this the kernel would still end the servers, but their folders would stay.
+/// Statics are not dropped. Without this the kernel would still end the servers, but their folders would
+/// stay.
 fn end_at_exit() {
     extern "C" fn end() {
         drop(SHARED.lock().unwrap_or_else(PoisonError::into_inner).take());

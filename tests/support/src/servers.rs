@@ -1,7 +1,7 @@
 //! One Kafka, one Postgres and one MySQL for all tests of a process, or of a whole run.
 //!
-//! Invariant: they belong to the process, not to the runtime of the test that happened to come first; they end with
-//! the process. Foreign ones, named by variables, are used and never ended.
+//! The servers belong to the process instead of the first test's runtime, and end with the process. External
+//! servers that environment variables name are never stopped.
 
 use std::env;
 use std::sync::{Mutex, Once, OnceLock, PoisonError};
@@ -16,10 +16,12 @@ pub const KAFKA_VARIABLE: &str = "ONCESINK_TEST_KAFKA";
 /// The variable that names a running Postgres: a URL.
 pub const POSTGRES_VARIABLE: &str = "ONCESINK_TEST_POSTGRES";
 
-/// The variable that names a running MySQL or MariaDB: the URL of an account that may make databases and accounts.
+/// The variable that names a running MySQL or MariaDB: the URL of an account that may make databases and
+/// accounts.
 pub const MYSQL_VARIABLE: &str = "ONCESINK_TEST_MYSQL";
 
-/// The servers that tests share. They may not stop, freeze or configure them: topics, schemas and databases of their own only.
+/// The shared servers. Tests must not stop, suspend or reconfigure them, and must use their own topics,
+/// schemas and databases.
 #[derive(Debug)]
 pub struct Servers {
     kafka: Kafka,
@@ -55,7 +57,8 @@ impl Servers {
         &self.postgres
     }
 
-    /// The shared MySQL or MariaDB; started by the first who asks, since most test processes never do.
+    /// Returns the shared MySQL or MariaDB server. It starts on first use, because most test processes do not
+    /// need it.
     pub async fn mysql(&'static self) -> &'static Mysql {
         let start =
             || self.mysql.get_or_init(|| Mysql::connect(&named(MYSQL_VARIABLE).unwrap_or_else(own_mysql)));
@@ -96,7 +99,8 @@ fn own_mysql() -> String {
     url
 }
 
-/// Statics are not dropped. Without this the kernel would still end the servers, but their folders would stay.
+/// Statics are not dropped. Without this the kernel would still end the servers, but their folders would
+/// stay.
 fn end_at_exit() {
     extern "C" fn end() {
         drop(OWN_KAFKA.lock().unwrap_or_else(PoisonError::into_inner).take());

@@ -1,6 +1,6 @@
-//! Which TCP ports a process of this machine holds: by them its sessions are found in `pg_stat_activity`.
+//! Finds the TCP ports of a local process, which identify its sessions in `pg_stat_activity`.
 //!
-//! Must not: guess. A port is a process's own only when one of its descriptors is that very socket.
+//! A port is attributed to a process only if one of its file descriptors refers to that socket.
 
 use std::collections::HashSet;
 use std::fs;
@@ -24,7 +24,8 @@ fn sockets(pid: u32) -> HashSet<String> {
         .collect()
 }
 
-/// A line is: number, local address and port in hexadecimal, remote address, state, queues, timer, retransmissions, user, timeout, inode.
+/// A line is: number, local address and port in hexadecimal, remote address, state, queues, timer,
+/// retransmissions, user, timeout, inode.
 fn port_of(line: &str, sockets: &HashSet<String>) -> Option<u16> {
     let fields: Vec<&str> = line.split_whitespace().collect();
     let inode = fields.get(9)?;

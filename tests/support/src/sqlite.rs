@@ -1,6 +1,7 @@
-//! A SQLite file for one test, and the test's own queries to it, each on a connection of its own.
+//! A SQLite file for one test. Each query of the test uses a new connection.
 //!
-//! Must not: open the file by other means than SQLite while a store of this process has it open; closing such a descriptor drops SQLite's locks.
+//! While a store in this process has the file open, open it only through SQLite. Closing any other descriptor
+//! of the file releases SQLite's locks.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,8 +12,9 @@ use sqlx::{ConnectOptions, Executor, Row, Sqlite as Database, SqliteConnection, 
 
 use crate::workdir::Workdir;
 
-/// A stored offset that goes back without an event row that says so is an error. SQLite does not tell which rows are of the same transaction: the last event of
-/// the partition must name the offset. What is refused is also counted, by a file of its own that no rollback undoes: none here, so the error must be seen.
+/// A trigger that rejects any rewind of a stored offset that no event records. SQLite cannot tell which
+/// transaction wrote a row, so the partition's last event must name the offset. Rejections are not counted,
+/// because a rollback would undo the count, so a test has to notice the error itself.
 const GUARD: &str = "
 CREATE TRIGGER refuse_silent_rewind BEFORE UPDATE ON kafka_offsets
 WHEN NEW.last_offset < OLD.last_offset
@@ -26,14 +28,14 @@ BEGIN
     SELECT RAISE(ABORT, 'silent rewind');
 END";
 
-/// A file in a folder of its own; it goes with the last clone.
+/// A database file in its own folder, which is removed when the last clone is dropped.
 #[derive(Debug, Clone)]
 pub struct File {
     folder: Arc<Workdir>,
 }
 
 impl File {
-    /// A folder in which the file can be made.
+    /// Creates the folder, but not the file.
     pub fn new(stem: &str) -> Self {
         Self { folder: Arc::new(Workdir::new(stem)) }
     }
@@ -106,7 +108,8 @@ impl File {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }
 
-    /// Makes every stored offset that goes back without an event row that says so an error. The tables `kafka_offsets` and `oncesink_events` must exist.
+    /// Installs a trigger that rejects any rewind of a stored offset that no event records. The tables
+    /// `kafka_offsets` and `oncesink_events` must exist.
     pub async fn guard_offsets(&self) {
         self.execute(GUARD).await;
     }

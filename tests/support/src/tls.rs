@@ -1,7 +1,7 @@
-//! Certificates for the tests' secured servers and their clients, made in the test run.
+//! Generates certificates for the secured test servers and their clients.
 //!
-//! Invariant: nothing that is made here outlives its folder, and no key leaves the machine. Must not: be fit for anything but tests; every certificate
-//! is short-lived and signed by an authority that nobody trusts.
+//! They are only suitable for tests: each is short-lived and signed by an untrusted authority. They are
+//! removed with their folder, and no key leaves the machine.
 
 use std::net::IpAddr;
 
@@ -60,12 +60,12 @@ impl Authority {
         pem(self.certificate.to_pem())
     }
 
-    /// A certificate for a server under these host names or addresses, or for a client that bears the name.
+    /// Issues a certificate for a server with these host names or addresses, or for a client with this name.
     pub fn issue(&self, common_name: &str, hosts: &[&str]) -> Identity {
         self.issue_within(common_name, hosts, (-1, 1))
     }
 
-    /// The same, of yesterday.
+    /// Like [`Self::issue`], but the certificate expired yesterday.
     pub fn issue_expired(&self, common_name: &str, hosts: &[&str]) -> Identity {
         self.issue_within(common_name, hosts, (-2, -1))
     }
@@ -102,7 +102,7 @@ fn key() -> PKey<Private> {
     PKey::from_ec_key(EcKey::generate(&group).expect("a key")).expect("a key")
 }
 
-/// All but extensions and signature; valid between these days, counted from now.
+/// Builds a certificate without extensions or signature. `days` is its validity period, relative to now.
 fn begun(subject: &X509Name, issuer: &X509Name, key: &PKey<Private>, days: (i64, i64)) -> X509Builder {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("a clock");
     let now = i64::try_from(now.as_secs()).expect("a time");

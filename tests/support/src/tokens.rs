@@ -1,4 +1,4 @@
-//! Signed tokens that the secured broker believes, and an issuer that hands them out.
+//! Signed tokens that the secured broker accepts, and an issuer for them.
 
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::time::UNIX_EPOCH;
@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::tls::Authority;
 use crate::web::{self, Answer, Request};
 
-/// What the broker expects a token to be for.
+/// The audience that the broker requires.
 pub const AUDIENCE: &str = "api://kafka/.default";
 pub(crate) const ISSUER: &str = "tests";
 
@@ -29,7 +29,7 @@ pub(crate) fn key_set() -> String {
     json!({"keys": [{"kty": "RSA", "kid": "1", "n": n, "e": e}]}).to_string()
 }
 
-/// A JWT that ends in so many seconds, or up to one later.
+/// Returns a JWT that expires after `seconds`, or up to one second later.
 pub fn token(audience: &str, seconds: i64) -> String {
     let now = UNIX_EPOCH.elapsed().expect("a clock").as_secs() as i64;
     let claims = json!({"iss": ISSUER, "sub": "sink", "aud": audience, "iat": now, "exp": now + 1 + seconds});
@@ -39,27 +39,27 @@ pub fn token(audience: &str, seconds: i64) -> String {
     format!("{text}.{}", encoded(signer.sign_oneshot_to_vec(text.as_bytes()).expect("a signature")))
 }
 
-/// Knows the client `sink`, and makes the scope a token's audience.
+/// A token issuer for the client `sink`. The requested scope becomes the token's audience.
 pub struct Issuer {
-    /// Of its tokens, with TLS.
+    /// The HTTPS URL of the token endpoint.
     pub url: String,
     state: Arc<Mutex<Issuing>>,
 }
 
 /// What a test can see and change of an issuer.
 pub struct Issuing {
-    /// The client's secret, which is taken as its assertion too.
+    /// The client's secret, which is also accepted as its assertion.
     pub secret: &'static str,
     /// How long tokens last.
     pub seconds: i64,
-    /// It closes connections without an answer.
+    /// Whether the issuer closes connections without responding.
     pub is_away: bool,
-    /// Tokens so far.
+    /// The number of tokens that have been issued.
     pub issued: usize,
 }
 
 impl Issuer {
-    /// With a certificate of this authority.
+    /// Starts an issuer with a certificate from this authority.
     pub fn start(authority: &Authority, secret: &'static str, seconds: i64) -> Self {
         let state = Arc::new(Mutex::new(Issuing { secret, seconds, is_away: false, issued: 0 }));
         let (identity, shared) = (authority.issue("issuer", &["127.0.0.1"]), Arc::clone(&state));
@@ -68,7 +68,7 @@ impl Issuer {
         Self { url: format!("{url}/token"), state }
     }
 
-    /// It answers nobody while this is held.
+    /// Locks the issuer's state. The issuer does not respond while the guard is held.
     pub fn state(&self) -> MutexGuard<'_, Issuing> {
         self.state.lock().expect("its lock")
     }
@@ -88,7 +88,7 @@ impl Issuing {
         let asserted =
             assertion == ["sink", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer", self.secret];
         if request.get("authorization") != basic && !asserted {
-            // Careless, so that tests see whether it is passed on.
+            // The error deliberately echoes the credentials, so that tests can detect a leak.
             let sent = format!("not {}{}", request.get("authorization"), request.get("client_assertion"));
             return Some((401, json!({"error": "invalid_client", "error_description": sent}).to_string()));
         }

@@ -1,4 +1,4 @@
-//! Just enough of database URLs to give one another address, path, account or search path.
+//! Replaces the address, database, account or search path in a database URL.
 
 /// The byte range of `host:port`.
 fn address_range(url: &str) -> std::ops::Range<usize> {

@@ -1,15 +1,16 @@
-//! A running command that is expected to get on: a wait for it ends with the command's own reason as soon as it has ended or stands still.
+//! Watches a command that should make progress. If it exits or stalls, a wait fails with the reason from its
+//! log.
 
 use std::time::{Duration, Instant};
 
 use crate::process::{Launch, Process};
 use crate::scrape::{Http, Scrape};
 
-/// For a command that neither gets on nor says why.
+/// The deadline for a command that makes no progress and reports no reason.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// What passes by itself, such as the locks of a process that was killed, is over by then.
+/// Transient stalls, such as those from a killed process's locks, end within this time.
 const STANDSTILL: Duration = Duration::from_secs(15);
-/// Lines of the log in a reason.
+/// The maximum number of log lines in an error.
 const LINES: usize = 12;
 
 /// `oncesink run`, with a listener and its log at the level `info`.
@@ -17,20 +18,21 @@ const LINES: usize = 12;
 pub struct Watched(Process);
 
 impl Watched {
-    /// Starts it.
+    /// Starts the command.
     pub fn start(launch: Launch) -> Self {
         Self(launch.env("ONCESINK_LOG", "info").start())
     }
 
-    /// `kill -9`; the process is gone when this returns.
+    /// Sends SIGKILL and waits until the process has exited.
     pub fn kill9(&self) {
         self.0.kill9();
     }
 
-    /// Waits until `holds`, which is shown the metrics, and gives these. There is no deadline as long as records are read.
+    /// Waits until the metrics satisfy `holds`, and returns them. There is no deadline while records are
+    /// being read.
     ///
     /// # Errors
-    /// Why it will not come to that.
+    /// Returns the reason if the command has exited or stalled.
     pub async fn until(&self, mut holds: impl AsyncFnMut(&Scrape) -> bool) -> Result<Scrape, String> {
         let begin = Instant::now();
         let (mut read, mut moved, mut well) = (0.0, begin, begin);
@@ -56,7 +58,7 @@ impl Watched {
             if moved.elapsed() > PATIENCE {
                 break format!("has read {read} records, and none for {PATIENCE:?}");
             }
-            // The metrics of many topics cost the command more than its records do.
+            // With many topics, frequent scrapes would cost the command more than its records do.
             tokio::time::sleep(
                 (look.elapsed() * 10).clamp(Duration::from_millis(100), Duration::from_secs(2)),
             )

@@ -1,4 +1,4 @@
-//! A small HTTP server on loopback, with or without TLS, whose answers a test makes.
+//! A small HTTP server on loopback, with optional TLS, whose responses a test supplies.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -14,9 +14,9 @@ use crate::tls::{Authority, Identity};
 pub struct Request {
     /// Method and path, such as `GET /`.
     pub route: String,
-    /// As it came, without the `?`.
+    /// The raw query string, without the `?`.
     pub query: String,
-    /// Those of the query and of a form, and the headers in lower case.
+    /// The query and form parameters, and the headers with lower-case names.
     fields: HashMap<String, String>,
 }
 
@@ -46,15 +46,15 @@ impl Request {
     }
 }
 
-/// Status and body; none closes the connection.
+/// The status and body of a response. `None` closes the connection.
 pub type Answer = Option<(u16, String)>;
 
-/// Serves until the process ends; gives its URL.
+/// Starts a server that runs until the process ends, and returns its URL.
 pub fn serve(identity: Option<&Identity>, answer: impl Fn(&Request) -> Answer + Send + 'static) -> String {
     listen(identity.map(|identity| acceptor(identity).build()), answer)
 }
 
-/// The same for clients with a certificate of this authority.
+/// Like [`serve`], but requires a client certificate from this authority.
 pub fn serve_clients_of(
     authority: &Authority,
     identity: &Identity,

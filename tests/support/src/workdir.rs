@@ -1,7 +1,7 @@
 //! Data folders in the system's temporary folder, whose names carry the pid of their owner.
 //!
-//! Invariant: a folder is removed by its owner when it ends, or, when the owner was killed, by the next process that
-//! makes one; a folder of a living process is never touched.
+//! A process removes its own folders. If it is killed, the next process that creates a folder removes them.
+//! The folders of a running process are never touched.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use nix::unistd::Pid;
 
 const PREFIX: &str = "oncesink-tests-";
 
-/// A folder that is removed with the value.
+/// A folder that is removed when this value is dropped.
 #[derive(Debug)]
 pub(crate) struct Workdir(PathBuf);
 
@@ -22,7 +22,7 @@ impl Workdir {
         Self::within(&std::env::temp_dir(), stem)
     }
 
-    /// The same for a program that works otherwise in `/dev/shm` than on a disk.
+    /// Creates a folder on a real disk, for a program that behaves differently in `/dev/shm`.
     pub(crate) fn on_disk(stem: &str) -> Self {
         Self::within(&on_disk(), stem)
     }
@@ -46,7 +46,7 @@ impl Workdir {
 
 impl Drop for Workdir {
     fn drop(&mut self) {
-        // Somebody who could not remove the folder now leaves it to the next sweep.
+        // If this fails, a later process removes the folder.
         let _ = fs::remove_dir_all(&self.0);
     }
 }

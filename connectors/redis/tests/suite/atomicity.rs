@@ -1,5 +1,5 @@
-//! A batch changes everything or nothing. `Fixture::bad` and `Fixture::rejection` compare all keys, values and
-//! expiries before and after.
+//! A batch changes everything or nothing. `Fixture::bad` and `Fixture::rejection` compare all keys, values
+//! and expiries before and after.
 
 use oncesink::Class;
 use oncesink::entries::{CommitOutcome, EntryTarget, EntryUpdate};

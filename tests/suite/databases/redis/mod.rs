@@ -1,4 +1,5 @@
-//! The commands with a Redis target. The tests of the script and of the operations are in the connector's crate.
+//! The commands with a Redis target. The tests of the script and of the operations are in the connector's
+//! crate.
 
 mod guards;
 mod memory;

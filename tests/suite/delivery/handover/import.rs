@@ -1,4 +1,5 @@
-//! The connectors of `tests/connectors` are imported, and their records become the rows that their settings ask for.
+//! The connectors of `tests/connectors` are imported, and their records become the rows that their settings
+//! ask for.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

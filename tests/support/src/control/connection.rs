@@ -1,6 +1,6 @@
-//! What a control says to its database.
+//! The database statements of the control consumers.
 //!
-//! Sessions are as the driver opens them: the usual program pins nothing.
+//! Sessions keep the driver's default settings, as those of a typical program do.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,8 @@ const ON_CONFLICT: &str =
     " ON CONFLICT (partition_id, seq) DO UPDATE SET amount = EXCLUDED.amount, note = EXCLUDED.note";
 const ON_DUPLICATE: &str = " ON DUPLICATE KEY UPDATE amount = VALUES(amount), note = VALUES(note)";
 
-/// The same for sums. `seq` never goes back: a harness sees by it how far a partition is.
+/// The corresponding clause for sums. `seq` never decreases, because harnesses read a partition's progress
+/// from it.
 const ADD_ON_CONFLICT: &str = "ON CONFLICT (partition_id, customer) DO UPDATE
     SET total = orders.total + EXCLUDED.total, times = orders.times + EXCLUDED.times,
         seq = CASE WHEN orders.seq > EXCLUDED.seq THEN orders.seq ELSE EXCLUDED.seq END";
@@ -22,7 +23,7 @@ const ADD_ON_DUPLICATE: &str = "ON DUPLICATE KEY UPDATE
     total = total + VALUES(total), times = times + VALUES(times), seq = GREATEST(seq, VALUES(seq))";
 
 impl Session {
-    /// Writes down who has the partition; gives the offset that is stored.
+    /// Records the owner of a partition, and returns its stored offset.
     pub(super) async fn take(&mut self, partition: i32, owner: &str) -> sqlx::Result<i64> {
         let take = "INSERT INTO kafka_offsets (topic, partition_id, owner) VALUES ($1, $2, $3)
                     ON CONFLICT (topic, partition_id) DO UPDATE SET owner = EXCLUDED.owner RETURNING last_offset";
@@ -45,7 +46,7 @@ impl Session {
         }
     }
 
-    /// One transaction: the rows, and the offsets if they belong there.
+    /// Writes the rows in one transaction, together with the offsets if this control stores them.
     pub(super) async fn write(
         &mut self,
         chunk: &[Fetched],
@@ -63,7 +64,8 @@ impl Session {
         self.execute("COMMIT").await
     }
 
-    /// One row an account, as Postgres demands, and sorted, so that two owners lock rows in one order.
+    /// Adds to the sums. Postgres requires one row per account, and sorting makes all owners lock in the same
+    /// order.
     async fn add(&mut self, chunk: &[Fetched]) -> sqlx::Result<()> {
         let mut accounts = BTreeMap::<_, (i64, Vec<String>)>::new();
         for (_, order) in chunk {
@@ -130,7 +132,7 @@ impl Session {
         }
     }
 
-    /// Wherever the row stands.
+    /// Stores the offset unconditionally.
     async fn store(&mut self, partition: i32, offset: i64) -> sqlx::Result<()> {
         let store = "INSERT INTO kafka_offsets (topic, partition_id, last_offset) VALUES ($1, $2, $3)
                      ON CONFLICT (topic, partition_id) DO UPDATE SET last_offset = EXCLUDED.last_offset";

@@ -1,7 +1,8 @@
-//! The controls: consumers as they are usually written, which must show duplicates under the damage that the command survives. A harness runs them as
-//! processes of itself, on the topic `orders` and a table of that name.
+//! The controls are conventional consumers, which must produce duplicates under the faults that oncesink
+//! survives. A harness runs them as copies of its own program, on the topic and the table `orders`.
 //!
-//! Apart from where the offset goes they are careful: bad orders are left out, partitions are given up between transactions only, and what was read of them is dropped.
+//! They are careful in everything but their handling of offsets. They skip bad orders, release partitions
+//! only between transactions, and discard what they had read from those partitions.
 
 mod connection;
 
@@ -23,29 +24,30 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::database::Session;
 use crate::process::Launch;
 
-/// The topic, and the table that has its name.
+/// The name of both the topic and the table.
 const TOPIC: &str = "orders";
-/// Records taken from the client before they are written, as `max.poll.records` of others.
+/// The maximum number of records that are fetched before writing, like `max.poll.records` in other clients.
 const FETCHED: usize = 2_000;
-/// With these words it says, in a line of its own, that it begins to write so many records.
+/// A control prints this prefix and the number of records when it starts writing.
 pub const WRITING: &str = "writing ";
-/// How long they are gathered at most.
+/// The maximum time spent collecting records.
 const GATHER: Duration = Duration::from_millis(200);
 
-/// The stored offsets of the unfenced control, as the well-known recipe has them.
+/// The offsets table of the unfenced control, in its commonly recommended form.
 pub const OFFSETS: &str = "CREATE TABLE kafka_offsets (
     topic varchar(249), partition_id int, last_offset bigint NOT NULL DEFAULT 0, owner text, PRIMARY KEY (topic, partition_id))";
 
-/// What a control is told.
+/// The command-line arguments of a control.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Arguments {
-    /// `naive`: rows first, then the offsets to Kafka. `unfenced`: the offset in the rows' transaction, by an unconditional upsert.
+    /// `naive` writes the rows and then commits offsets to Kafka. `unfenced` upserts the offset
+    /// unconditionally in the rows' transaction.
     #[arg(long)]
     pub kind: String,
-    /// Where Kafka is.
+    /// The Kafka bootstrap servers.
     #[arg(long)]
     pub brokers: String,
-    /// Where the table is.
+    /// The database URL.
     #[arg(long)]
     pub url: String,
     /// Whether a row replaces the one with its key.
@@ -54,19 +56,20 @@ pub struct Arguments {
     /// The group's session timeout in milliseconds.
     #[arg(long)]
     pub session: u64,
-    /// Its `group.instance.id`; none when empty.
+    /// The `group.instance.id`, or empty for none.
     #[arg(long, default_value = "")]
     pub instance: String,
-    /// Rows of a transaction.
+    /// The number of rows per transaction.
     #[arg(long)]
     pub rows: usize,
-    /// Milliseconds over which it spreads the transactions of what it has fetched: so that it is in their midst whenever something is done to it.
+    /// The milliseconds over which the transactions of one fetch are spread, so that faults hit while it is
+    /// writing.
     #[arg(long)]
     pub spread: u64,
 }
 
 impl Arguments {
-    /// The running program once more, which hands what stands behind the word `control` to [`run`].
+    /// Prepares another instance of this program, which must pass the arguments after `control` to [`run`].
     pub fn launch(&self) -> Launch {
         let own = std::env::current_exe().expect("our own path");
         let (session, rows) = (self.session.to_string(), self.rows.to_string());
@@ -82,22 +85,22 @@ impl Arguments {
 pub struct Order {
     /// The partition that it was sent to.
     pub partition_id: i32,
-    /// Its number there.
+    /// The sequence number within that partition.
     pub seq: i64,
-    /// Below zero only where the table is to refuse it.
+    /// The customer. It is negative only in orders that the table must reject.
     pub customer: i64,
-    /// With two digits.
+    /// The amount, with two decimal places.
     pub amount: serde_json::Number,
     /// Filler.
     pub note: String,
 }
 
-/// Runs until SIGTERM. Any error of the database ends it with 1: it is started again by whoever started it.
+/// Runs until SIGTERM. Any database error exits with 1, and the harness restarts the control.
 pub fn run(arguments: &Arguments) -> ExitCode {
     run_with(arguments, Rows::Orders { upsert: arguments.upsert })
 }
 
-/// The same into a table of accounts: an order adds its amount to `total` of its customer, and 1 to `times`.
+/// Like [`run`], but each order adds its amount to its customer's `total`, and 1 to `times`.
 pub fn run_sums(arguments: &Arguments) -> ExitCode {
     run_with(arguments, Rows::Sums)
 }
@@ -133,7 +136,7 @@ impl ClientContext for Context {
 }
 
 impl ConsumerContext for Context {
-    /// Served within a poll, so never in the middle of a transaction.
+    /// This is called from within a poll, and therefore never during a transaction.
     fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
         self.rebalanced.store(true, Ordering::Relaxed);
         if code != RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
@@ -147,7 +150,7 @@ impl ConsumerContext for Context {
 }
 
 impl Context {
-    /// Writes down who has the partitions, and sets the positions that the database has.
+    /// Records the owner of the partitions, and sets their positions to the stored offsets.
     async fn take(&self, list: &mut TopicPartitionList) -> sqlx::Result<()> {
         let mut connection = Session::open(&self.url).await?;
         let owner = format!("control/{}", std::process::id());
@@ -175,7 +178,7 @@ fn consumer(arguments: &Arguments, runtime: &Runtime) -> Result<BaseConsumer<Con
         .set("group.id", format!("control-{}", arguments.kind))
         .set("session.timeout.ms", arguments.session.to_string())
         .set("heartbeat.interval.ms", "500")
-        // A connection that only it believes in would keep it from everything for a minute.
+        // With the default timeout, a half-open connection would block the client for a minute.
         .set("socket.timeout.ms", "10000")
         .set("enable.auto.commit", "false")
         .set("auto.offset.reset", "earliest")
@@ -194,7 +197,7 @@ fn consume(arguments: &Arguments, rows: Rows, runtime: &Runtime) -> Result<(), B
     let consumer = consumer(arguments, runtime)?;
     let unfenced = arguments.kind == "unfenced";
     while !stop.load(Ordering::Relaxed) {
-        // A client that was fenced, or the like, never gets anything again.
+        // After a fatal error, such as being fenced, a client never receives anything again.
         if let Some((_, reason)) = consumer.client().fatal_error() {
             return Err(reason.into());
         }
@@ -209,7 +212,7 @@ fn consume(arguments: &Arguments, rows: Rows, runtime: &Runtime) -> Result<(), B
             std::thread::sleep(pause);
         }
         if arguments.kind == "naive" && !fetched.is_empty() {
-            // Refused when the group has moved on: the next owner begins where the last commit was.
+            // The commit fails after a rebalance. The next owner then starts from the previous commit.
             let _ = consumer.commit(&ends(&fetched), CommitMode::Sync);
         }
     }
@@ -248,7 +251,8 @@ fn fetch(consumer: &BaseConsumer<Context>) -> Vec<Fetched> {
     fetched
 }
 
-/// The next offset of each partition in a chunk, sorted, so that two owners lock rows in one order.
+/// Returns the next offset of each partition in a chunk, sorted so that all owners lock rows in the same
+/// order.
 fn next(chunk: &[Fetched]) -> BTreeMap<i32, i64> {
     chunk.iter().map(|(offset, order)| (order.partition_id, offset + 1)).collect()
 }

@@ -1,6 +1,7 @@
-//! A disk that is full when it is told to be, for a server or a command that was started with its library preloaded.
+//! Simulates a full disk for a process that was started with a preloaded library.
 //!
-//! Why not a small file system: to mount one takes rights that a container does not have, and a killed test would leave it mounted.
+//! A small file system would need mount privileges, which containers lack, and a killed test would leave it
+//! mounted.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,14 +9,14 @@ use std::process::Command;
 
 use crate::workdir::Workdir;
 
-/// Refuses with ENOSPC that files grow.
+/// A simulated disk. While it is full, attempts to grow a file fail with ENOSPC.
 #[derive(Debug)]
 pub struct Disk {
     folder: Workdir,
 }
 
 impl Disk {
-    /// The disk of all files with this text in their paths; it has room.
+    /// Creates a disk for all files whose paths contain `files`. It is not full at first.
     ///
     /// # Panics
     /// When the library cannot be compiled.
@@ -32,7 +33,7 @@ impl Disk {
         disk
     }
 
-    /// What `LD_PRELOAD` is to be.
+    /// Returns the value for `LD_PRELOAD`.
     pub fn library(&self) -> PathBuf {
         self.folder.path().join("full.so")
     }
@@ -41,12 +42,12 @@ impl Disk {
         self.folder.path().join("is-full")
     }
 
-    /// From now on there is no room.
+    /// Makes the disk full.
     pub fn fill(&self) {
         fs::write(self.mark(), "").expect("filling the disk");
     }
 
-    /// There is room again.
+    /// Makes space available again.
     pub fn free(&self) {
         let _ = fs::remove_file(self.mark());
     }

@@ -1,6 +1,8 @@
-//! An application with an outbox: its writers lock an aggregate, insert its next events, and now and then roll back.
+//! An application with an outbox: its writers lock an aggregate, insert its next events, and now and then
+//! roll back.
 //!
-//! Invariant: the table `aggregates` is the truth, also after a COMMIT without an answer. What was rolled back bears numbers that come again.
+//! The table `aggregates` defines the expected events, even after an unconfirmed COMMIT. The numbers of
+//! events that were rolled back are reused.
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
@@ -11,10 +13,10 @@ use tokio::task::JoinHandle;
 use super::{AGGREGATES, Quota, value};
 use crate::database::{Database, Session};
 
-/// The aggregate that the writers leave to others.
+/// The aggregate that the writers never change, so that a test can.
 pub const SPARED: i64 = 0;
 const WRITERS: i64 = 3;
-/// Events of a transaction, at most.
+/// The maximum number of events per transaction.
 const MOST: i64 = 400;
 const ROLLS_BACK_ONE_IN: i64 = 25;
 const RECONNECT: Duration = Duration::from_millis(300);
@@ -27,7 +29,8 @@ pub struct Application {
 }
 
 impl Application {
-    /// Makes its own tables and begins to write. Each event goes into all of these outboxes, with the aggregate type `order`.
+    /// Creates the application's tables and starts writing. Each event goes to every outbox, with the
+    /// aggregate type `order`.
     pub async fn start(url: &str, outboxes: &'static [&'static str], quota: &Arc<Quota>) -> Self {
         let database = Database::connect(url).await;
         let rows = |count| (0..count).map(|n| format!("({n})")).collect::<Vec<_>>().join(", ");
@@ -45,7 +48,7 @@ impl Application {
         Self { outboxes, database, writers: (0..WRITERS).map(writer).collect() }
     }
 
-    /// The statements that give an aggregate so many more events, for a transaction of the caller's.
+    /// Returns statements that add `events` events to an aggregate, to run in the caller's transaction.
     pub fn change(&self, aggregate: i64, events: i64) -> String {
         change(self.outboxes, aggregate, events)
     }
@@ -88,7 +91,7 @@ struct Writer {
 impl Writer {
     async fn run(self) {
         let mut said = String::new();
-        // The database may be away.
+        // The database may be down.
         while let Err(error) = self.write().await {
             if self.id == 0 && said != error.to_string() {
                 said = error.to_string();
@@ -109,7 +112,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Other work before the events and time after them, so that neither transaction ids nor positions are in the order of the commits.
+    /// Does other work before the events and waits after them, so that neither transaction ids nor positions
+    /// follow the commit order.
     async fn transaction(
         &self,
         session: &mut Session,

@@ -1,6 +1,7 @@
-//! Events of aggregates on their way to a topic: who writes them, who counts them, and the programs of the usual kind that must double some.
+//! Writes and counts events that are published to a topic, and provides conventional publishers as controls.
 //!
-//! Invariant: the events of an aggregate are numbered from 1 without a gap, so its version says what a reader has to find.
+//! The events of an aggregate are numbered from 1 without gaps, so its version determines what a reader must
+//! find.
 
 mod application;
 mod quota;
@@ -14,12 +15,13 @@ pub use tally::{Count, Follower};
 /// Aggregates are numbered from 0.
 pub const AGGREGATES: i64 = 24;
 
-/// The value of an event: about 200 bytes, without a character that SQL would want escaped.
+/// Returns an event's value, which has about 200 bytes and needs no escaping in SQL.
 pub fn value(aggregate: impl std::fmt::Display, number: impl std::fmt::Display) -> String {
     format!("{{\"partition_id\":{aggregate},\"seq\":{number},\"note\":\"{}\"}}", "o".repeat(160))
 }
 
-/// Aggregate and number in a value. Those of an [`Order`](crate::control::Order) are its partition and its number there.
+/// Returns the aggregate and the event number in a value. For an [`Order`](crate::control::Order), these are
+/// its partition and sequence number.
 pub fn numbers(value: &str) -> (i64, i64) {
     let read = || {
         let (aggregate, rest) = value.strip_prefix("{\"partition_id\":")?.split_once(',')?;

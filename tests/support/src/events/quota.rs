@@ -1,4 +1,5 @@
-//! How many events may be written, and how fast: a trickle all the time, so that every fault finds work, and a rush on demand.
+//! Limits the number and rate of events. A steady trickle gives every fault work to hit, and bursts can be
+//! requested.
 
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -6,7 +7,7 @@ use std::time::Duration;
 const TRICKLE: i64 = 5;
 const PAUSE: Duration = Duration::from_millis(60);
 
-/// Shared by all who write.
+/// The event budget that all writers share.
 #[derive(Debug)]
 pub struct Quota(Mutex<State>);
 
@@ -18,12 +19,13 @@ struct State {
 }
 
 impl Quota {
-    /// So many events in all.
+    /// Allows `total` events.
     pub fn new(total: i64) -> Self {
         Self(Mutex::new(State { taken: 0, rush_to: 0, total }))
     }
 
-    /// The size of the next transaction, up to `most` in a rush, and the pause that goes with it; none at the end.
+    /// Returns the size of the next transaction, up to `most` in a burst, and its pause. Returns `None` when
+    /// the quota is used up.
     pub fn take(&self, most: i64) -> Option<(i64, Duration)> {
         let mut state = self.lock();
         let (wanted, pause) = match state.rush_to - state.taken {
@@ -35,17 +37,17 @@ impl Quota {
         (count > 0).then_some((count, pause))
     }
 
-    /// Events that are written, or about to be.
+    /// Returns the number of events that have been written or are about to be.
     pub fn taken(&self) -> i64 {
         self.lock().taken
     }
 
-    /// No pauses until so many are taken.
+    /// Lets the writers run without pauses until `taken` events have been taken.
     pub fn rush_to(&self, taken: i64) {
         self.lock().rush_to = taken;
     }
 
-    /// No more.
+    /// Allows no further events.
     pub fn close(&self) {
         let mut state = self.lock();
         state.total = state.taken;

@@ -1,4 +1,4 @@
-//! What a `read_committed` reader finds of the events, held against what was written.
+//! Compares the events that a `read_committed` consumer sees with those that were written.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -7,21 +7,21 @@ use std::time::Duration;
 use super::numbers;
 use crate::kafka::Kafka;
 
-/// The verdict on a topic.
+/// The result of the comparison for one topic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Count {
     /// Events that were written.
     pub events: usize,
-    /// Those that are not there.
+    /// Events that are missing from the topic.
     pub lost: usize,
-    /// Records too many: second ones of an event, and those of no event that was committed.
+    /// Extra records: duplicates, and records of events that were never committed.
     pub doubled: usize,
-    /// Events that came behind a later one of their aggregate.
+    /// Events that arrived after a later event of the same aggregate.
     pub out_of_order: usize,
 }
 
 impl Count {
-    /// Reads a topic that nobody writes any more. `versions`: how many events each aggregate has.
+    /// Reads a topic whose writers have finished. `versions` holds the number of events of each aggregate.
     pub async fn of(kafka: &Kafka, topic: &str, versions: &[i64]) -> Self {
         kafka.wait_decided(topic).await;
         let mut tally = Tally::default();
@@ -31,7 +31,7 @@ impl Count {
         tally.against(versions)
     }
 
-    /// Whether each event is there once, in its place.
+    /// Whether each event is present once and in order.
     pub fn is_exact(&self) -> bool {
         *self == Self { events: self.events, ..Self::default() }
     }
@@ -39,7 +39,7 @@ impl Count {
 
 #[derive(Debug, Default)]
 struct Tally {
-    /// Which events of an aggregate have come, up to the highest.
+    /// For each aggregate, which events have arrived, up to the highest number seen.
     came: BTreeMap<i64, Vec<bool>>,
     records: usize,
     out_of_order: usize,
@@ -69,7 +69,7 @@ impl Tally {
 pub struct Follower(Arc<Mutex<Tally>>);
 
 impl Follower {
-    /// From the topic's start.
+    /// Starts reading from the beginning of the topic.
     pub fn start(kafka: &Kafka, topic: &str) -> Self {
         let (reader, tally) = (kafka.reader(topic), Arc::<Mutex<Tally>>::default());
         let shared = Arc::downgrade(&tally);
@@ -88,7 +88,7 @@ impl Follower {
         self.tally().records
     }
 
-    /// How far it has come, in events, whatever was lost or doubled on the way.
+    /// Returns the reader's progress in events, ignoring losses and duplicates.
     pub fn reached(&self) -> usize {
         self.tally().came.values().map(Vec::len).sum()
     }
@@ -99,7 +99,7 @@ impl Follower {
         (0..).zip(versions).all(|(aggregate, version)| tally.of(aggregate).len() as i64 >= *version)
     }
 
-    /// Its verdict so far.
+    /// Returns the result of the comparison so far.
     pub fn count(&self, versions: &[i64]) -> Count {
         self.tally().against(versions)
     }

@@ -1,5 +1,6 @@
-//! The controls that write to Kafka, as such programs are usually written: an idempotent producer, and once everything is acknowledged a DELETE of the
-//! rows, or a commit of the offsets. They lose nothing, and double what a crash finds between the two.
+//! Conventional programs that write to Kafka, used as controls. They send with an idempotent producer, and
+//! then delete the rows or commit the offsets. They lose nothing, but a crash between the two steps causes
+//! duplicates.
 
 use std::error::Error;
 use std::process::ExitCode;
@@ -16,37 +17,38 @@ use crate::process::Launch;
 
 /// The relay's table.
 pub const OUTBOX: &str = "usual_outbox";
-/// Makes it, on Postgres and on MySQL.
+/// The DDL of that table, for Postgres and MySQL.
 pub const TABLE: &str = "CREATE TABLE usual_outbox (
     position serial PRIMARY KEY, aggregate_type text, aggregate_id text, event_type text, payload text)";
-/// Where both write to.
+/// The topic that both controls write to.
 pub const TOPIC: &str = "usual";
-/// Of that topic.
+/// The number of partitions of that topic.
 pub const PARTITIONS: i32 = 2;
-/// Their `client.id`, and the group of the one that has one.
+/// The `client.id` of both controls, and the group of the one that consumes.
 pub const CLIENT: &str = "usual";
 
 const BATCH: usize = 2_000;
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// What a control is told.
+/// The command-line arguments of a control.
 #[derive(Debug, Clone, clap::Args)]
 #[group(id = "usual")]
 pub struct Arguments {
-    /// Where Kafka is.
+    /// The Kafka bootstrap servers.
     #[arg(long)]
     pub brokers: String,
     /// The URL of a database with the outbox, or a topic.
     #[arg(long)]
     pub source: String,
-    /// Milliseconds between publishing and noting it, so that a kill can be aimed there.
+    /// The milliseconds between publishing and recording it, so that a kill can hit this window.
     #[arg(long)]
     pub pause: u64,
 }
 
 impl Arguments {
-    /// The running program once more, which hands what stands behind the word `usual` to [`run`](Self::run).
+    /// Prepares another instance of this program, which must pass the arguments after `usual` to
+    /// [`run`](Self::run).
     pub fn launch(&self) -> Launch {
         let launch = Launch::new(std::env::current_exe().expect("our own path")).arg("usual");
         launch.args([
@@ -59,7 +61,7 @@ impl Arguments {
         ])
     }
 
-    /// Runs until the first error: it is started again by whoever started it.
+    /// Runs until the first error. The harness then restarts the control.
     pub fn run(&self) -> ExitCode {
         let kafka = Kafka::connect(&self.brokers);
         let producer = kafka.producer_called(CLIENT, PATIENCE);

@@ -1,6 +1,6 @@
-//! Rights to groups and topics. Whatever has none is open to everybody; whatever has one, to those that it names.
+//! Kafka ACLs. A resource without an ACL is open to everyone, and one with ACLs only to their principals.
 //!
-//! Invariant: every native object made here is destroyed here, on every path.
+//! This module destroys every native object that it creates, on every path.
 
 use std::ffi::{CStr, CString};
 use std::ptr;
@@ -98,7 +98,8 @@ fn allow(
 ) {
     let client = client.client().native_ptr();
     let [name, principal, host] = [name, principal, "*"].map(|text| CString::new(text).expect("a text"));
-    // SAFETY: the pointers are valid for the calls; the library copies the texts; the event outlives what is read out of it.
+    // SAFETY: the pointers are valid for the calls; the library copies the texts; the event outlives what is
+    // read out of it.
     unsafe {
         let binding = Binding(native::rd_kafka_AclBinding_new(
             kind,

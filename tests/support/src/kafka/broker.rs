@@ -1,4 +1,5 @@
-//! One broker, which is also a controller: its process, its data folder, and what can befall it.
+//! One broker, which is also a controller: its process, its data folder, and the faults that tests can
+//! inject.
 
 use std::fs::{self, File};
 use std::io::{Error, ErrorKind};
@@ -15,10 +16,10 @@ use super::client;
 use super::install::Installed;
 use crate::child::Guarded;
 
-/// Long beyond need: an idle broker starts in 2 to 3 s, a machine under load may take thirty times that.
+/// A broker starts in 2 to 3 seconds on an idle machine, but can take thirty times as long under load.
 pub(super) const START_DEADLINE: Duration = Duration::from_secs(240);
 
-/// What of a broker stays the same over its restarts.
+/// The properties of a broker that stay the same across restarts.
 #[derive(Debug)]
 pub(super) struct Plan {
     pub(super) id: i32,
@@ -78,7 +79,7 @@ impl Broker {
         self.process.lock().expect("the broker's lock")
     }
 
-    /// Starts the ended broker again, on its port and data folder, and waits until it serves.
+    /// Restarts a stopped broker with the same port and data, and waits until it is ready.
     pub async fn restart(self: &std::sync::Arc<Self>) {
         let broker = std::sync::Arc::clone(self);
         tokio::task::spawn_blocking(move || {
@@ -90,7 +91,7 @@ impl Broker {
         .expect("restarting the broker");
     }
 
-    /// Waits until the broker itself tells that it is a live member of the cluster.
+    /// Waits until the broker reports itself as a live member of the cluster.
     pub(super) fn wait_ready(&self) {
         let begin = Instant::now();
         let consumer = client::plain_consumer(&self.address(), &[]);
@@ -140,12 +141,12 @@ impl Broker {
         self.slot().as_ref().expect("the broker was stopped").pid()
     }
 
-    /// Whether the process runs (a frozen one runs).
+    /// Whether the process is running or suspended.
     pub fn is_running(&self) -> bool {
         self.slot().as_ref().is_some_and(|process| process.ended().is_none())
     }
 
-    /// `kill -9`; the process is gone when this returns.
+    /// Sends SIGKILL and waits until the process has exited.
     pub fn kill9(&self) {
         self.stop_now();
     }
@@ -154,7 +155,7 @@ impl Broker {
         *self.slot() = None;
     }
 
-    /// SIGTERM, and waits for the end; a broker that takes more than 60 s is killed.
+    /// Sends SIGTERM and waits for the broker to exit. It is killed after 60 seconds.
     pub async fn stop(self: &std::sync::Arc<Self>) {
         let broker = std::sync::Arc::clone(self);
         tokio::task::spawn_blocking(move || broker.stop_blocking()).await.expect("stopping the broker");
@@ -168,12 +169,12 @@ impl Broker {
         }
     }
 
-    /// SIGSTOP: the process keeps its sockets and does nothing.
+    /// Suspends the process with SIGSTOP. Its sockets stay open.
     pub fn freeze(&self) {
         self.signal(Signal::SIGSTOP);
     }
 
-    /// SIGCONT.
+    /// Resumes the process with SIGCONT.
     pub fn thaw(&self) {
         self.signal(Signal::SIGCONT);
     }
@@ -187,19 +188,19 @@ impl Broker {
         self.plan.folder.join("data").join(format!("{topic}-{partition}"))
     }
 
-    /// Copies all that it has written, records and log lines, into a folder of its own in this one.
+    /// Copies the broker's data and logs to a subfolder of `folder`.
     pub fn keep(&self, folder: &Path) {
         copy_folder(&self.plan.folder, &folder.join(format!("broker-{}", self.plan.id)));
     }
 
-    /// The partition's first segment, which holds all of a short log. The broker reads it anew for each fetch, so that
-    /// a byte flipped here reaches consumers.
+    /// The partition's first segment, which holds all of a short log. The broker reads it anew for each
+    /// fetch, so that a byte flipped here reaches consumers.
     pub fn segment(&self, topic: &str, partition: i32) -> PathBuf {
         self.partition_folder(topic, partition).join("00000000000000000000.log")
     }
 
-    /// Flips a bit of the log on disk, as a bad disk would: in its last byte, or in the `back`th before it. The last bytes of a log belong to the last record: 1 is
-    /// the end of its value if it has no headers.
+    /// Flips a bit in the log file, `back` bytes before its last byte. The log ends with its last record, so
+    /// 1 selects the end of that record's value if it has no headers.
     pub fn flip_bit(&self, topic: &str, partition: i32, back: u64) -> FlippedBit {
         let segment = self.segment(topic, partition);
         let file = File::options().read(true).write(true).open(segment).expect("opening a segment");
@@ -210,7 +211,7 @@ impl Broker {
     }
 }
 
-/// A bit of a log that is wrong.
+/// A corrupted bit in a log file.
 #[derive(Debug)]
 pub struct FlippedBit {
     file: File,
@@ -218,7 +219,7 @@ pub struct FlippedBit {
 }
 
 impl FlippedBit {
-    /// The log is again as it was.
+    /// Restores the bit.
     pub fn mend(self) {
         self.flip();
     }
@@ -249,7 +250,7 @@ fn java_arguments(plan: &Plan, installed: &Installed) -> Vec<String> {
     arguments
 }
 
-/// What a running broker renames or deletes meanwhile is passed over.
+/// Copies a folder, skipping files that a running broker renames or deletes in the meantime.
 fn copy_folder(from: &Path, to: &Path) {
     let there = |error: &Error| error.kind() != ErrorKind::NotFound;
     fs::create_dir_all(to).expect("making a folder");

@@ -1,6 +1,6 @@
-//! Topics, partitions and watermarks of a running cluster, ours or a foreign one.
+//! Manages the topics and reads the watermarks of any running cluster.
 //!
-//! Every call makes its own short-lived client where a long-lived one could go stale when brokers are killed.
+//! Calls use short-lived clients, because a long-lived one can go stale when brokers are killed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -32,7 +32,7 @@ pub struct Watermarks {
     pub last_stable: i64,
 }
 
-/// A client of a cluster, for what tests do from outside.
+/// A client through which tests inspect and change a cluster.
 pub struct Kafka {
     bootstrap: String,
 }
@@ -43,7 +43,7 @@ impl fmt::Debug for Kafka {
     }
 }
 
-/// Says nothing on standard error: refused connections are part of these tests.
+/// A client context that logs nothing, because these tests expect refused connections.
 pub(super) struct Quiet;
 
 impl ClientContext for Quiet {
@@ -57,8 +57,8 @@ impl ConsumerContext for Quiet {}
 pub(super) fn random_kafka_id() -> String {
     const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let mut rest = uuid::Uuid::new_v4().as_u128();
-    // 128 bits are 21 digits of six bits and one of two; the decoder wants the last digit's low bits empty. A first
-    // digit "-" would read as an option on a command line, so the first one is a letter.
+    // 128 bits are 21 digits of six bits and one of two; the decoder wants the last digit's low bits empty. A
+    // first digit "-" would read as an option on a command line, so the first one is a letter.
     let mut text = String::from("A");
     for _ in 0..20 {
         text.push(char::from(DIGITS[(rest & 63) as usize]));
@@ -98,7 +98,7 @@ impl Kafka {
         &self.bootstrap
     }
 
-    /// The basis of a client's configuration for this cluster: addresses and quick reconnects.
+    /// Returns a base client configuration with the cluster's addresses and fast reconnects.
     pub fn client_config(&self) -> ClientConfig {
         config(&self.bootstrap)
     }
@@ -116,17 +116,17 @@ impl Kafka {
         tokio::task::spawn_blocking(move || work(own)).await.expect("a blocking call to Kafka")
     }
 
-    /// Makes a topic with a name of its own beginning with `stem`, and gives its name.
+    /// Creates a topic with a unique name that starts with `stem`, and returns the name.
     pub async fn topic(&self, stem: &str, partitions: i32) -> String {
         let name = crate::topic(stem);
         self.create_topic(&name, partitions, &[]).await;
         name
     }
 
-    /// Makes a topic with the cluster's replication factor and waits until the metadata show a leader for every
-    /// partition. `config` holds topic settings such as `("retention.ms", "1000")`.
+    /// Creates a topic with the cluster's replication factor and waits until the metadata show a leader for
+    /// every partition. `config` holds topic settings such as `("retention.ms", "1000")`.
     pub async fn create_topic(&self, name: &str, partitions: i32, config: &[(&str, &str)]) {
-        // -1: the cluster's default.
+        // A replication factor of -1 selects the cluster's default.
         let mut topic = NewTopic::new(name, partitions, TopicReplication::Fixed(-1));
         for (key, value) in config {
             topic = topic.set(key, value);
@@ -134,7 +134,7 @@ impl Kafka {
         self.create(&topic).await;
     }
 
-    /// The same for many topics, each with its number of partitions, by one request.
+    /// Creates several topics in one request. The map holds the number of partitions of each.
     pub async fn create_topics(&self, topics: &BTreeMap<String, i32>, config: &[(&str, &str)]) {
         let new = topics.iter().map(|(name, partitions)| NewTopic {
             config: config.to_vec(),
@@ -144,7 +144,7 @@ impl Kafka {
         for answer in self.admin().create_topics(&new, &options()).await.expect("asking for topics") {
             answer.unwrap_or_else(|(name, e)| panic!("creating {name}: {e}"));
         }
-        // The topics of a request are one change of the metadata.
+        // All topics of a request appear in the metadata together.
         if let Some((name, partitions)) = topics.last_key_value() {
             self.wait_for_partitions(name, *partitions).await;
         }
@@ -237,7 +237,7 @@ impl Kafka {
         element.error().expect("deleting records");
     }
 
-    /// The ends of a partition as its leader tells them now.
+    /// Returns the current watermarks from the partition's leader.
     pub async fn watermarks(&self, topic: &str, partition: i32) -> Watermarks {
         let topic = topic.to_owned();
         self.blocking(move |kafka| {
@@ -304,7 +304,7 @@ impl Kafka {
         .await
     }
 
-    /// Whether every replica of the topic is in sync now; not so where nobody answers.
+    /// Whether every replica of the topic is in sync. Returns false if no broker answers.
     pub async fn is_in_sync(&self, topic: &str) -> bool {
         let topic = topic.to_owned();
         self.blocking(move |kafka| is_in_sync(&kafka, &topic) == Some(true)).await
@@ -346,7 +346,7 @@ impl Kafka {
         .await
     }
 
-    /// Joins a group of its own with the newer protocol, reads a record of the topic, and leaves.
+    /// With each group protocol, joins a new group, reads a record of the topic and leaves.
     pub(super) async fn join_and_leave(&self, topic: &str) {
         let topic = topic.to_owned();
         self.blocking(move |kafka| {
@@ -372,14 +372,14 @@ impl Kafka {
     }
 }
 
-/// What a broker knows of the topic's partitions.
+/// Fetches the metadata of the topic's partitions and passes it to `read`.
 fn described<T>(kafka: &Kafka, topic: &str, read: impl Fn(&[MetadataPartition]) -> Option<T>) -> Option<T> {
-    // Another client each time: one that has met a frozen broker may go on asking it.
+    // Each call uses a new client, because a client can keep asking a suspended broker.
     let metadata = plain_consumer(&kafka.bootstrap, &[]).fetch_metadata(Some(topic), CALL).ok()?;
     read(metadata.topics().first()?.partitions())
 }
 
-/// Who leads the partition as a broker has it; -1 for nobody.
+/// Returns the partition's leader according to the metadata, or -1 if it has none.
 fn leader(kafka: &Kafka, topic: &str, partition: i32) -> Option<i32> {
     described(kafka, topic, |all| Some(all.iter().find(|p| p.id() == partition)?.leader()))
 }

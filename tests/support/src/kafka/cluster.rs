@@ -19,7 +19,7 @@ pub struct KafkaOptions {
     brokers: u16,
     heap_mb: u32,
     java_options: Vec<String>,
-    /// On one port for clients, or from one to another.
+    /// Additional listeners. The advertised port differs from the broker's port if there is a relay.
     listeners: Vec<(String, Way)>,
     has_network: bool,
     overrides: Vec<(String, String)>,
@@ -38,7 +38,7 @@ impl KafkaOptions {
         }
     }
 
-    /// Three brokers, every replication factor 3, two replicas in sync demanded.
+    /// Three brokers, with a replication factor of 3 and a minimum of two in-sync replicas.
     pub fn three() -> Self {
         Self { brokers: 3, ..Self::one() }
     }
@@ -49,13 +49,14 @@ impl KafkaOptions {
         self
     }
 
-    /// One more listener, advertised as `localhost`, for a cluster of one broker; its protocol and keys come by [`set`](Self::set).
+    /// Adds a listener, advertised as `localhost`, to a single broker. Configure it with [`set`](Self::set).
     pub fn listener(mut self, name: &str, port: u16) -> Self {
         self.listeners.push((name.into(), Way { from: port, to: port }));
         self
     }
 
-    /// The listener `TOKEN`, whose tokens this class checks. A session ends with its token.
+    /// Adds the listener `TOKEN`, whose tokens the Java class validates. A session ends when its token
+    /// expires.
     pub(super) fn token_listener(self, port: u16, class: &str) -> Self {
         self.listener("TOKEN", port)
             .set("listener.name.token.sasl.enabled.mechanisms", "OAUTHBEARER")
@@ -67,13 +68,13 @@ impl KafkaOptions {
             )
     }
 
-    /// One more listener behind a relay, for a cluster of one broker.
+    /// Adds a listener behind a relay to a single broker.
     pub fn behind(mut self, relay: &Fetches) -> Self {
         self.listeners.push(("RELAY".into(), relay.way));
         self.set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,RELAY:PLAINTEXT")
     }
 
-    /// Clients may also come by a [`Network`] that can break.
+    /// Lets clients also connect through a [`Network`], which can inject faults.
     pub fn network(mut self) -> Self {
         self.has_network = true;
         self.set(
@@ -82,37 +83,39 @@ impl KafkaOptions {
         )
     }
 
-    /// Rights can be given, by [`Kafka::acls`], and what has none is open to everybody. Such a broker does not come back after a kill: until it knows the rights, it lets
-    /// nobody in, itself included.
+    /// Enables [`Kafka::acls`]. Resources without an ACL are open to everyone. Such a broker cannot restart
+    /// after a kill, because it refuses all connections, including its own, until it has loaded the ACLs.
     pub fn with_rights(self) -> Self {
         self.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
             .set("allow.everyone.if.no.acl.found", "true")
     }
 
-    /// The broker that all tests of a run share. It keeps something of each one's topics and groups: with the default heap it does little but collect
-    /// garbage behind some 1,300 of them.
+    /// The options of the broker that all tests share. It keeps state for their topics and groups, and with
+    /// the default heap it would mostly collect garbage after about 1,300 of them.
     pub fn shared() -> Self {
         Self::one().with_rights().heap_mb(512)
     }
 
-    /// The most that each broker's heap may grow to, in MB: 96 by default, enough for a test; less than 48 does not start.
+    /// Sets each broker's maximum heap in MB. The default of 96 is enough for a test. A broker needs 48 to
+    /// start.
     pub fn heap_mb(mut self, heap_mb: u32) -> Self {
         self.heap_mb = heap_mb;
         self
     }
 
-    /// With Java's best compiler, as brokers are run: slower for their first minute, faster from then on.
+    /// Enables Java's optimizing compiler, as in production. Brokers are slower for a minute, and then
+    /// faster.
     pub fn optimizing(mut self) -> Self {
         self.java_options.push("-XX:TieredStopAtLevel=4".into());
         self
     }
 }
 
-/// A cluster of our own. Dropping it ends its brokers and removes their data.
+/// A cluster that the tests have started. Dropping it stops its brokers and removes their data.
 #[derive(Debug)]
 pub struct KafkaCluster {
     kafka: Kafka,
-    // Before the folder: a broker must not lose its folder while it runs.
+    // This is declared before the folder, so that the folder is removed only after the processes have ended.
     brokers: Vec<Arc<Broker>>,
     network: Option<Network>,
     _folder: Workdir,
@@ -132,7 +135,7 @@ impl KafkaCluster {
         tokio::task::spawn_blocking(move || Self::start_blocking(&options)).await.expect("starting Kafka")
     }
 
-    /// As `start`, for callers outside of a runtime.
+    /// Like `start`, for callers outside an async runtime.
     pub fn start_blocking(options: &KafkaOptions) -> Self {
         Self::start_with(options, installed(), &options.java_options)
     }
@@ -177,10 +180,10 @@ impl KafkaCluster {
         &self.brokers
     }
 
-    /// The network that was asked for.
+    /// Returns the cluster's fault-injecting network.
     ///
     /// # Panics
-    /// When [`KafkaOptions::network`] was not.
+    /// If the cluster was started without [`KafkaOptions::network`].
     pub fn network(&self) -> &Network {
         self.network.as_ref().expect("a cluster that was started with a network")
     }
@@ -199,7 +202,7 @@ impl Deref for KafkaCluster {
     }
 }
 
-/// Starts a broker once and has the JVM write down, at its end, the classes it loaded.
+/// Runs a broker once, so that the JVM archives the classes that it has loaded when it exits.
 pub(super) fn record_classes(installed: &Installed, archive: &Path) {
     eprintln!("kafka: recording the classes of a broker, once");
     let option = format!("-XX:ArchiveClassesAtExit={}", archive.display());
@@ -211,7 +214,7 @@ pub(super) fn record_classes(installed: &Installed, archive: &Path) {
     assert!(archive.exists(), "the JVM wrote no archive of classes");
 }
 
-/// Has the broker load what tests use, too.
+/// Makes the broker also load the classes that tests need.
 fn exercise(kafka: &Kafka) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
@@ -249,7 +252,8 @@ fn properties(options: &KafkaOptions, id: i32, own: Ports, all: &[Ports]) -> Vec
     properties
 }
 
-/// The plain listener, always by number, then further ones on a host, then the one behind the network, then the controller's.
+/// Lists the plain listener (always by IP address), the additional listeners on `host`, the listener behind
+/// the network, and the controller's listener.
 fn listeners(
     options: &KafkaOptions,
     host: &str,
@@ -264,10 +268,12 @@ fn listeners(
     all.join(",")
 }
 
-/// A line without a reason of its own makes a start, a first group, a rebalance or a loss quicker, or the broker smaller.
+/// Settings without a comment save memory, or speed up startup, the first group, rebalances or failure
+/// detection.
 const TUNING: &[(&str, &str)] = &[
-    // Tests give records times as old as 1970; retention would take those from whichever test runs when it looks, 30 s after the start and every five
-    // minutes. A century and not -1, so that a topic which we make to keep its records for ever still differs from the default.
+    // Tests use timestamps as old as 1970. Retention would delete those records whenever it runs, which is 30
+    // seconds after startup and then every five minutes. The value is a century instead of -1, so that a
+    // topic with unlimited retention still differs from the default.
     ("log.retention.hours", "876000"),
     ("controller.listener.names", "CONTROLLER"),
     ("auto.create.topics.enable", "false"),
@@ -280,12 +286,12 @@ const TUNING: &[(&str, &str)] = &[
     ("group.consumer.min.heartbeat.interval.ms", "200"),
     ("group.consumer.session.timeout.ms", "6000"),
     ("group.consumer.heartbeat.interval.ms", "1000"),
-    // 128 MB by default, which a small heap has not.
+    // The default of 128 MB does not fit in a small heap.
     ("log.cleaner.dedupe.buffer.size", "1048577"),
     ("broker.session.timeout.ms", "3000"),
     ("broker.heartbeat.interval.ms", "500"),
     ("controlled.shutdown.retry.backoff.ms", "200"),
-    // Transactions left behind by a killed producer end within a test's patience.
+    // A killed producer's transactions must be aborted before a test's deadline.
     ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"),
     ("log.segment.delete.delay.ms", "1000"),
     ("num.network.threads", "2"),

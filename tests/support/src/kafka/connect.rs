@@ -1,4 +1,5 @@
-//! Kafka Connect in standalone mode, with Debezium's sources for Postgres and MySQL, or its JDBC sink, on its class path.
+//! Kafka Connect in standalone mode, with Debezium's sources for Postgres and MySQL, or its JDBC sink, on its
+//! class path.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
@@ -11,42 +12,44 @@ use crate::process::{Launch, Process};
 use crate::{cache, ports};
 
 const JDBC: &str = include_str!("../../connect-jdbc/pom.xml");
-/// A JVM that starts soon and takes little.
+/// JVM options for fast startup and low resource use.
 const MODEST: &[&str] = &["-Xmx768m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
 /// A worker. Dropping it kills it.
 #[derive(Debug)]
 pub struct Connect {
     process: Process,
-    /// Of its REST API.
+    /// The port of the REST API.
     port: u16,
 }
 
 impl Connect {
-    /// Starts it with the properties of each connector, and waits for nothing. Keys and values are JSON. Files that connectors name go with the worker.
+    /// Starts a worker with the properties of each connector, without waiting for it. Keys and values are
+    /// JSON. Files that the connectors name are removed with the worker.
     pub fn start(kafka: &Kafka, connectors: &[String]) -> Self {
         Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), MODEST, "", connectors)
     }
 
-    /// The same with sinks, which commit their offsets only when they are stopped.
+    /// Starts a worker with JDBC sinks that commit their offsets only when they are stopped.
     pub fn with_jdbc_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
         let more = "offset.flush.interval.ms=3600000\nconsumer.session.timeout.ms=15000";
         Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
     }
 
-    /// The same with sinks that commit their offsets every two seconds.
+    /// Starts a worker with JDBC sinks that commit their offsets every two seconds.
     pub fn with_committing_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
         let more = "offset.flush.interval.ms=2000\noffset.flush.timeout.ms=60000";
         Self::of(kafka, "connect-jdbc", JDBC, MODEST, more, connectors)
     }
 
-    /// With sinks, the heap that Connect's own script gives, the best compiler and the collector for throughput.
+    /// Starts a worker with JDBC sinks, Connect's default heap, the optimizing compiler and the throughput
+    /// collector.
     pub fn at_its_best(kafka: &Kafka, connectors: &[String]) -> Self {
         let jvm = ["-Xms256m", "-Xmx2g", "-XX:+UseParallelGC"];
         Self::of(kafka, "connect-jdbc", JDBC, &jvm, "consumer.session.timeout.ms=10000", connectors)
     }
 
-    /// Of Connect and of the sink, for people.
+    /// Returns the versions of Connect and of the JDBC sink, for reports.
     pub fn jdbc_versions() -> String {
         let [kafka, debezium] = ["<kafka.version>", "<debezium.version>"]
             .map(|tag| JDBC.split_once(tag).and_then(|(_, rest)| rest.split('<').next()).expect("a version"));
@@ -95,12 +98,12 @@ impl Connect {
         assert!(answer.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{answer}");
     }
 
-    /// Of its JVM.
+    /// Returns the process id of the JVM.
     pub fn pid(&self) -> u32 {
         self.process.pid()
     }
 
-    /// Ends it without a word.
+    /// Kills the worker with SIGKILL.
     pub fn kill9(self) {
         self.process.kill9();
     }
@@ -115,12 +118,12 @@ impl Connect {
         self.process.is_running()
     }
 
-    /// Whether it runs and none of its tasks has given up.
+    /// Whether the worker is running and none of its tasks has failed.
     pub fn works(&self) -> bool {
         self.process.is_running() && !self.log().contains("unrecoverable exception")
     }
 
-    /// Ends it in good order: what its producers held is in Kafka then.
+    /// Shuts the worker down cleanly, which flushes its producers.
     pub async fn stop(self) {
         self.process.terminate();
         self.process.wait_exit(Duration::from_secs(300)).await;

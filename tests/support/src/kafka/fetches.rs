@@ -1,6 +1,7 @@
-//! A relay in front of a broker that answers a client's fetches late, or with nothing, for good: as if its fetchers had never begun, while all else works.
+//! A relay that delays a broker's fetch responses, or empties them permanently. To the client, everything
+//! works except that its fetchers seem never to have started.
 //!
-//! Invariant: every other answer passes unchanged, and so does everything on connections that are made after [`Fetches::empty`].
+//! Other responses pass unchanged. [`Fetches::empty`] does not affect connections that are opened later.
 
 use std::collections::HashMap;
 use std::io;
@@ -27,10 +28,10 @@ const HELD: Duration = Duration::from_millis(100);
 struct Shared {
     opened: AtomicU64,
     begun: Notify,
-    /// Connections with a lower number get nothing.
+    /// Connections with a lower number get empty fetch responses.
     starved: AtomicU64,
     emptied: AtomicU64,
-    /// On how many connections something was fetched.
+    /// The number of connections that have sent a fetch.
     fetching: AtomicU64,
     /// How many milliseconds late a fetch is answered.
     late: AtomicU64,
@@ -65,24 +66,24 @@ impl Fetches {
         relay
     }
 
-    /// The value for `bootstrap.servers` of those who are to come by here.
+    /// Returns the `bootstrap.servers` for clients that should connect through the relay.
     pub fn bootstrap(&self) -> String {
         format!("127.0.0.1:{}", self.way.from)
     }
 
-    /// From now on nothing is fetched on the connections that are open. Waits for a first fetch: a client may open the connection for it only once it has
-    /// partitions.
+    /// Empties all further fetch responses on the open connections. It first waits for a fetch, because a
+    /// client may open that connection only once it has partitions.
     pub async fn empty(&self) {
         self.shared.begun.notified().await;
         self.shared.starved.store(self.shared.opened.load(Ordering::SeqCst), Ordering::SeqCst);
     }
 
-    /// From now on every fetch, and what was asked after it on its connection, is answered so much later.
+    /// Delays every further fetch response, and the responses that follow it on its connection.
     pub fn delay(&self, by: Duration) {
         self.shared.late.store(by.as_millis() as u64, Ordering::SeqCst);
     }
 
-    /// On how many connections something was fetched.
+    /// The number of connections that have sent a fetch.
     pub fn connections(&self) -> u64 {
         self.shared.fetching.load(Ordering::SeqCst)
     }
@@ -93,10 +94,10 @@ impl Fetches {
     }
 }
 
-/// Fetches without an answer: their versions by correlation id.
+/// The API versions of unanswered fetches, by correlation id.
 type Asked = Arc<Mutex<HashMap<[u8; 4], i16>>>;
 
-/// A message without its length.
+/// Reads a message and strips its length prefix.
 async fn read(from: &mut OwnedReadHalf) -> io::Result<Vec<u8>> {
     let length = from.read_u32().await?;
     let mut message = vec![0; length as usize];
@@ -118,7 +119,7 @@ async fn requests(
     let mut fetched = false;
     loop {
         let request = read(&mut from).await?;
-        // Key, version, correlation id.
+        // A request starts with its API key, version and correlation id.
         if let [k0, k1, v0, v1, id @ ..] = request.as_slice()
             && i16::from_be_bytes([*k0, *k1]) == FETCH
             && let Some(id) = id.first_chunk()
@@ -154,14 +155,15 @@ async fn answers(
     }
 }
 
-/// The answer to a fetch, of version 7 or later, that names no partition.
+/// Builds a fetch response without partitions, for version 7 or later.
 fn nothing(id: [u8; 4], version: i16) -> Vec<u8> {
     // No throttling, no error, no session.
     let head = [0; 4 + 2 + 4];
     if version < FLEXIBLE {
         [&id[..], &head, &[0; 4]].concat()
     } else {
-        // A compact list has one more than its length in front; around it no tagged fields.
+        // A compact array starts with its length plus one. The zeros around it are empty lists of tagged
+        // fields.
         [&id[..], &[0], &head, &[1], &[0]].concat()
     }
 }

@@ -1,4 +1,4 @@
-//! The offsets that Kafka keeps for a group, as somebody sees them who is no member.
+//! Reads a group's committed offsets from Kafka without joining the group.
 
 use std::sync::Arc;
 
@@ -7,21 +7,22 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use super::client::{CALL, Kafka, Quiet, plain_consumer};
 
-/// A client that stays, for whoever asks often.
+/// A long-lived client for polling a group's offsets.
 #[derive(Clone)]
 pub struct GroupOffsets(Arc<BaseConsumer<Quiet>>);
 
 impl Kafka {
-    /// Looks at this group.
+    /// Returns a client for the offsets of `group`.
     pub fn group_offsets(&self, group: &str) -> GroupOffsets {
-        // Or it would wait for offsets that an open transaction holds.
+        // With `read_committed`, the client would wait for offsets that an open transaction holds.
         let settings = [("group.id", group), ("isolation.level", "read_uncommitted")];
         GroupOffsets(Arc::new(plain_consumer(self.bootstrap(), &settings)))
     }
 }
 
 impl GroupOffsets {
-    /// What is committed for each partition, 0 for nothing; none while the coordinator does not answer.
+    /// Returns each partition's committed offset, or 0 if it has none. Returns `None` if the coordinator does
+    /// not answer.
     pub async fn of(&self, topic: &str, partitions: i32) -> Option<Vec<i64>> {
         let (consumer, mut list) = (Arc::clone(&self.0), TopicPartitionList::new());
         list.add_partition_range(topic, 0, partitions - 1);

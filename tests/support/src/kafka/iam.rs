@@ -1,4 +1,4 @@
-//! A broker that checks signatures as Amazon MSK has them checked; `kafka/SignedUrls.java` says whom it lets in.
+//! A broker that verifies signatures like Amazon MSK. `kafka/SignedUrls.java` defines whom it admits.
 
 use std::process::Command;
 
@@ -10,22 +10,22 @@ use crate::workdir::Workdir;
 /// A cluster of one such broker.
 #[derive(Debug)]
 pub struct IamKafka {
-    /// By its plain listener.
+    /// The cluster, reached through its plain listener.
     pub cluster: KafkaCluster,
-    /// Of the listener with SASL_PLAINTEXT.
+    /// The address of the SASL_PLAINTEXT listener.
     pub address: String,
     _classes: Workdir,
 }
 
 impl IamKafka {
-    /// Starts it.
+    /// Starts the broker.
     pub async fn start() -> Self {
         tokio::task::spawn_blocking(Self::start_blocking).await.expect("starting the broker")
     }
 
     fn start_blocking() -> Self {
         let (usual, classes, port) = (installed(), Workdir::new("iam"), ports::free());
-        // Debian's runtime has the compiler, without the command javac.
+        // Debian's Java runtime includes the compiler module, but not the javac command.
         let mut compile = Command::new("java");
         compile.args([
             "-m",

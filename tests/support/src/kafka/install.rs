@@ -1,6 +1,8 @@
-//! What a broker needs on disk before its first start: jars, a formatted folder, an archive of loaded classes.
+//! What a broker needs on disk before its first start: jars, a formatted folder, an archive of loaded
+//! classes.
 //!
-//! All three are made once and cached outside of the tree; the archive takes a start from 5.5 s of CPU to about 3.
+//! All three are created once and cached outside the repository. The archive reduces the CPU time of a start
+//! from 5.5 seconds to about 3.
 
 use std::collections::hash_map::DefaultHasher;
 use std::fs;
@@ -11,7 +13,7 @@ use std::sync::OnceLock;
 
 use crate::cache;
 
-/// The version that the pom asks for; names the cache's folder.
+/// The Kafka version in the POM. It is part of the cache folder's name.
 const VERSION: &str = "4.4.0";
 
 /// Paths of the cached pieces.
@@ -19,11 +21,11 @@ const VERSION: &str = "4.4.0";
 pub(super) struct Installed {
     pub(super) class_path: String,
     pub(super) formatted: PathBuf,
-    /// Absent while the run that makes it is under way.
+    /// This is `None` during the run that creates the archive.
     pub(super) archive: Option<PathBuf>,
 }
 
-/// Installs what is missing, once a process.
+/// Installs whatever is missing, once per process.
 pub(super) fn installed() -> &'static Installed {
     static INSTALLED: OnceLock<Installed> = OnceLock::new();
     INSTALLED.get_or_init(|| {
@@ -47,7 +49,7 @@ pub fn installed_version() -> String {
     jar.split(".jar").next().expect("a version").to_owned()
 }
 
-/// Those that the pom in this folder of the package lists.
+/// Downloads the jars that the POM in this folder of the package lists.
 pub(super) fn fetch_jars(folder: &str, place: &Path) {
     eprintln!("{folder}: fetching the jars by Maven, once");
     let pom = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join("pom.xml");
@@ -58,7 +60,7 @@ pub(super) fn fetch_jars(folder: &str, place: &Path) {
     run(maven);
 }
 
-/// In sorted order and spelled out: the archive is valid for exactly one class path.
+/// Lists every jar in sorted order, because the archive is valid for exactly one class path.
 pub(super) fn class_path(jars: &Path) -> String {
     let mut paths: Vec<String> = fs::read_dir(jars)
         .expect("reading the folder of jars")
@@ -68,8 +70,8 @@ pub(super) fn class_path(jars: &Path) -> String {
     paths.join(":")
 }
 
-/// A formatted folder is the same for every cluster but for one file, `meta.properties`, which the broker writes for
-/// itself; formatting anew costs a JVM.
+/// Formats a template data folder, which saves starting a JVM for each cluster. Only `meta.properties`
+/// differs between clusters, and it is written separately for each broker.
 fn format(class_path: &str, place: &Path) {
     fs::create_dir_all(place).expect("making the folder to format");
     let properties = place.join("format.properties");
@@ -88,7 +90,7 @@ fn format(class_path: &str, place: &Path) {
     fs::remove_file(place.join("meta.properties")).expect("formatting wrote meta.properties");
 }
 
-/// Changes with the JVM and with the jars, both of which an archive of classes is bound to.
+/// Returns a hash of the JVM version and the class path, on both of which a class archive depends.
 fn java_identity(class_path: &str) -> u64 {
     let mut java = Command::new("java");
     java.arg("-version");

@@ -1,7 +1,9 @@
-//! A producer that stays, for whoever writes all the time while brokers come and go. Its calls block: it belongs on a thread.
+//! A long-lived producer that keeps writing while brokers restart. Its calls block, so it needs its own
+//! thread.
 //!
-//! Invariant: what is told of a record is true. An acknowledged one is in the log once, at the offset given; a record of a transaction is committed or aborted as the
-//! coordinator has it. What its partition has may differ where all of its replicas were away: see [`Broker::ended`](super::Broker::ended).
+//! An acknowledged record is in the log once, at the returned offset. The outcome of a transaction is the one
+//! that the coordinator reports. A partition can disagree if all of its replicas were down; see
+//! [`Broker::ended`](super::Broker::ended).
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +15,7 @@ use super::produce::{Deliveries, Record, producer, send_each};
 
 const CALL: Duration = Duration::from_secs(10);
 
-/// A lasting producer.
+/// A long-lived producer.
 pub struct Producer {
     inner: BaseProducer<Deliveries>,
     patience: Duration,
@@ -22,19 +24,19 @@ pub struct Producer {
 /// How a transaction ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// All of its records count.
+    /// All of its records are visible.
     Committed,
-    /// None does.
+    /// None of its records is visible.
     Aborted,
 }
 
 impl Kafka {
-    /// A producer that writes each record once, however often it has to send it, for up to `patience`.
+    /// Returns an idempotent producer that retries each record for up to `patience`.
     pub fn producer(&self, patience: Duration) -> Producer {
         self.producer_called("rdkafka", patience)
     }
 
-    /// The same with this `client.id`.
+    /// Like [`Self::producer`], with this `client.id`.
     pub fn producer_called(&self, client: &str, patience: Duration) -> Producer {
         let mut config = self.client_config();
         config.set("client.id", client);
@@ -43,7 +45,8 @@ impl Kafka {
         Producer { inner: producer(config), patience }
     }
 
-    /// A producer of transactions, each of which the coordinator aborts after `timeout`. It takes the place of whoever bore this `transactional.id` before.
+    /// Returns a transactional producer, which fences earlier producers with this `transactional.id`. The
+    /// coordinator aborts a transaction after `timeout`.
     ///
     /// # Panics
     /// When the coordinator does not answer within `patience`.
@@ -58,7 +61,7 @@ impl Kafka {
 }
 
 impl Producer {
-    /// Sends records in their order and waits for all; gives their offsets, or why they have none.
+    /// Sends the records in order and waits for all of them. Returns the offset or the error of each.
     pub fn send(&self, topic: &str, records: &[Record]) -> Vec<Result<i64, KafkaError>> {
         send_each(&self.inner, topic, records, self.patience + CALL)
     }
@@ -71,10 +74,10 @@ impl Producer {
         self.inner.begin_transaction()
     }
 
-    /// Ends the transaction as wanted; it is aborted all the same when it cannot be committed.
+    /// Commits or aborts the transaction. A transaction that cannot be committed is aborted.
     ///
     /// # Errors
-    /// When nobody can say how it ended: the producer is fenced, or the coordinator was silent for all its patience.
+    /// If the outcome is unknown, because the producer is fenced or the coordinator did not answer in time.
     pub fn end(&self, wanted: Outcome) -> Result<Outcome, KafkaError> {
         if wanted == Outcome::Committed {
             match self.persist(|| self.inner.commit_transaction(CALL)) {
@@ -86,7 +89,7 @@ impl Producer {
         self.persist(|| self.inner.abort_transaction(CALL)).map(|()| Outcome::Aborted)
     }
 
-    /// Calls again for as long as that is what the library advises.
+    /// Retries a call while librdkafka reports that its error is retriable.
     fn persist(&self, call: impl Fn() -> Result<(), KafkaError>) -> Result<(), KafkaError> {
         let begin = Instant::now();
         let again = |error: &RDKafkaError| error.is_retriable() && begin.elapsed() < self.patience;

@@ -1,7 +1,7 @@
-//! A partition's log as it lies on a broker's disk, read without any client.
+//! Reads a partition's log directly from a broker's disk.
 //!
-//! Invariant: whether a record of a transaction counts is told by the marker behind it, and by nothing else. What the coordinator told the producer may differ:
-//! see [`Broker::ended`].
+//! Only the marker in the log determines whether a transactional record is committed. The coordinator may
+//! have told the producer otherwise; see [`Broker::ended`].
 
 use std::collections::HashMap;
 use std::fs;
@@ -11,7 +11,7 @@ use kafka_protocol::records::{Record, RecordBatchDecoder};
 
 use super::broker::Broker;
 
-/// What a marker's key ends with when it commits; one that aborts has a 0 there.
+/// The last byte of a commit marker's key. In an abort marker, it is 0.
 const COMMIT: u8 = 1;
 
 /// A record of a transaction that has ended in its partition.
@@ -28,14 +28,15 @@ pub struct Ended {
 impl Broker {
     /// Records of all ended transactions of a partition, as this broker has them.
     ///
-    /// The brokers do not always end a transaction as they told its producer. A coordinator that finds a partition without a leader takes it for deleted and
-    /// writes no marker there (KAFKA-20734, in 4.4.0): the records stay open, and share the fate of what that producer writes there next.
+    /// Brokers do not always end a transaction as they reported to its producer. A coordinator treats a
+    /// partition without a leader as deleted, and writes no marker there (KAFKA-20734, seen in 4.4.0). The
+    /// records stay uncommitted, and share the outcome of the producer's next transaction in that partition.
     pub fn ended(&self, topic: &str, partition: i32) -> Vec<Ended> {
         let folder = fs::read_dir(self.partition_folder(topic, partition)).expect("the partition's folder");
         let files = folder.map(|entry| entry.expect("a file of the partition").path());
         let mut segments: Vec<PathBuf> =
             files.filter(|file| file.extension().is_some_and(|kind| kind == "log")).collect();
-        // Their names are their first offsets, with zeros in front.
+        // Segments are named after their first offset, padded with zeros.
         segments.sort();
         let mut open = HashMap::<i64, Vec<Ended>>::new();
         let mut ended = Vec::new();

@@ -1,4 +1,4 @@
-//! Apache Kafka for tests: clusters of our own, and a client for topics and records that works on foreign ones too.
+//! Starts Kafka clusters for tests, and provides a client that also works with external clusters.
 
 mod acl;
 mod broker;

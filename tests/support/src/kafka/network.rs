@@ -1,10 +1,10 @@
-//! The network between clients and brokers, where it can break: a relay in front of each broker, whose address that broker tells those who come by it.
+//! Injects network faults between clients and brokers. Each broker has a relay in front of it, and advertises
+//! the relay's address to the clients that connect through it.
 //!
-//! A network [in front of](Network::in_front_of) a broker that knows nothing of it puts its own address into
-//! the replies.
-//! Invariant: apart from that, while nothing is done to a client every byte of it passes unchanged. Whose a
-//! connection is, its first request tells: it bears the `client.id`. The relays run on a thread and runtime
-//! of their own, so that a test may block.
+//! A relay [in front of](Network::in_front_of) a broker that is not configured for it rewrites the address in
+//! the replies. Otherwise, bytes pass unchanged unless a fault is active. The `client.id` in the first
+//! request identifies a connection's client. The relays have their own thread and runtime, so a test may
+//! block.
 
 use std::collections::HashMap;
 use std::io;
@@ -24,18 +24,18 @@ use super::replies::{InFlight, Loss, LostReply, Replies, Reply};
 use super::snare::{Awaited, Cut, Harm, Late, Snare, Snares};
 use crate::ports;
 
-/// Of a request up to the length of the client's id: size, key, version, correlation, length.
+/// The bytes of a request before the client id: size, API key, version, correlation id and the id's length.
 const HEADER: usize = 14;
 const CHUNK: usize = 65_536;
 
-/// From a port that clients connect to, to one of the broker's.
+/// The port that clients connect to, and the broker port that it forwards to.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Way {
     pub(super) from: u16,
     pub(super) to: u16,
 }
 
-/// How the bytes of a client fare.
+/// Whether a client's traffic is forwarded, delayed or held.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Pace {
     #[default]
@@ -44,11 +44,12 @@ enum Pace {
     Silent,
 }
 
-/// What is done to a client's connections.
+/// The faults that apply to a client's connections.
 #[derive(Debug, Clone, Copy, Default)]
 struct Weather {
     pace: Pace,
-    /// How often all were cut so far, and how often the brokers' side alone was closed.
+    /// `cuts` counts how often all connections were cut, and `halves` how often only the brokers' side was
+    /// closed.
     cuts: u64,
     halves: u64,
 }
@@ -62,7 +63,7 @@ struct Client {
     late: AtomicU64,
     snares: Snares,
     replies: Replies,
-    /// How many were passed on, by the key of their API.
+    /// The number of forwarded requests, by API key.
     requests: Mutex<HashMap<i16, u64>>,
 }
 
@@ -71,9 +72,9 @@ struct Client {
 pub struct Connections {
     /// Connections that reached a broker.
     pub opened: u64,
-    /// Those that were cut or left half open.
+    /// Connections that were cut or left half open.
     pub broken: u64,
-    /// Pieces of what was said on them that arrived late.
+    /// Pieces of traffic that were delayed.
     pub late: u64,
 }
 
@@ -89,7 +90,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// Relays for so many brokers.
+    /// Starts one relay for each broker.
     pub(super) fn start(brokers: u16) -> Self {
         Self::along((0..brokers).map(|_| Way { from: ports::free(), to: ports::free() }).collect())
     }
@@ -132,43 +133,46 @@ impl Network {
         Self { ways, clients, _end: end }
     }
 
-    /// The way to the broker with this id, from 1.
+    /// Returns the ports for a broker. Broker ids start at 1.
     pub(super) fn way(&self, id: i32) -> Way {
         self.ways[id as usize - 1]
     }
 
-    /// The value for `bootstrap.servers` of those who are to come by here.
+    /// Returns the `bootstrap.servers` for clients that should connect through the relay.
     pub fn bootstrap(&self) -> String {
         let addresses: Vec<String> = self.ways.iter().map(|way| format!("127.0.0.1:{}", way.from)).collect();
         addresses.join(",")
     }
 
-    /// Closes all connections of this client, each in the midst of what passes next.
+    /// Cuts each connection of the client in the middle of its next message.
     pub fn cut(&self, client: &str) {
         self.change(client, |weather| weather.cuts += 1);
     }
 
-    /// The brokers learn that this client is gone; it is told nothing, and what it sends on those connections vanishes. New ones pass.
+    /// Closes the brokers' side of the client's connections without telling the client, and discards what it
+    /// sends on them. New connections work.
     pub fn half_open(&self, client: &str) {
         self.change(client, |weather| weather.halves += 1);
     }
 
-    /// Whatever passes, in either direction, is this late from now on.
+    /// Delays all further traffic of the client, in both directions.
     pub fn delay(&self, client: &str, late: Duration) {
         self.change(client, |weather| weather.pace = Pace::Late(late));
     }
 
-    /// Connections are taken, and nothing passes any more, in either direction, old or new; none is closed.
+    /// Holds all traffic of the client in both directions. New connections are accepted but held too, and
+    /// none is closed.
     pub fn silence(&self, client: &str) {
         self.change(client, |weather| weather.pace = Pace::Silent);
     }
 
-    /// Ends `delay` and `silence`: what was sent meanwhile arrives.
+    /// Ends `delay` and `silence`, and delivers the traffic that was held.
     pub fn pass(&self, client: &str) {
         self.change(client, |weather| weather.pace = Pace::Prompt);
     }
 
-    /// The client's next EndTxn loses its connection, so that the client sends it again; the first copy reaches the broker late.
+    /// The client's next EndTxn loses its connection, so that the client sends it again; the first copy
+    /// reaches the broker late.
     pub fn delay_end(&self, client: &str, late: Late) -> Snare {
         known(&self.clients, client).snares.lay(ApiKey::EndTxn, Harm::Late(late))
     }
@@ -178,7 +182,8 @@ impl Network {
         known(&self.clients, client).snares.lay(ApiKey::EndTxn, Harm::Cut(cut))
     }
 
-    /// The client's next request of this kind waits, with all behind it on its connection, until it is released or discarded.
+    /// Holds the client's next request of this type, and all later ones on its connection, until it is
+    /// released or discarded.
     pub fn hold(&self, client: &str, api: ApiKey) -> Snare {
         known(&self.clients, client).snares.lay(api, Harm::Hold)
     }
@@ -217,7 +222,7 @@ impl Network {
         requests.get(&(api as i16)).copied().unwrap_or(0)
     }
 
-    /// What is known of a client's connections.
+    /// Returns the connection counters of a client.
     pub fn seen(&self, client: &str) -> Connections {
         let client = known(&self.clients, client);
         let count = |counter: &AtomicU64| counter.load(Ordering::SeqCst);
@@ -241,7 +246,7 @@ async fn listen(listener: TcpListener, broker: u16, clients: Arc<Clients>) {
     loop {
         if let Ok((stream, _)) = listener.accept().await {
             let clients = Arc::clone(&clients);
-            // A connection that breaks is closed on both sides, which is all that there is to say.
+            // A broken connection is closed on both sides, so the error needs no handling.
             tokio::spawn(async move { drop(connection(stream, broker, &clients).await) });
         }
     }
@@ -282,12 +287,12 @@ async fn connection(mut near: TcpStream, broker: u16, clients: &Clients) -> io::
     }
     drop((far, awaited));
     client.broken.fetch_add(1, Ordering::SeqCst);
-    // Until the client gives it up by itself.
+    // Discard the client's data until it closes the connection.
     while near.read(&mut first).await? > 0 {}
     Ok(())
 }
 
-/// Waits while nothing passes, or for as long as it is late.
+/// Waits while the client's traffic is held or delayed.
 async fn passes(client: &Client, weather: &mut watch::Receiver<Weather>) {
     let pace = weather.borrow_and_update().pace;
     if let Pace::Late(late) = pace {
@@ -297,11 +302,12 @@ async fn passes(client: &Client, weather: &mut watch::Receiver<Weather>) {
     let _ = weather.wait_for(|now| now.pace != Pace::Silent).await;
 }
 
-/// One direction of a connection. It runs until its end has been passed on; an error when it breaks or is cut.
+/// One direction of a connection. It runs until it has forwarded the end of the stream, and fails if the
+/// connection breaks or is cut.
 struct Flow<'a> {
     from: ReadHalf<'a>,
     to: WriteHalf<'a>,
-    /// Not passed on yet.
+    /// Bytes that have not been forwarded yet.
     read: BytesMut,
     client: &'a Client,
     in_flight: &'a InFlight,
@@ -334,7 +340,7 @@ impl Flow<'_> {
         Ok(())
     }
 
-    /// The next request or answer, with the size that it begins with.
+    /// Reads the next request or response, including its size prefix.
     async fn frame(&mut self) -> io::Result<Option<BytesMut>> {
         let mut weather = self.client.weather.subscribe();
         loop {

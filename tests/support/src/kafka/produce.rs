@@ -1,4 +1,4 @@
-//! Writing records, with the offsets they got.
+//! Produces records and returns their offsets.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -15,7 +15,7 @@ use super::client::Kafka;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A record to write. Without further words it has neither key nor value and gets the time of writing.
+/// A record to produce. By default, it has no key and no value, and its timestamp is the time of sending.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     partition: i32,
@@ -31,25 +31,25 @@ impl Record {
         Self { partition, key: None, value: None, timestamp: None, headers: Vec::new() }
     }
 
-    /// With a key.
+    /// Sets the key.
     pub fn key(mut self, key: impl Into<Vec<u8>>) -> Self {
         self.key = Some(key.into());
         self
     }
 
-    /// With a value.
+    /// Sets the value.
     pub fn value(mut self, value: impl Into<Vec<u8>>) -> Self {
         self.value = Some(value.into());
         self
     }
 
-    /// With a timestamp in milliseconds since 1970.
+    /// Sets the timestamp, in milliseconds since 1970.
     pub fn timestamp(mut self, milliseconds: i64) -> Self {
         self.timestamp = Some(milliseconds);
         self
     }
 
-    /// With one more header.
+    /// Adds a header.
     pub fn header(mut self, name: &str, value: Option<&[u8]>) -> Self {
         self.headers.push((name.into(), value.map(Into::into)));
         self
@@ -68,7 +68,7 @@ impl Record {
     }
 }
 
-/// Where the outcome of each record of one call goes, by the record's position in that call.
+/// The delivery results of one call, in the order of its records.
 type Outcomes = Arc<Mutex<Vec<Option<Result<i64, KafkaError>>>>>;
 
 pub(super) struct Deliveries;
@@ -109,7 +109,7 @@ pub(super) fn producer(mut config: ClientConfig) -> BaseProducer<Deliveries> {
     config
         .set("acks", "all")
         .set("linger.ms", "2")
-        // What a record may have is up to its topic.
+        // Only the topic should limit the size of a record.
         .set("message.max.bytes", "100000000")
         .set("queue.buffering.max.messages", "1000000")
         .create_with_context(Deliveries)
@@ -122,7 +122,7 @@ pub(super) fn send_all(producer: &BaseProducer<Deliveries>, topic: &str, records
     outcomes.into_iter().map(|outcome| outcome.expect("writing a record")).collect()
 }
 
-/// The same, with what became of each record.
+/// Like `send_all`, but returns the result of each record.
 pub(super) fn send_each(
     producer: &BaseProducer<Deliveries>,
     topic: &str,
@@ -170,7 +170,7 @@ fn send(
 }
 
 impl Kafka {
-    /// Writes the records with `acks=all` in their order and gives their offsets in that order.
+    /// Writes the records with `acks=all` in their order and returns their offsets in that order.
     pub async fn produce(&self, topic: &str, records: impl IntoIterator<Item = Record>) -> Vec<i64> {
         let records: Vec<Record> = records.into_iter().collect();
         let (config, topic) = (self.client_config(), topic.to_owned());
@@ -179,10 +179,10 @@ impl Kafka {
             .expect("producing records")
     }
 
-    /// Writes each record to the topic beside it, by one producer.
+    /// Produces each record to the topic that it is paired with, using one producer.
     pub async fn produce_to_each(&self, records: &[(String, Record)]) {
         let (mut config, records) = (self.client_config(), records.to_vec());
-        // Keeps the order where a new partition refuses its first records.
+        // Idempotence preserves the order if a new partition rejects its first records.
         config.set("enable.idempotence", "true");
         let work = move || {
             let producer = producer(config);
@@ -198,7 +198,8 @@ impl Kafka {
         tokio::task::spawn_blocking(work).await.expect("producing records");
     }
 
-    /// Writes `count` records, in turns over the partitions, as a busy producer does: in large compressed batches. For backlogs that no list of records could hold.
+    /// Produces `count` records round-robin in large compressed batches, for backlogs that are too large for
+    /// a list.
     pub async fn fill(
         &self,
         topic: &str,
@@ -209,7 +210,7 @@ impl Kafka {
         self.fill_with_keys(topic, partitions, count, move |n| (None, value(n))).await;
     }
 
-    /// The same, of keys and values.
+    /// Like [`Self::fill`], for records with keys.
     pub async fn fill_with_keys(
         &self,
         topic: &str,
@@ -241,7 +242,8 @@ impl Kafka {
         tokio::task::spawn_blocking(work).await.expect("filling a topic");
     }
 
-    /// So many records a second, partition after partition, by a producer that lingers a millisecond. Each is made when it is due.
+    /// Produces records round-robin at a fixed rate, with a linger of one millisecond. Each is built when it
+    /// is due.
     pub async fn produce_steadily(
         &self,
         topic: &str,

@@ -70,7 +70,8 @@ impl Reader {
         self.consumer.poll(wait)?.ok().map(|message| Read::of(&message))
     }
 
-    /// Reads a topic that it has not begun, up to the first open transaction or the end of each partition.
+    /// Reads each partition up to its end or its first open transaction. The reader must not have been used
+    /// yet.
     pub fn to_end(self, mut each: impl FnMut(Read)) {
         let mut ended = vec![false; self.partitions as usize];
         let mut last = Instant::now();
@@ -88,7 +89,7 @@ impl Reader {
 }
 
 impl Kafka {
-    /// A reader of what is committed in the topic. It blocks.
+    /// Returns a blocking reader of the topic's committed records.
     pub fn reader(&self, topic: &str) -> Reader {
         let settings = [
             ("group.id", "unused"),
@@ -109,8 +110,9 @@ impl Kafka {
         Reader { consumer, topic: topic.to_owned(), partitions }
     }
 
-    /// What a `read_committed` reader sees now, by partition and offset. A commit is seen some milliseconds after it was answered, and
-    /// nothing behind an open transaction: see [`wait_decided`](Self::wait_decided).
+    /// Returns the committed records, ordered by partition and offset. A commit becomes visible a few
+    /// milliseconds after it is acknowledged, and an open transaction hides later records; see
+    /// [`wait_decided`](Self::wait_decided).
     pub async fn read_committed(&self, topic: &str) -> Vec<Read> {
         let topic = topic.to_owned();
         self.blocking(move |kafka| {

@@ -1,6 +1,6 @@
-//! Users with a password, made over the plain listener.
+//! Creates SCRAM users through the plain listener.
 //!
-//! Invariant: every native object made here is destroyed here, on every path.
+//! This module destroys every native object that it creates, on every path.
 
 use std::ffi::{CStr, CString};
 use std::ptr;
@@ -11,7 +11,7 @@ use rdkafka_sys::bindings as native;
 use super::client::Quiet;
 
 const TIMEOUT_MS: i32 = 30_000;
-/// The least that the broker takes.
+/// The minimum that the broker accepts.
 const ITERATIONS: i32 = 4_096;
 
 struct Alteration(*mut native::rd_kafka_UserScramCredentialAlteration_t);
@@ -39,11 +39,12 @@ impl Drop for Event {
     }
 }
 
-/// Makes the user, or gives it another password, for SCRAM-SHA-512.
+/// Creates a SCRAM-SHA-512 user, or changes its password.
 pub(super) fn set_password(client: &BaseConsumer<Quiet>, user: &str, password: &str) {
     let client = client.client().native_ptr();
     let user = CString::new(user).expect("a user's name");
-    // SAFETY: the pointers are valid for the calls; the library copies name and password; the event outlives what is read out of it.
+    // SAFETY: the pointers are valid for the calls; the library copies name and password; the event outlives
+    // what is read out of it.
     unsafe {
         let alteration = Alteration(native::rd_kafka_UserScramCredentialUpsertion_new(
             user.as_ptr(),

@@ -1,7 +1,7 @@
-//! A broker that is spoken to through TLS: with a password, with a token, with a client certificate, and under an expired certificate; beside the plain listener,
-//! which the tests' own clients use.
+//! A broker with TLS listeners for passwords, tokens and client certificates, and one whose certificate has
+//! expired. The tests' own clients use an additional plain listener.
 //!
-//! Invariant: the certificates name `localhost`, never an address, so that a client which connects to `127.0.0.1` meets a wrong host name.
+//! Server certificates name only `localhost`, so connecting to `127.0.0.1` causes a host name mismatch.
 
 use std::fs;
 use std::ops::Deref;
@@ -17,7 +17,7 @@ use crate::{ports, tokens};
 /// A cluster of one broker with secured listeners.
 #[derive(Debug)]
 pub struct SecuredKafka {
-    // Before the folder: the broker reads its certificates when it pleases.
+    // This is dropped before the folder, because the broker can read its certificates at any time.
     cluster: KafkaCluster,
     ports: Ports,
     _folder: Workdir,
@@ -32,7 +32,7 @@ struct Ports {
 }
 
 impl SecuredKafka {
-    /// Starts the broker, with server certificates of this authority, whose clients it believes.
+    /// Starts the broker. The authority signs its certificates, and is trusted for client certificates.
     pub fn start_blocking(authority: &Authority) -> Self {
         let folder = Workdir::new("kafka-tls");
         let ports = Ports {
@@ -80,7 +80,7 @@ impl SecuredKafka {
         Self { cluster, ports, _folder: folder }
     }
 
-    /// Makes a user, or gives it another password. A short moment passes until the broker believes it.
+    /// Creates a user, or changes its password. The change takes effect after a short delay.
     pub fn set_password(&self, user: &str, password: &str) {
         scram::set_password(&plain_consumer(self.cluster.bootstrap(), &[]), user, password);
     }
@@ -127,7 +127,7 @@ fn with_tokens(options: KafkaOptions, port: u16, keys: &str) -> KafkaOptions {
         .set("sasl.oauthbearer.clock.skew.seconds", "0")
 }
 
-/// What a broker calls a keystore: key and certificate in one file.
+/// Writes a broker keystore, which is one file with the key and the certificate.
 fn keystore(folder: &Workdir, name: &str, identity: &Identity) -> PathBuf {
     let path = folder.path().join(format!("{name}.pem"));
     fs::write(&path, format!("{}{}", identity.key, identity.certificate)).expect("writing a keystore");

@@ -1,6 +1,7 @@
-//! Faults of single requests on the [`Network`](super::Network): one is held, or an EndTxn is cut or comes late.
+//! Faults for single requests on the [`Network`](super::Network): holding a request, and cutting or delaying
+//! an EndTxn.
 //!
-//! Invariant: a snare catches one request, and the broker gets that unchanged or not at all.
+//! A snare catches one request, which reaches the broker either unchanged or not at all.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -14,16 +15,16 @@ use tokio::net::TcpStream;
 use tokio::sync::{oneshot, watch};
 
 const DEADLINE: Duration = Duration::from_secs(60);
-/// For how long a late EndTxn waits for a transaction that does not go on after its first Produce.
+/// How long a delayed EndTxn waits if the next transaction sends nothing after its first Produce.
 const GOES_ON: Duration = Duration::from_secs(1);
 
 /// When the first copy of an EndTxn reaches the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Late {
-    /// Once the next transaction of that `transactional.id` has had one Produce answered, and before any further Produce,
-    /// TxnOffsetCommit or EndTxn of it.
+    /// Once the next transaction of that `transactional.id` has had one Produce answered, and before any
+    /// further Produce, TxnOffsetCommit or EndTxn of it.
     InNextTransaction,
-    /// So long after it was sent.
+    /// After this delay.
     By(Duration),
 }
 
@@ -50,14 +51,15 @@ struct State {
     discarded: bool,
     over: bool,
     answer: Option<i16>,
-    /// The `transactional.id` whose next transaction a late EndTxn waits for, and how far that is.
+    /// The `transactional.id` whose next transaction a delayed EndTxn waits for. The next fields track its
+    /// progress.
     stalks: Option<Vec<u8>>,
     requests_since: u32,
     produce_answered: bool,
 }
 
-/// One fault that waits for its request. Several for one client catch one request each, in the order in which they were laid.
-/// Dropping it changes nothing.
+/// A fault that waits for a request. The snares of a client each catch one request, in the order of their
+/// creation. Dropping a snare does not cancel it.
 #[derive(Debug, Clone)]
 pub struct Snare {
     api: ApiKey,
@@ -66,31 +68,32 @@ pub struct Snare {
 }
 
 impl Snare {
-    /// Whether its request has come.
+    /// Whether the request has been caught.
     pub fn is_caught(&self) -> bool {
         self.state.borrow().caught
     }
 
-    /// Whether all is done to the request that was to be.
+    /// Whether the fault is complete.
     pub fn is_over(&self) -> bool {
         self.state.borrow().over
     }
 
-    /// Waits until its request has come.
+    /// Waits until the request has been caught.
     pub async fn caught(&self) {
         let came = tokio::time::timeout(DEADLINE, self.until(|state| state.caught)).await;
         came.unwrap_or_else(|_| panic!("no request within {DEADLINE:?}: {self:?}"));
     }
 
-    /// Waits until all is done to the request. Gives the error code that the broker answered to an EndTxn that came late or was cut
-    /// behind it: 0 where it was carried out.
+    /// Waits until the fault is complete. For an EndTxn that was delayed, or cut after reaching the broker,
+    /// returns the broker's error code, which is 0 on success.
     pub async fn over(&self) -> Option<i16> {
         let ended = tokio::time::timeout(DEADLINE, self.until(|state| state.over)).await;
         ended.unwrap_or_else(|_| panic!("not over within {DEADLINE:?}: {self:?}"));
         self.state.borrow().answer
     }
 
-    /// What was caught goes on to the broker now, even if its sender is dead. If nothing was, nothing will be.
+    /// Forwards the caught request, even if its sender has died. If nothing has been caught, cancels the
+    /// snare.
     pub fn release(&self) {
         self.state.send_modify(|state| {
             state.released = true;
@@ -98,7 +101,7 @@ impl Snare {
         });
     }
 
-    /// What was caught never reaches the broker, and its connection is cut.
+    /// Drops the caught request and cuts its connection.
     pub fn discard(&self) {
         self.state.send_modify(|state| state.discarded = true);
         self.release();
@@ -117,7 +120,7 @@ impl Snare {
             && self.state.send_if_modified(|state| !state.over && !std::mem::replace(&mut state.caught, true))
     }
 
-    /// Does the harm; an error cuts the connection.
+    /// Applies the fault. An error cuts the connection.
     async fn spring(self, request: Request, frame: &[u8], broker: u16) -> io::Result<()> {
         match self.harm {
             Harm::Hold => {
@@ -144,7 +147,8 @@ impl Snare {
             Late::By(time) => time,
             Late::InNextTransaction => {
                 self.until(|state| state.released || state.produce_answered).await;
-                // As late as can be: a partition that is added behind the EndTxn begins a transaction that hides the harm.
+                // Deliver it as late as possible. Adding a partition after the EndTxn would begin a
+                // transaction that hides the damage.
                 GOES_ON
             }
         };
@@ -154,7 +158,7 @@ impl Snare {
         self.end(if discarded { None } else { deliver(&frame, version, broker).await });
     }
 
-    /// Lets the first Produce of the transaction that it waits for pass, and holds up the rest.
+    /// Forwards the first Produce of the awaited transaction, and holds its later requests.
     async fn stalk(&self, request: &Request, awaited: &Awaited) {
         let mut number = 0;
         self.state.send_modify(|state| {
@@ -187,7 +191,7 @@ impl Snares {
         snare
     }
 
-    /// Returns when the request may go on; an error where its connection is to be cut.
+    /// Returns when the request may be forwarded, or fails if its connection must be cut.
     pub(super) async fn pass(&self, frame: &[u8], broker: u16, awaited: &Awaited) -> io::Result<()> {
         let Some(request) = Request::read(frame) else { return Ok(()) };
         for snare in self.laid() {
@@ -206,7 +210,7 @@ impl Snares {
     }
 }
 
-/// The answers on one connection that somebody waits for. The end of the connection ends the waits too.
+/// The awaited responses on one connection. Closing the connection also ends the waits.
 #[derive(Default)]
 pub(super) struct Awaited(Mutex<Vec<(i32, oneshot::Sender<()>)>>);
 
@@ -243,7 +247,7 @@ impl Request {
     }
 }
 
-/// The string that these bytes begin with; none for a null.
+/// Reads the string at the start of `bytes`. Returns `None` for a null string.
 fn string(bytes: &[u8], is_compact: bool) -> Option<Vec<u8>> {
     let [first, second] = *bytes.first_chunk()?;
     let (start, length) = match (is_compact, first) {
@@ -254,7 +258,7 @@ fn string(bytes: &[u8], is_compact: bool) -> Option<Vec<u8>> {
     Some(bytes[start..].get(..usize::try_from(length).ok()?)?.to_vec())
 }
 
-/// Hands an EndTxn to the broker, to whom it is all one by which connection; gives the error code of the answer.
+/// Sends an EndTxn on a new connection, which the broker accepts like any other, and returns the error code.
 async fn deliver(frame: &[u8], version: i16, broker: u16) -> Option<i16> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, broker)).await.ok()?;
     stream.write_all(frame).await.ok()?;

@@ -1,6 +1,6 @@
-//! DescribeTopics for one thing, the topic's id, which no safe binding gives.
+//! Reads a topic's id with DescribeTopics, for which there is no safe binding.
 //!
-//! Invariant: every native object made here is destroyed here, on every path.
+//! This module destroys every native object that it creates, on every path.
 
 use std::ffi::{CStr, CString};
 use std::ptr;
@@ -42,8 +42,8 @@ pub(super) fn describe(consumer: &BaseConsumer<Quiet>, topic: &str) -> Option<St
     let client = consumer.client().native_ptr();
     let name = CString::new(topic).ok()?;
     let mut names = [name.as_ptr()];
-    // SAFETY: the pointers are valid for the calls; the library copies the names; the event outlives every pointer
-    // that is read out of it; the strings are copied before it is destroyed.
+    // SAFETY: the pointers are valid for the calls; the library copies the names; the event outlives every
+    // pointer that is read out of it; the strings are copied before it is destroyed.
     unsafe {
         let topics = Collection(native::rd_kafka_TopicCollection_of_topic_names(names.as_mut_ptr(), 1));
         let queue = Queue(native::rd_kafka_queue_new(client));

@@ -11,8 +11,8 @@ use crate::eventually;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// An open transaction. Dropped without an end it hangs until its timeout, as that of a killed producer does, and the
-/// last stable offset stands at its first record meanwhile.
+/// An open transaction. If it is dropped, it stays open until its timeout, like that of a killed producer.
+/// Until then, the last stable offset stays at its first record.
 pub struct Transaction {
     kafka: Kafka,
     producer: Arc<BaseProducer<Deliveries>>,
@@ -21,7 +21,8 @@ pub struct Transaction {
 }
 
 impl Kafka {
-    /// Opens a transaction that the coordinator aborts after `timeout` (and up to 10 s more) if nobody ends it.
+    /// Opens a transaction that the coordinator aborts after `timeout` (and up to 10 s more) if nobody ends
+    /// it.
     pub async fn begin(&self, timeout: Duration) -> Transaction {
         let mut config = self.client_config();
         config.set("transactional.id", crate::unique("tx"));
@@ -41,7 +42,7 @@ impl Kafka {
         }
     }
 
-    /// Writes the records in one transaction and commits it; gives their offsets.
+    /// Writes the records in one transaction and commits it, and returns their offsets.
     pub async fn produce_committed(
         &self,
         topic: &str,
@@ -53,7 +54,7 @@ impl Kafka {
         offsets
     }
 
-    /// Writes the records in one transaction and aborts it; gives the offsets that they take up.
+    /// Writes the records in one transaction and aborts it, and returns the offsets that they take up.
     pub async fn produce_aborted(&self, topic: &str, records: impl IntoIterator<Item = Record>) -> Vec<i64> {
         let mut transaction = self.begin(DEADLINE).await;
         let offsets = transaction.produce(topic, records).await;
@@ -78,7 +79,7 @@ impl Transaction {
         offsets
     }
 
-    /// Commits, and waits until the markers stand in the partitions.
+    /// Commits, and waits until the markers have been written to the partitions.
     pub async fn commit(self) {
         let producer = Arc::clone(&self.producer);
         tokio::task::spawn_blocking(move || producer.commit_transaction(DEADLINE).expect("committing"))
@@ -87,7 +88,7 @@ impl Transaction {
         self.wait_for_markers().await;
     }
 
-    /// Aborts, and waits until the markers stand in the partitions.
+    /// Aborts, and waits until the markers have been written to the partitions.
     pub async fn abort(self) {
         let producer = Arc::clone(&self.producer);
         tokio::task::spawn_blocking(move || producer.abort_transaction(DEADLINE).expect("aborting"))

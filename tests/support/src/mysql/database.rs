@@ -1,4 +1,4 @@
-//! A database for one test: its name, a URL of an account that may use it alone, and the test's own queries.
+//! A database for one test, with an account that is restricted to it, and methods for queries.
 
 use sqlx::mysql::{MySqlPoolOptions, MySqlRow};
 use sqlx::{Executor, MySql, MySqlConnection, MySqlPool, Row, Type};
@@ -9,9 +9,10 @@ use crate::url;
 
 const PASSWORD: &str = "ordinary";
 
-/// A database of its own for a test, in utf8mb4. It stays behind at the end, to be looked at.
+/// A utf8mb4 database for one test. It is not dropped afterwards, so that it can be inspected.
 ///
-/// The pool belongs to the runtime of the test that made it. Its sessions are as the driver opens them, not as the sink does.
+/// The pool belongs to the runtime of the test that created it. Its sessions have the driver's default
+/// settings instead of the sink's.
 #[derive(Debug, Clone)]
 pub struct Database {
     server: Mysql,
@@ -22,10 +23,10 @@ pub struct Database {
 }
 
 impl Database {
-    /// Makes the database and its account.
+    /// Creates the database and its account.
     pub async fn new(server: &Mysql, stem: &str) -> Self {
         let name = crate::unique(stem);
-        // Account names are shorter than names of databases.
+        // Account names have a lower length limit than database names.
         let account = format!("t{}", &Uuid::new_v4().simple().to_string()[..24]);
         let sql = format!(
             "CREATE DATABASE {name} CHARACTER SET utf8mb4;
@@ -54,7 +55,7 @@ impl Database {
         &self.url
     }
 
-    /// A URL of the account that may do everything, in this database.
+    /// Returns the administrator's URL for this database.
     pub fn root_url(&self) -> String {
         self.server.within(&self.name)
     }
@@ -69,13 +70,13 @@ impl Database {
         Mysql::connect(&self.url).connection().await
     }
 
-    /// A connection of the account that may do everything, in this database.
+    /// Connects to this database as the administrator.
     pub async fn root(&self) -> MySqlConnection {
         Mysql::connect(&self.root_url()).connection().await
     }
 
-    /// A further account with no rights at all, for the grants of a test; gives its URL in this database, where it may not even be
-    /// before a grant, and its name for GRANT.
+    /// Creates an account without privileges. Returns its URL for this database, which works only after a
+    /// grant, and its name for GRANT.
     pub async fn stranger(&self) -> (String, String) {
         let account = format!("s{}", &Uuid::new_v4().simple().to_string()[..24]);
         self.execute_as_root(&format!("CREATE USER '{account}'@'%' IDENTIFIED BY '{PASSWORD}'")).await;
@@ -87,22 +88,23 @@ impl Database {
         self.pool.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
     }
 
-    /// The same by the account that may do everything.
+    /// Runs statements as the administrator.
     pub async fn execute_as_root(&self, sql: &str) {
         self.root().await.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
     }
 
-    /// A stored offset that goes back without an event that tells of it is refused from here on, as the guard of this crate has it.
+    /// Installs a trigger that rejects any rewind of a stored offset that no event records.
     pub async fn guard_offsets(&self) {
         self.pool.execute(sqlx::raw_sql(super::guard::TRIGGER)).await.expect("the trigger");
     }
 
-    /// How often it refused.
+    /// Returns how many rewinds the trigger has rejected.
     pub async fn silent_rewinds(&self) -> i64 {
         self.value(super::guard::REFUSED).await
     }
 
-    /// The one value of a query with one row and one column. Text may stand in columns of bytes: the driver is not asked for the type.
+    /// Returns the single value of a query. Its type is not checked, because text can arrive in binary
+    /// columns.
     pub async fn value<T>(&self, sql: &str) -> T
     where
         T: for<'r> sqlx::Decode<'r, MySql> + Type<MySql> + Send + Unpin,

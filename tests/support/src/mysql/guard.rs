@@ -1,10 +1,12 @@
-//! The trigger that every test database carries: a stored offset that goes back without an event row that says so is an error.
+//! A trigger for test databases that rejects any rewind of a stored offset that no event records.
 //!
-//! These servers check at once, not at COMMIT, and do not tell which transaction wrote a row: so an event of this partition counts that was written before it,
-//! and tells of this very offset. What it refuses it also counts, in a table without transactions, which no rollback undoes: a sink that was refused and recovered
-//! has passed no test, since only this trigger stood between it and doubled rows.
+//! MySQL cannot defer triggers to COMMIT or tell which transaction wrote a row, so any earlier event for the
+//! same partition and offset is accepted. Rejections are counted in a non-transactional table, which survives
+//! a rollback. A test must fail even if the sink recovered, because only the trigger prevented duplicate
+//! rows.
 
-/// For the connection's database; a session with `@unguarded` restores from a backup. The error is no data's, so that no sink may take it for a bad record.
+/// Creates the trigger in the current database. Setting `@unguarded` bypasses it, to simulate a restore. Its
+/// error is not a data error, so a sink cannot mistake it for a bad record.
 pub(super) const TRIGGER: &str = r"
 CREATE TABLE IF NOT EXISTS silent_rewinds (n int) ENGINE = MyISAM;
 DROP TRIGGER IF EXISTS refuse_silent_rewind;
@@ -21,5 +23,5 @@ BEGIN
 END;
 ";
 
-/// How often it refused.
+/// The query for the number of rejected rewinds.
 pub(super) const REFUSED: &str = "SELECT count(*) FROM silent_rewinds";

@@ -1,4 +1,5 @@
-//! Which server tests start: a MySQL from conda-forge, the system's MariaDB, or the one whose programs lie in a folder.
+//! Selects the server that tests start: MySQL from conda-forge, the system's MariaDB, or the one in a given
+//! folder.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -9,7 +10,8 @@ use nix::unistd::geteuid;
 use crate::workdir::Workdir;
 use crate::{cache, conda};
 
-/// The variable that chooses: `mysql-8.4`, which is the default, or another release of MySQL, `mariadb`, or a folder.
+/// The variable that selects the server: `mysql-8.4` (the default), another MySQL release, `mariadb`, or a
+/// folder.
 pub const MYSQL_SERVER_VARIABLE: &str = "ONCESINK_TEST_MYSQL_SERVER";
 
 const DEFAULT: &str = "mysql-8.4";
@@ -26,19 +28,20 @@ pub(super) struct Installed {
     pub(super) is_mariadb: bool,
 }
 
-/// What only holds when the data folder has had it from its beginning.
+/// A setting that takes effect only if the data folder was initialised with it.
 const FROM_THE_BEGINNING: &str = "lower-case-table-names";
 
-/// Of the size that the template's redo log has: another would be made at the start.
+/// The redo log size matches the template's. Otherwise, the server would create a new log at startup.
 const OF_MARIADB: &[&str] = &["--innodb-log-file-size=32M"];
 
-/// A start takes half as long without what no test looks at. No certificates of its own, so that sessions are plain unless a test gives it some: what is
-/// said is then seen by a proxy.
+/// Disabling features that no test needs halves the startup time. The server generates no certificates, so
+/// that a proxy can read the sessions unless a test configures TLS.
 const OF_MYSQL: &[&str] = &[
     "--innodb-redo-log-capacity=32M",
-    // Against pages that are half on the disk when the power fails, which no kill leaves.
+    // The doublewrite buffer protects against torn pages after a power failure, which a kill cannot cause.
     "--innodb-doublewrite=OFF",
-    // For many cores; without them a commit is written by its own session, and one that need not wait is lost with the server.
+    // These threads are meant for many cores. Without them, each session writes its own commit, and a kill
+    // loses asynchronous commits.
     "--innodb-log-writer-threads=OFF",
     "--performance-schema=OFF",
     "--mysqlx=OFF",
@@ -46,12 +49,12 @@ const OF_MYSQL: &[&str] = &[
     "--auto-generate-certs=OFF",
 ];
 
-/// An account that may do everything, from where tests come.
+/// Creates an administrator account for connections from loopback.
 const ROOT: &str =
     "CREATE USER 'root'@'127.0.0.1';\nGRANT ALL PRIVILEGES ON *.* TO 'root'@'127.0.0.1' WITH GRANT OPTION;\n";
 
 impl Installed {
-    /// The server that the variable names, installed by the first who asks.
+    /// Returns the server that the variable selects, and installs it on first use.
     pub(super) fn chosen() -> &'static Self {
         static CHOSEN: OnceLock<Installed> = OnceLock::new();
         CHOSEN.get_or_init(|| {
@@ -101,7 +104,7 @@ impl Installed {
         Self { program, name, is_mariadb }
     }
 
-    /// What this server is started with beside what all are.
+    /// Returns the startup options that are specific to this kind of server.
     pub(super) fn tuning(&self) -> &'static [&'static str] {
         if self.is_mariadb { OF_MARIADB } else { OF_MYSQL }
     }

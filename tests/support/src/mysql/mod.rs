@@ -1,4 +1,4 @@
-//! MySQL and MariaDB for tests: a server of our own, and databases in it or in a foreign one.
+//! Starts MySQL and MariaDB servers for tests, and creates databases on them or on an external server.
 
 mod cluster;
 mod database;
@@ -18,14 +18,15 @@ use sqlx::{Connection, MySqlConnection};
 
 pub use crate::url::with_address;
 
-/// A reachable server, ours or a foreign one.
+/// A running server, which is either external or was started by the tests.
 #[derive(Debug, Clone)]
 pub struct Mysql {
     url: String,
 }
 
 impl Mysql {
-    /// The server behind a `mysql://` URL, whose account may make databases and accounts. Nothing is contacted yet.
+    /// The server behind a `mysql://` URL, whose account may make databases and accounts. Nothing is
+    /// contacted yet.
     pub fn connect(url: &str) -> Self {
         Self { url: url.to_owned() }
     }
@@ -40,17 +41,18 @@ impl Mysql {
         crate::url::address(&self.url)
     }
 
-    /// The URL of a database, for the account that may do everything.
+    /// Returns the administrator's URL for a database.
     pub fn within(&self, database: &str) -> String {
         crate::url::with_database(&self.url, database)
     }
 
-    /// A new connection of the account that may do everything, in no database, not pooled.
+    /// Opens an unpooled administrator connection without a current database.
     pub async fn connection(&self) -> MySqlConnection {
         MySqlConnection::connect(&self.url).await.expect("connecting to MySQL")
     }
 
-    /// A database that no other test has, with an account that may do everything there and nothing elsewhere; `stem` is for people.
+    /// Creates a database with a unique name that starts with `stem`, and an account with all privileges on
+    /// it only.
     pub async fn database(&self, stem: &str) -> Database {
         Database::new(self, stem).await
     }
@@ -60,7 +62,7 @@ impl Mysql {
         self.full_version().await.contains("MariaDB")
     }
 
-    /// What the server is, by its own word, such as `mysql 8.4.2` or `mariadb 10.11.19`.
+    /// Returns the product and version that the server reports, such as `mysql 8.4.2` or `mariadb 10.11.19`.
     pub async fn version(&self) -> String {
         let full = self.full_version().await;
         let kind = if full.contains("MariaDB") { "mariadb" } else { "mysql" };

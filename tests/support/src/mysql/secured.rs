@@ -1,6 +1,7 @@
-//! A MySQL or MariaDB server with TLS. Each test gives its accounts what they must come with; the tests themselves come in plain.
+//! A MySQL or MariaDB server with TLS. Each test sets the requirements of its accounts, and runs its own
+//! queries without TLS.
 //!
-//! Invariant: the certificate names `localhost`, never an address, so that a client which connects to `127.0.0.1` meets a wrong host name.
+//! Server certificates name only `localhost`, so connecting to `127.0.0.1` causes a host name mismatch.
 
 use std::fs;
 use std::ops::Deref;
@@ -19,7 +20,7 @@ pub struct SecuredMysql {
 }
 
 impl SecuredMysql {
-    /// Starts the server with this certificate; it believes clients of this authority.
+    /// Starts the server with this certificate. It trusts client certificates that the authority has signed.
     pub fn start_blocking(authority: &Authority, identity: &Identity) -> Self {
         let folder = Workdir::new("mysql-tls");
         let path = |name: &str| folder.path().join(name).display().to_string();
@@ -33,20 +34,20 @@ impl SecuredMysql {
         Self { server, folder }
     }
 
-    /// Gives the running server another certificate; sessions that are open stay, new ones meet it.
+    /// Replaces the running server's certificate for new sessions. Open sessions are not affected.
     pub async fn set_identity(&self, identity: &Identity) {
         write_identity(&self.folder, identity);
         let reload = if self.is_mariadb().await { "FLUSH SSL" } else { "ALTER INSTANCE RELOAD TLS" };
         self.connection().await.execute(reload).await.expect("reading the certificate anew");
     }
 
-    /// The port; with TLS reached as `localhost`.
+    /// Returns the port. TLS clients must connect to `localhost`.
     pub fn port(&self) -> u16 {
         self.address().rsplit(':').next().and_then(|port| port.parse().ok()).expect("a port")
     }
 }
 
-/// Plain, as the account that may do everything.
+/// Gives access as the administrator, without TLS.
 impl Deref for SecuredMysql {
     type Target = Mysql;
 

@@ -1,7 +1,7 @@
-//! A MySQL or MariaDB server of our own: data folder in the system's temporary folder, loopback TCP, an all-powerful account without a password.
+//! Runs a MySQL or MariaDB server on loopback, with temporary data and an administrator without a password.
 //!
-//! Invariant: commits are flushed as by default. These tests kill the server and then believe what it still has. Its defaults are those of a careless
-//! administrator (no strict mode, latin1, another time zone): what is right must come from the sessions.
+//! Commits are flushed as usual, because tests kill the server and rely on what survives. Its defaults are
+//! deliberately unsuitable (no strict mode, latin1, another time zone), so each session must override them.
 
 use std::fs::{self, File};
 use std::ops::Deref;
@@ -24,23 +24,23 @@ use crate::workdir::Workdir;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A server of our own. Dropping it ends it and removes its data.
+/// A server that the tests have started. Dropping it stops the server and removes its data.
 #[derive(Debug)]
 pub struct MysqlServer {
     mysql: Mysql,
     instance: Arc<Instance>,
 }
 
-/// What the blocking work, done on other threads, needs.
+/// The state that is shared with blocking work on other threads.
 #[derive(Debug)]
 struct Instance {
     installed: &'static Installed,
     url: String,
     port: u16,
     settings: Vec<(String, String)>,
-    /// The library of its disk, where that can be full.
+    /// The library to preload for a simulated full disk, if any.
     disk: Option<PathBuf>,
-    // Before the folder: the server must not lose its folder while it runs.
+    // This is declared before the folder, so that the folder is removed only after the processes have ended.
     process: Mutex<Option<Guarded>>,
     folder: Workdir,
 }
@@ -51,7 +51,7 @@ impl MysqlServer {
         Self::start_with(&[]).await
     }
 
-    /// Starts a server with options as in `my.cnf`, which go before our own.
+    /// Starts a server with options as in `my.cnf`, which override the defaults of the tests.
     pub async fn start_with(settings: &[(&str, &str)]) -> Self {
         let settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
         tokio::task::spawn_blocking(move || Self::launch(settings)).await.expect("starting MySQL")
@@ -65,7 +65,7 @@ impl MysqlServer {
             .expect("starting MySQL")
     }
 
-    /// As `start`, for callers outside of a runtime.
+    /// Like `start`, for callers outside an async runtime.
     pub fn start_blocking() -> Self {
         Self::launch(Vec::new())
     }
@@ -79,7 +79,8 @@ impl MysqlServer {
         disk: Option<PathBuf>,
         settings: Vec<(String, String)>,
     ) -> Self {
-        // MariaDB takes /dev/shm for persistent memory and maps its log there: a crash would lose nothing, whatever the settings.
+        // MariaDB treats /dev/shm as persistent memory and maps its log there, so a crash could never lose a
+        // commit.
         let folder = if installed.is_mariadb { Workdir::on_disk("mysql") } else { Workdir::new("mysql") };
         let mut copy = Command::new("cp");
         copy.arg("-r").arg(installed.template(&settings)).arg(folder.path().join("data"));
@@ -117,7 +118,7 @@ impl MysqlServer {
         self.signal(Signal::SIGSTOP);
     }
 
-    /// SIGCONT.
+    /// Resumes the process with SIGCONT.
     pub fn thaw(&self) {
         self.signal(Signal::SIGCONT);
     }
@@ -131,7 +132,8 @@ impl MysqlServer {
         self.blocking(|instance| instance.stop(Signal::SIGTERM)).await;
     }
 
-    /// Starts the server again, on its port and data folder, and waits until it answers; stops it before if it runs.
+    /// Restarts the server with the same port and data, and waits until it answers. A running server is
+    /// stopped first.
     pub async fn restart(&self) {
         self.blocking(|instance| {
             instance.stop(Signal::SIGTERM);
@@ -140,8 +142,9 @@ impl MysqlServer {
         .await;
     }
 
-    /// Lets the server outlive this process, on its port and with its data moved out of the reach of later runs. Gives its URL; whoever looks at it
-    /// stops it, by the pid in `server.pid` beside its data folder.
+    /// Lets the server outlive this process on the same port, and moves its data where later runs do not
+    /// remove it. Returns its URL. The user must stop it, with the pid in `server.pid` next to the data
+    /// folder.
     pub async fn keep(self) -> String {
         self.blocking(Instance::keep).await;
         self.url().to_owned()
@@ -174,10 +177,10 @@ impl Instance {
         let begin = Instant::now();
         *self.slot() = Some(self.spawn());
         loop {
-            // Looked at before, since the slot is locked while it is looked at.
+            // This is a separate statement, so that the slot's lock is released before it is taken again.
             let ended = self.slot().as_ref().and_then(Guarded::ended);
             if let Some(status) = ended {
-                // The one before may hold its lock on the data for a moment.
+                // The previous server may still hold its lock on the data for a moment.
                 assert!(begin.elapsed() < DEADLINE, "the server ended with {status}:\n{}", self.log());
                 std::thread::sleep(Duration::from_millis(100));
                 *self.slot() = Some(self.spawn());
@@ -224,7 +227,8 @@ impl Instance {
         for (key, file) in [("datadir", "data"), ("socket", "server.sock"), ("pid-file", "server.pid")] {
             command.arg(format!("--{key}={}", folder.join(file).display()));
         }
-        // Of its own: a server that starts removes what it takes for leftovers from there, and one whose tables for sorting go that way crashes.
+        // Each server needs its own folder. A starting server deletes the temporary files that it finds,
+        // which crashes another server that is sorting in them.
         let scratch = folder.join("tmp");
         fs::create_dir_all(&scratch).expect("making a folder for temporary files");
         command.arg(format!("--tmpdir={}", scratch.display()));
@@ -278,9 +282,9 @@ const TUNING: &[(&str, &str)] = &[
     ("skip-name-resolve", "ON"),
     ("max-connections", "300"),
     ("innodb-buffer-pool-size", "64M"),
-    // They spin between commits.
+    // These threads busy-wait between commits.
     ("loose-innodb-log-writer-threads", "OFF"),
-    // Careless on purpose.
+    // These defaults are deliberately unsuitable.
     ("sql-mode", ""),
     ("character-set-server", "latin1"),
     ("default-time-zone", "+05:00"),

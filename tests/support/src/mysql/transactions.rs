@@ -1,7 +1,7 @@
 //! The transactions that an account has open now.
 //!
-//! Read from InnoDB's own report: the tables of the information schema show what was there when nobody had looked for a tenth of a second, so that whoever
-//! polls them sees one state for ever.
+//! They are read from InnoDB's status report. The information schema refreshes its copy only after a tenth of
+//! a second without reads, so frequent polling would never see a change.
 
 use std::collections::HashMap;
 
@@ -12,13 +12,13 @@ use super::Database;
 /// A session with an open transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transaction {
-    /// The number by which it can be killed.
+    /// The session id, as used by KILL.
     pub session: u64,
-    /// The server works for it; otherwise it waits for its client.
+    /// Whether the server is running a statement instead of waiting for the client.
     pub is_active: bool,
     /// It waits for a lock that another transaction holds.
     pub waits: bool,
-    /// The statement that runs; empty where none does.
+    /// The running statement, or an empty string.
     pub statement: String,
 }
 
@@ -53,7 +53,7 @@ fn text(row: &sqlx::mysql::MySqlRow, column: usize) -> String {
     String::from_utf8_lossy(&row.get_unchecked::<Vec<u8>, _>(column)).into_owned()
 }
 
-/// Of a report: the sessions with open transactions, and whether each waits for a lock.
+/// Parses a status report into the sessions with open transactions, and whether each waits for a lock.
 fn open(report: &str) -> HashMap<u64, bool> {
     let transactions = report.split("\n---TRANSACTION ").skip(1);
     let active =

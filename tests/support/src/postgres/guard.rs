@@ -1,16 +1,16 @@
-//! The trigger that every test database carries: a stored offset that goes back without an event row of the same
-//! transaction that says so is an error.
+//! A trigger for test databases that rejects a rewind of a stored offset unless the same transaction records
+//! it in an event.
 //!
-//! Deferred to COMMIT, so that the event row may come after the update.
+//! The trigger is deferred to COMMIT, so the event may be written after the update.
 //!
-//! What it refuses it also counts, in a sequence, which no rollback undoes: a sink that was refused and recovered has passed no test, since only this
-//! trigger stood between it and doubled rows.
+//! Rejections are counted in a sequence, which survives a rollback. A test must fail even if the sink
+//! recovered, because only the trigger prevented duplicate rows.
 
-/// "Of the same transaction" is asked as "visible and still in progress", since a row written behind a savepoint bears
-/// the number of the subtransaction.
+/// An event belongs to the same transaction if it is visible and still in progress. Transaction ids cannot be
+/// compared, because a row that is written after a savepoint has the id of the subtransaction.
 ///
-/// For the search path's `kafka_offsets` and `oncesink_events`. The error is of class XX, which no sink may take for a
-/// bad record or a reason to try again.
+/// The trigger uses `kafka_offsets` and `oncesink_events` in the search path. Its error has class XX, which a
+/// sink must not treat as a bad record or as a reason to retry.
 pub(super) const TRIGGER: &str = r"
 CREATE SEQUENCE IF NOT EXISTS silent_rewinds;
 CREATE OR REPLACE FUNCTION refuse_silent_rewind() RETURNS trigger
@@ -44,5 +44,5 @@ CREATE CONSTRAINT TRIGGER refuse_silent_rewind
     EXECUTE FUNCTION refuse_silent_rewind();
 ";
 
-/// How often it refused.
+/// The query for the number of rejected rewinds.
 pub(super) const REFUSED: &str = "SELECT CASE WHEN is_called THEN last_value ELSE 0 END FROM silent_rewinds";

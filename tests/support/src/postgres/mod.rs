@@ -1,4 +1,4 @@
-//! Postgres for tests: a server of our own, and schemas in it or in a foreign one.
+//! Starts Postgres servers for tests, and creates schemas on them or on an external server.
 
 mod guard;
 mod log_writer;
@@ -18,13 +18,14 @@ use sqlx::{Connection, PgConnection};
 
 pub use crate::url::{address, with_address};
 
-/// Statements that make an extension in `public`, where every test of the database shares it. Two tests that make it at once would both find it missing, and one would
-/// fail: so one waits until the other's is committed, which is with the last of the statements that are sent together.
+/// Returns statements that create an extension in `public`, where all tests share it. One of two concurrent
+/// attempts would fail, so they take a lock, which is held until all statements that are sent together
+/// commit.
 pub fn extension(name: &str) -> String {
     format!("SELECT pg_advisory_xact_lock(4711); CREATE EXTENSION IF NOT EXISTS {name} SCHEMA public")
 }
 
-/// A reachable server, ours or a foreign one.
+/// A running server, which is either external or was started by the tests.
 #[derive(Debug, Clone)]
 pub struct Postgres {
     url: String,
@@ -51,7 +52,7 @@ impl Postgres {
         PgConnection::connect(&self.url).await.expect("connecting to Postgres")
     }
 
-    /// A schema that no other test has; `stem` is for people.
+    /// Creates a schema with a unique name that starts with `stem`.
     pub async fn schema(&self, stem: &str) -> Schema {
         Schema::new(self, stem).await
     }

@@ -1,4 +1,5 @@
-//! PgBouncer in front of a server. Unless a test adds settings, it runs in transaction mode with its defaults.
+//! PgBouncer in front of a server. Unless a test adds settings, it runs in transaction mode with its
+//! defaults.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -18,18 +19,19 @@ use crate::{ports, url};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A pooler of our own. Dropping it ends it; sessions of its clients end, too.
+/// A running PgBouncer. Dropping it stops the pooler and closes its clients' sessions.
 #[derive(Debug)]
 pub struct Pooler {
     port: u16,
     server: String,
-    // Before the folder: its log stands there.
+    // This is dropped before the folder, which contains the pooler's log.
     process: Mutex<Option<Guarded>>,
     folder: Workdir,
 }
 
 impl Pooler {
-    /// Starts one with so many sessions on the server for each account and database, and waits until it answers.
+    /// Starts a pooler with `sessions` server connections per account and database, and waits until it
+    /// answers.
     pub async fn start(postgres: &Postgres, sessions: u32) -> Self {
         Self::start_with(postgres, sessions, "", &[]).await
     }
@@ -73,12 +75,12 @@ impl Pooler {
         pooler
     }
 
-    /// A URL of the server by way of this.
+    /// Rewrites a direct URL to go through the pooler.
     pub fn url(&self, direct: &str) -> String {
         url::with_address(direct, &format!("127.0.0.1:{}", self.port))
     }
 
-    /// `kill -9`: whoever is in the middle of something hears no answer.
+    /// Kills the pooler with SIGKILL. Requests in progress get no response.
     pub fn kill9(&self) {
         *self.process.lock().expect("the lock of PgBouncer") = None;
     }

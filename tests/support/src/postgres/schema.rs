@@ -1,4 +1,4 @@
-//! A schema for one test: its name, a URL whose sessions live in it, and the test's own queries.
+//! A schema for one test, with a URL that selects it, and methods for queries.
 
 use sqlx::postgres::{PgPoolOptions, PgRow};
 use sqlx::{Executor, PgConnection, PgPool, Postgres as Database, Row, Type};
@@ -6,7 +6,7 @@ use sqlx::{Executor, PgConnection, PgPool, Postgres as Database, Row, Type};
 use super::{Postgres, guard};
 use crate::url;
 
-/// A schema of its own for a test. It stays behind at the end, to be looked at.
+/// A schema for one test. It is not dropped afterwards, so that it can be inspected.
 ///
 /// The pool belongs to the runtime of the test that made it.
 #[derive(Debug, Clone)]
@@ -17,7 +17,7 @@ pub struct Schema {
 }
 
 impl Schema {
-    /// Makes the schema.
+    /// Creates the schema.
     pub async fn new(postgres: &Postgres, stem: &str) -> Self {
         let name = crate::unique(stem);
         let url = url::with_search_path(postgres.url(), &name);
@@ -84,7 +84,8 @@ impl Schema {
     pub async fn rows(&self, sql: &str) -> Vec<PgRow> {
         let mut connection = self.pool.acquire().await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
-        // A dropped one is back too late for the next query, and a new one costs as much as a hundred queries.
+        // A dropped connection returns to the pool too late for the next query, and connecting costs as much
+        // as a hundred queries.
         connection.return_to_pool().await;
         rows
     }
@@ -94,18 +95,18 @@ impl Schema {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }
 
-    /// Runs statements past every trigger, as a restore from a backup would.
+    /// Runs statements that bypass all triggers, as a restore from a backup would.
     pub async fn execute_unguarded(&self, sql: &str) {
         self.execute(&format!("BEGIN; SET LOCAL session_replication_role = replica; {sql}; COMMIT")).await;
     }
 
-    /// Makes every stored offset that goes back without an event row that says so an error. The tables
+    /// Installs a trigger that rejects any rewind of a stored offset that no event records. The tables
     /// `kafka_offsets` and `oncesink_events` must exist.
     pub async fn guard_offsets(&self) {
         self.execute(guard::TRIGGER).await;
     }
 
-    /// How often that error came, whatever became of it. The offsets must be guarded.
+    /// Returns how many rewinds the trigger has rejected. Call [`Self::guard_offsets`] first.
     pub async fn silent_rewinds(&self) -> i64 {
         self.value(guard::REFUSED).await
     }

@@ -1,6 +1,7 @@
-//! A Postgres server with TLS: roles by password, by client certificate, by both, and none of them without TLS; the tests themselves come in plain.
+//! A Postgres server whose roles need TLS and a password, a client certificate or both. The tests run their
+//! own queries without TLS.
 //!
-//! Invariant: the certificate names `localhost`, never an address, so that a client which connects to `127.0.0.1` meets a wrong host name.
+//! Server certificates name only `localhost`, so connecting to `127.0.0.1` causes a host name mismatch.
 
 use std::fs::{self, Permissions};
 use std::ops::Deref;
@@ -17,7 +18,8 @@ pub struct SecuredPostgres {
     folder: Workdir,
 }
 
-/// Who comes in how. Groups, so that each test has roles of its own. The first line that fits decides.
+/// The access rules, of which the first match applies. They name groups, so that each test can have its own
+/// roles.
 const RULES: &str = "
 host    all  postgres                       127.0.0.1/32  trust
 hostssl all  +oncesink_by_certificate       127.0.0.1/32  cert
@@ -25,11 +27,11 @@ hostssl all  +oncesink_by_both              127.0.0.1/32  scram-sha-256  clientc
 hostssl all  +oncesink_with_password        127.0.0.1/32  scram-sha-256
 ";
 
-/// The groups of the rules beside the one that every server of ours has.
+/// Creates the groups in the rules, except for the one that every test server has.
 const GROUPS: &str = "CREATE ROLE oncesink_by_certificate; CREATE ROLE oncesink_by_both;";
 
 impl SecuredPostgres {
-    /// Starts the server with this certificate; it believes clients of this authority.
+    /// Starts the server with this certificate. It trusts client certificates that the authority has signed.
     pub fn start_blocking(authority: &Authority, identity: &Identity) -> Self {
         let folder = Workdir::new("postgres-tls");
         let path = |name: &str| folder.path().join(name).display().to_string();
@@ -51,19 +53,20 @@ impl SecuredPostgres {
         Self { server, folder }
     }
 
-    /// Gives the running server another certificate; sessions that are open stay. New sessions meet it within moments.
+    /// Replaces the running server's certificate. New sessions get it after a short delay, and open ones
+    /// continue.
     pub fn set_identity(&self, identity: &Identity) {
         write_identity(&self.folder, identity);
         self.server.reload();
     }
 
-    /// The port; with TLS reached as `localhost`.
+    /// Returns the port. TLS clients must connect to `localhost`.
     pub fn port(&self) -> u16 {
         self.address().rsplit(':').next().and_then(|port| port.parse().ok()).expect("a port")
     }
 }
 
-/// Plain, as the superuser.
+/// Gives access as the superuser, without TLS.
 impl Deref for SecuredPostgres {
     type Target = Postgres;
 

@@ -1,6 +1,6 @@
-//! A Postgres server of our own: data folder in the system's temporary folder, loopback TCP, trust.
+//! Runs a Postgres server on loopback, with temporary data and trust authentication.
 //!
-//! Invariant: fsync stays on. These tests kill the server and then believe what it still has.
+//! `fsync` stays on, because tests kill the server and rely on what survives.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -24,14 +24,14 @@ use crate::{cache, conda, ports};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A server of our own. Dropping it ends it and removes its data.
+/// A server that the tests have started. Dropping it stops the server and removes its data.
 #[derive(Debug)]
 pub struct PostgresServer {
     postgres: Postgres,
     pub(super) instance: Arc<Instance>,
 }
 
-/// What the blocking work, done on other threads, needs.
+/// The state that is shared with blocking work on other threads.
 #[derive(Debug)]
 pub(super) struct Instance {
     url: String,
@@ -39,9 +39,9 @@ pub(super) struct Instance {
     /// The `postgres` program that it runs.
     program: PathBuf,
     settings: Vec<(String, String)>,
-    /// The library of its disk, where that can be full.
+    /// The library to preload for a simulated full disk, if any.
     disk: Option<PathBuf>,
-    // Before the folder: the server must not lose its folder while it runs.
+    // This is declared before the folder, so that the folder is removed only after the processes have ended.
     process: Mutex<Option<Guarded>>,
     pub(super) folder: Workdir,
 }
@@ -78,7 +78,7 @@ impl PostgresServer {
         tokio::task::spawn_blocking(launch).await.expect("starting Postgres")
     }
 
-    /// As `start`, for callers outside of a runtime.
+    /// Like `start`, for callers outside an async runtime.
     pub fn start_blocking() -> Self {
         Self::launch(Vec::new())
     }
@@ -87,7 +87,7 @@ impl PostgresServer {
         Self::launch_on(None, settings, lay_out)
     }
 
-    /// The same with a data folder made by this.
+    /// Starts a server on a data folder that `lay_out` creates.
     pub(super) fn launch_on(
         disk: Option<PathBuf>,
         settings: Vec<(String, String)>,
@@ -130,7 +130,7 @@ impl PostgresServer {
         *self.instance.slot() = None;
     }
 
-    /// SIGSTOP for the postmaster: no new session begins, those that are open go on.
+    /// Suspends the postmaster with SIGSTOP. Open sessions continue, but no new ones start.
     pub fn freeze(&self) {
         self.signal(Signal::SIGSTOP);
     }
@@ -159,7 +159,8 @@ impl PostgresServer {
         self.blocking(|instance| instance.stop(Signal::SIGINT)).await;
     }
 
-    /// Starts the server again, on its port and data folder, and waits until it answers; stops it before if it runs.
+    /// Restarts the server with the same port and data, and waits until it answers. A running server is
+    /// stopped first.
     pub async fn restart(&self) {
         self.blocking(|instance| {
             instance.stop(Signal::SIGINT);
@@ -168,8 +169,9 @@ impl PostgresServer {
         .await;
     }
 
-    /// Lets the server outlive this process, on its port and with its data moved out of the reach of later runs. Gives its URL; whoever looks at it
-    /// stops it, by the pid in the first line of `postmaster.pid` in the data folder.
+    /// Lets the server outlive this process on the same port, and moves its data where later runs do not
+    /// remove it. Returns its URL. The user must stop it, with the pid in the first line of the data folder's
+    /// `postmaster.pid`.
     pub async fn keep(self) -> String {
         self.blocking(Instance::keep).await;
         self.url().to_owned()
@@ -206,8 +208,8 @@ impl Instance {
         let begin = Instant::now();
         *self.slot() = Some(self.spawn());
         loop {
-            // After kill -9 the old backends hold the shared memory for a moment; a new postmaster then gives up.
-            // Its own line: the lock is taken again below.
+            // After kill -9, the old backends briefly keep the shared memory, which makes a new postmaster
+            // exit. This is a separate statement, because the lock is taken again below.
             let ended = self.slot().as_ref().and_then(Guarded::ended);
             if let Some(status) = ended {
                 assert!(begin.elapsed() < DEADLINE, "postgres ended with {status}:\n{}", self.log());
@@ -290,7 +292,8 @@ impl Drop for Instance {
     }
 }
 
-/// Members of this role need their password; everybody else is trusted. It is made by whoever starts the server.
+/// Members of this role need a password, and all other roles are trusted. It is created when the server is
+/// started.
 const WITH_PASSWORD: &str = "oncesink_with_password";
 
 /// Lays out an initialised data folder that belongs to the server's account.
@@ -303,7 +306,7 @@ fn lay_out_from(template: &Path, folder: &Workdir) {
     let mut copy = Command::new("cp");
     copy.arg("-r").arg(template).arg(&data);
     run(copy);
-    // The first line that fits decides.
+    // The first matching rule applies.
     let rules = data.join("pg_hba.conf");
     let trust = fs::read_to_string(&rules).expect("reading the access rules");
     let demand = format!("host all +{WITH_PASSWORD} 127.0.0.1/32 scram-sha-256\n");
@@ -324,7 +327,7 @@ const TUNING: &[(&str, &str)] = &[
     ("shared_buffers", "64MB"),
     ("max_connections", "200"),
     ("max_wal_size", "512MB"),
-    // In the data folder, which is removed also when the server was killed.
+    // This puts shared memory in the data folder, which is removed even if the server was killed.
     ("dynamic_shared_memory_type", "mmap"),
     ("log_min_messages", "warning"),
     ("log_line_prefix", "%m [%p] %a "),
@@ -347,7 +350,8 @@ pub(super) fn unprivileged(program: &Path) -> Command {
     command
 }
 
-/// The variable that chooses which server is started: a major version such as `18`, or the folder of its programs.
+/// The variable that chooses which server is started: a major version such as `18`, or the folder of its
+/// programs.
 pub const POSTGRES_SERVER_VARIABLE: &str = "ONCESINK_TEST_POSTGRES_SERVER";
 
 const OTHERWISE: &str = "name a running server by ONCESINK_TEST_POSTGRES, or by ONCESINK_TEST_POSTGRES_SERVER the folder of another one's programs";
@@ -358,7 +362,8 @@ pub(super) fn program(name: &str) -> PathBuf {
     FOLDER.get_or_init(chosen).as_ref().map_or_else(|| PathBuf::from(name), |folder| folder.join(name))
 }
 
-/// The folder of the server that the variable names, by default of the newest that is installed; none where that is in the search path.
+/// Returns the folder of the server that the variable selects, by default the newest installed one. Returns
+/// `None` if the programs are taken from the search path.
 fn chosen() -> Option<PathBuf> {
     let mut installed = installed();
     let name = std::env::var(POSTGRES_SERVER_VARIABLE).unwrap_or_default();
@@ -394,7 +399,7 @@ fn template(postgres: &Path) -> PathBuf {
     let version = String::from_utf8_lossy(&version);
     let number = version.split_whitespace().nth(2).expect("a version");
     cache::entry(&format!("postgres-{number}"), |place| {
-        // The account must be able to write there, so not in the cache itself.
+        // The server's account needs write access, so this folder cannot be in the cache.
         let folder = Workdir::new("initdb");
         if let Some(user) = account() {
             nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");

@@ -1,4 +1,4 @@
-//! Standbys that stream from a server of ours, fall behind when they are told to, and take its place.
+//! Streaming standbys, which a test can cut off from their primary and promote.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -10,14 +10,14 @@ use super::server::{account, program, run, unprivileged};
 use crate::workdir::Workdir;
 
 impl PostgresServer {
-    /// Starts a standby of this server, which may be read.
+    /// Starts a readable standby of this server.
     pub async fn standby(&self) -> Self {
         let port = self.instance.port;
         let launch = move || Self::launch_on(None, Vec::new(), |folder| copy(port, folder));
         tokio::task::spawn_blocking(launch).await.expect("starting a standby")
     }
 
-    /// Comes back as a standby of another one, with that one's data: what only this one had is gone.
+    /// Restarts this server as a standby of `primary`, and replaces its data with the primary's.
     pub async fn follow(&self, primary: &Self) {
         let port = primary.instance.port;
         self.blocking(move |instance| {
@@ -29,7 +29,7 @@ impl PostgresServer {
         .await;
     }
 
-    /// Cuts a standby off: what its primary commits from now on it never hears of.
+    /// Disconnects a standby, so that it receives no further commits.
     pub async fn fall_behind(&self) {
         self.order("ALTER SYSTEM SET primary_conninfo = ''").await;
         self.order("SELECT pg_reload_conf()").await;
@@ -47,9 +47,9 @@ impl PostgresServer {
         .await;
     }
 
-    /// Makes a standby the primary; it takes writes when this returns.
+    /// Promotes a standby, and waits until it accepts writes.
     pub async fn promote(&self) {
-        // Not by SQL: what is still being replayed can cancel any statement.
+        // This uses pg_ctl, because a recovery conflict can cancel any SQL statement.
         self.blocking(|instance| {
             let mut promote = unprivileged(&program("pg_ctl"));
             promote.args(["promote", "--wait", "--timeout=60", "--pgdata"]);
@@ -66,7 +66,7 @@ impl PostgresServer {
     }
 }
 
-/// Copies the data of a running server, with the word that makes a standby of the copy.
+/// Copies the data of a running server, and configures the copy as a standby.
 fn copy(port: u16, folder: &Workdir) {
     if let Some(user) = account() {
         nix::unistd::chown(folder.path(), Some(user.uid), Some(user.gid)).expect("giving away a folder");

@@ -1,4 +1,4 @@
-//! What to do to which message, and what has been seen. Shared by all sessions of a proxy.
+//! The faults and counters that all sessions of a proxy share.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use super::wire::rolls_back;
 pub enum Point {
     /// A COMMIT.
     Commit,
-    /// A COMMIT of a transaction in which a statement with this text ran (`"COPY"`, a table's name): so that the short
-    /// transaction of a claim can be told from that of a writer.
+    /// The COMMIT of a transaction that ran a statement containing this text, such as `"COPY"` or a table
+    /// name. This distinguishes a writer's transaction from that of a claim.
     CommitOf(String),
-    /// The same for a ROLLBACK.
+    /// The ROLLBACK of a transaction that ran a statement containing this text.
     RollbackOf(String),
     /// A statement that contains this text, simple or prepared.
     Statement(String),
@@ -27,10 +27,12 @@ pub enum Action {
     CutBefore,
     /// The server has answered; the answer is swallowed and both sockets are closed.
     CutAfter,
-    /// Nothing passes from this message on, in either direction; both sockets stay open, as when a cable is pulled.
-    /// The server keeps the session and its locks until it ends them itself or the proxy's sessions are cut.
+    /// Nothing passes from this message on, in either direction; both sockets stay open, as when a cable is
+    /// pulled. The server keeps the session and its locks until it ends them itself or the proxy's sessions
+    /// are cut.
     StallBefore,
-    /// The first half of the message reaches the server, and nothing passes any more, in either direction; both sockets stay open.
+    /// The first half of the message reaches the server, and nothing passes any more, in either direction;
+    /// both sockets stay open.
     StallMidway,
     /// The server has answered; the answer is swallowed, and nothing passes any more; both sockets stay open.
     StallAfter,
@@ -38,16 +40,17 @@ pub enum Action {
     Delay(Duration),
     /// The message waits for a release, and then goes to the server even if the client is gone.
     Hold,
-    /// Words of the message reach the server as others of the same length: those of a server that does not know them.
+    /// Replaces a text in the message with another of the same length, to imitate a server that does not know
+    /// it.
     Respell(&'static str, &'static str),
 }
 
-/// On which side of the server's work a COMMIT is lost.
+/// Whether a COMMIT is cut before or after the server applies it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cut {
-    /// The server never hears of it.
+    /// The server never receives the COMMIT.
     Before,
-    /// The server has done it, the client never hears of it.
+    /// The server commits, but the client never receives the response.
     AfterApplied,
 }
 
@@ -56,13 +59,13 @@ pub enum Cut {
 pub struct Seen {
     /// Sessions that reached the server.
     pub sessions: u64,
-    /// Messages after which a client waits for the server: the trips of its conversations.
+    /// Round trips, that is, messages after which a client waits for the server.
     pub trips: u64,
     /// COMMITs that clients sent.
     pub commits: u64,
     /// COMMITs that were passed on to the server.
     pub commits_forwarded: u64,
-    /// COMMITs that the server said to have done, whether the client heard it or not.
+    /// COMMITs that the server confirmed, whether or not the client received the response.
     pub commits_applied: u64,
     /// Sessions cut by a fault.
     pub cuts: u64,
@@ -80,7 +83,7 @@ pub(super) struct Rule {
     pub(super) times: u32,
 }
 
-/// One session's transaction, as the points look at it.
+/// The state of a session's transaction against which points are matched.
 #[derive(Debug, Default)]
 pub(super) struct Transaction {
     pub(super) statements: Vec<String>,
@@ -95,7 +98,7 @@ pub(super) enum Passing<'a> {
 }
 
 impl Point {
-    /// Whether `passing`, which `transaction` already counts, is this point.
+    /// Whether the message matches this point. `transaction` must already include the message.
     pub(super) fn is(&self, passing: &Passing<'_>, transaction: &Transaction) -> bool {
         match (self, passing) {
             (Self::Commit, Passing::Statement { commits, .. }) => *commits,

@@ -1,7 +1,7 @@
-//! A proxy in front of Postgres or MySQL that understands enough of their protocols to see a COMMIT, and to lose it on either side.
+//! A proxy for Postgres and MySQL that recognises a COMMIT, and can lose the request or its response.
 //!
-//! Invariant: without a fault every byte passes unchanged (but for a client's wish for encryption, which is declined).
-//! The proxy runs on a thread and runtime of its own, so that a test may block.
+//! Without a fault, all bytes pass unchanged, except that encryption is declined. The proxy has its own
+//! thread and runtime, so a test may block.
 
 mod fault;
 mod relay;
@@ -30,14 +30,14 @@ enum Mode {
     Refuse,
 }
 
-/// What client and server speak.
+/// The wire protocol of the database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Protocol {
     Postgres,
     Mysql,
 }
 
-/// What the test's side and the sessions share.
+/// The state that the test and the sessions share.
 struct Shared {
     server: String,
     protocol: Protocol,
@@ -93,7 +93,7 @@ impl Proxy {
         Self { url: url::with_address(url, &format!("127.0.0.1:{port}")), shared, _end: end }
     }
 
-    /// The URL given at the start, by way of the proxy.
+    /// Returns the database URL with the proxy's address.
     pub fn url(&self) -> &str {
         &self.url
     }
@@ -112,8 +112,8 @@ impl Proxy {
         self.arm_times(1, point, action);
     }
 
-    /// Does `action` the next `times` times that a session comes to `point`. Of several armed faults that fit, the
-    /// first one armed is taken.
+    /// Applies `action` the next `times` times that a session reaches `point`. If several faults match, the
+    /// one that was armed first applies.
     ///
     /// # Panics
     /// For an action "after" a COPY data message, which the server does not answer.
@@ -133,13 +133,14 @@ impl Proxy {
         self.shared.releases.send_modify(|count| *count += 1);
     }
 
-    /// Nothing passes any more, in either direction, in all sessions, old and new; no socket is closed. After `pass`
-    /// what was sent meanwhile arrives, as after a broken network has healed.
+    /// Holds all traffic of existing and new sessions, without closing any socket. `pass` delivers the held
+    /// traffic, as a network does when it recovers.
     pub fn black_hole(&self) {
         self.shared.mode.send_replace(Mode::BlackHole);
     }
 
-    /// New connections are refused, as by a stopped server; sessions go on. The port is closed a moment later.
+    /// New connections are refused, as by a stopped server; sessions go on. The port is closed a moment
+    /// later.
     pub fn refuse(&self) {
         self.shared.mode.send_replace(Mode::Refuse);
     }
@@ -154,12 +155,12 @@ impl Proxy {
         self.shared.cuts.send_modify(|count| *count += 1);
     }
 
-    /// What has been seen so far.
+    /// Returns the current counters.
     pub fn seen(&self) -> Seen {
         *self.shared.seen()
     }
 
-    /// Waits until `wanted` holds for what has been seen.
+    /// Waits until the counters satisfy `wanted`.
     #[track_caller]
     pub fn wait_for(&self, wanted: impl Fn(&Seen) -> bool) -> impl Future<Output = Seen> {
         eventually_within(DEADLINE, async || self.seen(), wanted)
@@ -175,7 +176,7 @@ impl Shared {
         self.seen.lock().expect("the counters' lock")
     }
 
-    /// The action for the message that is about to pass, used up by this call.
+    /// Returns the armed action for the next message, and consumes one use of it.
     fn action(&self, passing: &Passing<'_>, transaction: &Transaction) -> Option<Action> {
         let mut rules = self.rules();
         let place = rules.iter().position(|rule| rule.point.is(passing, transaction))?;

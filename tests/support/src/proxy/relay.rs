@@ -1,7 +1,7 @@
-//! The sessions of a proxy: two directions each, of which the client's is read message by message.
+//! Forwards both directions of each proxy session. The client's direction is read message by message.
 //!
-//! Invariant: a message is forwarded whole or not at all. A client that goes away is passed on as the end of its
-//! stream, so that the server still does what was sent before, as it would without a proxy.
+//! A message is forwarded whole or not at all, except by `StallMidway`. A client's disconnect is forwarded as
+//! the end of its stream, so the server still runs what it has received, as it would without a proxy.
 
 use std::future::pending;
 use std::io;
@@ -108,7 +108,7 @@ async fn relay(mut client: TcpStream, shared: &Shared) -> io::Result<()> {
     }
 }
 
-/// The server, which has been told that a session begins. None if the client only wanted a statement cancelled.
+/// Connects to the server and forwards the startup message. Returns `None` for a cancel request.
 async fn open_postgres(
     client: &mut TcpStream,
     shared: &Shared,
@@ -135,7 +135,7 @@ async fn open_postgres(
     Ok(Some(server))
 }
 
-/// The server, whose greeting has been passed on.
+/// Connects to the server and forwards its greeting.
 async fn open_mysql(client: &mut TcpStream, shared: &Shared) -> io::Result<TcpStream> {
     let mut server = connect(shared).await?;
     let mut buffer = BytesMut::new();
@@ -183,7 +183,8 @@ struct Requests<'a> {
 }
 
 impl Requests<'_> {
-    /// Ends when a fault closes the session; the end of the client's stream is passed on, and the server ends the rest.
+    /// Runs until a fault closes the session. If the client's stream ends, that is forwarded, and the server
+    /// closes the session.
     async fn run(&mut self, mut from_client: OwnedReadHalf, mut buffer: BytesMut) -> io::Result<()> {
         loop {
             while let Some(frame) = take(self.dialogue, &mut buffer) {
@@ -279,7 +280,7 @@ impl Requests<'_> {
         Ok(ControlFlow::Continue(()))
     }
 
-    /// Whether a fault has taken all that the server shall ever hear of this session.
+    /// Whether a fault prevents any further message of this session from reaching the server.
     fn is_over(&self) -> bool {
         let answers = self.answers();
         answers.swallow.is_some_and(|swallow| answers.asked >= swallow.number)
@@ -290,7 +291,7 @@ impl Requests<'_> {
     }
 }
 
-/// The bytes with other words of the same length, so that every length in them stays right.
+/// Replaces a text with another of the same length, so that all length fields stay valid.
 fn respelt(bytes: &[u8], from: &str, to: &str) -> Vec<u8> {
     assert_eq!(from.len(), to.len(), "{from} and {to} have one length");
     let mut bytes = bytes.to_vec();
@@ -316,7 +317,8 @@ impl Drop for Held<'_> {
     }
 }
 
-/// The direction from the server to the client. Ends when the server does, or after an answer that was swallowed.
+/// The direction from the server to the client. Ends when the server does, or after an answer that was
+/// swallowed.
 async fn answer(
     shared: &Shared,
     answers: &Mutex<Answers>,
@@ -340,7 +342,7 @@ async fn answer(
             end = end.or(swallow.filter(|swallow| answers.ready == swallow.number));
         }
         pass(shared).await;
-        // A client that is gone does not keep the server from finishing what it was told.
+        // The server must finish its work even if the client has disconnected.
         let _ = to_client.write_all(&passed).await;
         match end {
             Some(Swallow { then_stall: true, .. }) => {

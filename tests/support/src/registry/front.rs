@@ -1,4 +1,5 @@
-//! Stands before a registry: answers GUIDs, asks for a login, and plays one that is away, slow or behind.
+//! A proxy for a schema registry. It resolves GUIDs, and can require a login or act as a registry that is
+//! unavailable, slow or out of date.
 
 use std::sync::{Arc, Condvar, Mutex};
 
@@ -7,25 +8,25 @@ use uuid::Uuid;
 use super::{Registry, get};
 use crate::web::{self, Answer, Request};
 
-/// A schema's GUID is this with its number at the end.
+/// A schema's GUID is this value with the schema id in its low bits.
 const GUIDS: u128 = 0x5c4e_3a00_0000_4000_8000_0000_0000_0000;
 
-/// How a front answers.
+/// How the proxy responds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mood {
-    /// As the registry does.
+    /// It forwards the registry's response.
     Well,
-    /// 503.
+    /// It responds with 503.
     Away,
-    /// Not before the mood changes.
+    /// It does not respond until the mood changes.
     Slow,
-    /// 401 without this `name:password`.
+    /// It responds with 401 unless the request has this `name:password`.
     Login(&'static str),
-    /// 404 for the schema of this number.
+    /// It responds with 404 for this schema id.
     Lacks(u32),
 }
 
-/// Serves until the process ends.
+/// A registry proxy, which runs until the process ends.
 #[derive(Debug)]
 pub struct Front {
     url: String,
@@ -33,7 +34,7 @@ pub struct Front {
 }
 
 impl Front {
-    /// Begins well.
+    /// Starts a proxy that forwards all requests.
     pub fn of(registry: &Registry) -> Self {
         let mood = Arc::new((Mutex::new(Mood::Well), Condvar::new()));
         let (behind, shared) = (registry.url().to_owned(), Arc::clone(&mood));
@@ -45,19 +46,19 @@ impl Front {
         Self { url, mood }
     }
 
-    /// For `schema_registry.url`.
+    /// Returns the value for `schema_registry.url`.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// From now on.
+    /// Changes how the proxy responds.
     pub fn play(&self, mood: Mood) {
         *self.mood.0.lock().expect("the mood") = mood;
         self.mood.1.notify_all();
     }
 }
 
-/// What `__value_schema_id` holds for the schema of this number; only a front knows it.
+/// Returns the `__value_schema_id` header for a schema id. Only the proxy can resolve this GUID.
 pub fn guid_header(number: u32) -> Vec<u8> {
     [&[1][..], &(GUIDS | u128::from(number)).to_be_bytes()].concat()
 }

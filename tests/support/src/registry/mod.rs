@@ -1,4 +1,4 @@
-//! A real schema registry, Apicurio, which keeps its schemas in memory; and a front for what it lacks.
+//! Runs the Apicurio schema registry with in-memory storage. A proxy adds the features that it lacks.
 
 mod front;
 
@@ -21,7 +21,7 @@ use crate::{cache, ports};
 const VERSION: &str = "2.6.13.Final";
 const START_MAX: Duration = Duration::from_secs(300);
 
-/// Ends when it is dropped.
+/// A running registry, which stops when it is dropped.
 #[derive(Debug)]
 pub struct Registry {
     port: u16,
@@ -31,37 +31,40 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// One for all tests of the process, started by the first who asks. They use subjects of their own.
+    /// Returns the registry that all tests of the process share, and starts it on first use. Each test must
+    /// use its own subjects.
     pub async fn shared() -> &'static Self {
         static SHARED: OnceLock<Registry> = OnceLock::new();
         spawn_blocking(|| SHARED.get_or_init(|| Self::on(ports::free()))).await.expect("a registry")
     }
 
-    /// One of a test's own.
+    /// Starts a dedicated registry.
     pub async fn start() -> Self {
         spawn_blocking(|| Self::on(ports::free())).await.expect("a registry")
     }
 
-    /// `kill -9`.
+    /// Kills the registry with SIGKILL.
     pub fn kill(&self) {
         self.child.kill();
     }
 
-    /// At the same URL, and empty. Schemas that are registered in the same order get the same numbers.
+    /// Restarts the registry empty, at the same URL. Registering schemas in the same order gives them the
+    /// same ids.
     pub async fn restart(&mut self) {
         self.kill();
         let port = self.port;
         *self = spawn_blocking(move || Self::on(port)).await.expect("a registry");
     }
 
-    /// For `schema_registry.url`.
+    /// Returns the value for `schema_registry.url`.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// Gives the schema's number. `language` is `AVRO`, `PROTOBUF` or `JSON`; a reference has `name`, `subject` and `version`.
+    /// Registers a schema and returns its id. `language` is `AVRO`, `PROTOBUF` or `JSON`. Each reference has
+    /// a `name`, a `subject` and a `version`.
     pub async fn register(&self, subject: &str, language: &str, schema: &str, references: &[Value]) -> u32 {
-        // Two who make one subject at once are told of a conflict.
+        // Concurrent attempts to create one subject fail with a conflict.
         static ONE_BY_ONE: Mutex<()> = Mutex::new(());
         let subject = subject.replace('/', "%2F");
         let request = agent().post(format!("{}/subjects/{subject}/versions", self.url));
@@ -109,12 +112,13 @@ impl Registry {
     }
 }
 
-/// Bytes with their schema's number in front.
+/// Prefixes the bytes with the magic byte and the schema id.
 pub fn framed(number: u32, bytes: &[u8]) -> Vec<u8> {
     [&[0][..], &number.to_be_bytes(), bytes].concat()
 }
 
-/// Fetched from Maven Central, once. Later versions are not published there as a whole.
+/// Downloads the jar from Maven Central once. Later versions are not published there as a complete
+/// application.
 fn jar() -> PathBuf {
     let folder = cache::entry(&format!("apicurio-{VERSION}"), |place| {
         fs::create_dir(place).expect("a folder in the cache");

@@ -1,4 +1,4 @@
-//! A disk that is full when it is told to be.
+//! Tests the simulated full disk.
 
 use oncesink_test_support::disk::Disk;
 use oncesink_test_support::postgres::PostgresServer;
@@ -11,7 +11,7 @@ async fn no_table_grows_on_a_full_disk_and_what_is_there_stays() {
     let schema = server.schema("disk").await;
     schema.execute("CREATE TABLE texts (n int, text text); INSERT INTO texts VALUES (1, 'one')").await;
     disk.fill();
-    // More than the pages that it has.
+    // These rows do not fit in the table's existing pages.
     let many = "INSERT INTO texts SELECT n, repeat('o', 100) FROM generate_series(1, 10000) AS n";
     let refused = schema.pool().execute(many).await.unwrap_err();
     assert_eq!(refused.into_database_error().unwrap().code().unwrap(), "53100");

@@ -1,4 +1,4 @@
-//! The support crate against itself: one binary, so that the shared servers start once.
+//! Tests of the support crate. They are one binary, so that the shared servers start only once.
 
 mod disk;
 mod kafka;

@@ -1,4 +1,4 @@
-//! The same faults in MySQL's protocol.
+//! Tests the proxy's faults with the MySQL protocol.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ async fn setup() -> (Database, Proxy, MySqlConnection) {
 
 async fn insert_and_commit(connection: &mut MySqlConnection, commit: &str) -> sqlx::Result<()> {
     let begin = if commit.starts_with("XA") { "XA START 'x'" } else { "START TRANSACTION; SAVEPOINT x" };
-    // The server has one such name at a time, whatever the database.
+    // XA transaction ids must be unique across all databases of a server.
     let own = format!("'x{}'", std::thread::current().name().unwrap_or_default());
     connection.execute(sqlx::raw_sql(&begin.replace("'x'", &own))).await?;
     sqlx::query("INSERT INTO t (n) VALUES (?)").bind(1).execute(&mut *connection).await?;

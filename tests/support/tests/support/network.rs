@@ -1,4 +1,4 @@
-//! The network to the brokers: cut, late, silent, half open; and for whom.
+//! Tests cut, delayed, silent and half-open broker connections, and which clients they affect.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A consumer of partition 0 from its start, by way of the network.
+/// A consumer of partition 0 from its start, through the network.
 fn reader(cluster: &KafkaCluster, topic: &str, id: &str) -> BaseConsumer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.network().bootstrap()).set("client.id", id);
@@ -22,7 +22,7 @@ fn reader(cluster: &KafkaCluster, topic: &str, id: &str) -> BaseConsumer {
     consumer
 }
 
-/// Polls for this long; gives the offsets that came.
+/// Polls for this long, and returns the offsets that were received.
 fn poll(consumer: &BaseConsumer, time: Duration) -> Vec<i64> {
     let begin = Instant::now();
     let mut offsets = Vec::new();

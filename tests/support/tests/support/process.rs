@@ -1,4 +1,4 @@
-//! The helper for the command under test, tried on a shell.
+//! Tests the child process wrapper with a shell.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A COMMIT lost on either side of the server's work, delayed, held; rows lost in mid-COPY; a network that breaks.
+//! Tests the proxy on Postgres: lost, delayed and held COMMITs, an interrupted COPY, and network failures.
 
 use std::time::{Duration, Instant};
 
@@ -80,7 +80,7 @@ async fn a_commit_in_other_dress_is_cut_too() {
         let (schema, proxy, mut connection) = setup().await;
         proxy.cut_next_commit(Cut::AfterApplied);
         connection.execute("BEGIN; INSERT INTO t VALUES (1)").await.unwrap();
-        // The second one goes by Parse, Bind and Execute.
+        // The second variant uses Parse, Bind and Execute.
         let outcome = if text == "COMMIT" {
             sqlx::query(text).execute(&mut connection).await.map(drop)
         } else {

@@ -1,6 +1,6 @@
-//! The protocols of databases, as far as a proxy needs them: bytes in, frames out, and what they mean. Pure.
+//! Splits the databases' wire protocols into frames, and interprets what the proxy needs. It does no I/O.
 //!
-//! Invariant: a frame holds exactly the bytes that came, so that forwarding all frames forwards the stream.
+//! A frame holds exactly the bytes that were received, so forwarding all frames reproduces the stream.
 
 pub(super) mod mysql;
 pub(super) mod postgres;
@@ -29,17 +29,17 @@ pub(super) enum Request {
     Other,
 }
 
-/// A frame of a client, read.
+/// An interpreted client frame.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Asked {
     pub(super) request: Request,
-    /// The server ends its answer to it in a way that [`Answer::ready`] tells.
+    /// Whether the server's response will end with a frame that sets [`Answer::ready`].
     pub(super) owes_ready: bool,
-    /// The client waits for the server behind it.
+    /// Whether the client waits for the server after this frame.
     pub(super) waits: bool,
 }
 
-/// A frame of a server, read.
+/// An interpreted server frame.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Answer {
     /// The answer to a request ends here.
@@ -48,7 +48,7 @@ pub(super) struct Answer {
     pub(super) committed: bool,
 }
 
-/// One session's conversation, whose messages refer to each other. At its beginning the server owes a first answer: that the session has begun.
+/// The protocol state of one session. At first, one response is outstanding: the confirmation of the login.
 pub(super) trait Dialogue: Send {
     /// Takes a message off `buffer`, or none if it is not complete.
     fn take(&self, buffer: &mut BytesMut) -> Option<Frame>;
@@ -60,8 +60,8 @@ pub(super) trait Dialogue: Send {
     fn answered(&mut self, frame: &Frame) -> Answer;
 }
 
-/// The first words of the statements in a text, in upper case; of XA's the first two. Good enough for statements without semicolons inside of strings at
-/// their end, which is how COMMIT comes.
+/// Returns the first word of each statement in upper case, or the first two for XA. It does not recognise
+/// semicolons inside strings, which is sufficient to find a final COMMIT.
 fn verbs(sql: &str) -> impl DoubleEndedIterator<Item = String> {
     sql.split(';').filter_map(|statement| {
         let mut rest = statement.trim_start();

@@ -1,6 +1,7 @@
-//! MySQL's protocol after its greeting: packets of three bytes of length, a number, a payload.
+//! The MySQL protocol after the greeting. A packet has a three-byte length, a sequence number and a payload.
 //!
-//! A client speaks one command at a time, and where the server's answer ends can be seen only by who follows it: a packet may be a verdict, a column, or a row.
+//! A client sends one command at a time. Finding the end of the response requires tracking its state, because
+//! a packet can be a status, a column definition or a row.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -9,7 +10,7 @@ use bytes::BytesMut;
 use super::{Answer, Asked, Dialogue, Frame, Request};
 
 const HEADER: usize = 4;
-/// A packet of this length goes on in the next one.
+/// A packet of this length continues in the next packet.
 const FULL: usize = 0xFF_FF_FF;
 
 const SSL: u32 = 1 << 11;
@@ -32,7 +33,8 @@ fn take(buffer: &mut BytesMut) -> Option<Frame> {
 pub(in super::super) fn greeting(buffer: &mut BytesMut) -> Option<Frame> {
     let frame = take(buffer)?;
     let mut bytes = frame.0.to_vec();
-    // Protocol version, the server's version, connection, first part of the nonce, filler: then the lower capabilities.
+    // The lower capability flags follow the protocol version, server version, connection id, first part of
+    // the nonce and a filler byte.
     let version = bytes.get(HEADER + 1..)?;
     let end = version.iter().position(|byte| *byte == 0)?;
     let capabilities = HEADER + 1 + end + 1 + 4 + 8 + 1;
@@ -48,24 +50,24 @@ pub(in super::super) fn greeting(buffer: &mut BytesMut) -> Option<Frame> {
 /// What the server's next packet is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Expecting {
-    /// The end of the login, whatever is said before it.
+    /// The end of the login, after any authentication packets.
     Login,
-    /// A verdict, or the number of columns.
+    /// A status packet, or the number of columns.
     First,
-    /// So many columns, then perhaps the packet that ends them, then rows.
+    /// This many column definitions, an optional EOF packet, and then rows.
     Columns(u64),
     /// Rows, then the packet that ends them.
     Rows,
-    /// What a statement was prepared as.
+    /// The response to a request to prepare a statement.
     Prepared,
-    /// So many descriptions behind it, with the packets that end them.
+    /// This many definitions after that response, including their EOF packets.
     Described(u64),
 }
 
-/// A command without its answer so far.
+/// A command that has not been answered yet.
 #[derive(Debug)]
 struct Command {
-    /// Of a statement that is being prepared, to be found by the number that the server gives it.
+    /// The text of a statement that is being prepared. It is stored under the id that the server assigns.
     prepares: Option<String>,
     commits: bool,
 }
@@ -78,7 +80,7 @@ pub(in super::super) struct Session {
     statements: HashMap<u32, String>,
     open: VecDeque<Command>,
     expecting: Expecting,
-    /// The last packet in this direction was full, and goes on.
+    /// Whether the last packet in each direction continues in the next one.
     request_goes_on: bool,
     answer_goes_on: bool,
 }
@@ -181,7 +183,7 @@ impl Dialogue for Session {
 }
 
 impl Session {
-    /// A packet that says how a statement went. Another result may follow in the same answer.
+    /// Reads a statement's status packet. Another result may follow in the same response.
     fn verdict(&mut self, payload: &[u8]) -> Answer {
         let status = if payload[0] == EOF && !self.deprecate_eof {
             payload.get(3..5)
@@ -218,7 +220,7 @@ fn le(bytes: &[u8]) -> u32 {
     bytes.iter().rev().take(4).fold(0, |number, byte| number << 8 | u32::from(*byte))
 }
 
-/// A number and how many bytes it took.
+/// Reads a length-encoded integer, and returns its value and its size in bytes.
 fn length_encoded(bytes: &[u8]) -> (u64, usize) {
     let of = |length: usize| {
         let bytes = bytes.get(1..=length).unwrap_or_default();

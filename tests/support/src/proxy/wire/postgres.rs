@@ -53,7 +53,7 @@ fn body(frame: &Frame) -> Bytes {
     frame.0.slice(5..)
 }
 
-/// A session: what the client has prepared, so that an Execute can be read as the text it runs.
+/// Tracks a session's prepared statements, so that an Execute message can be resolved to its SQL.
 #[derive(Debug, Default)]
 pub(in super::super) struct Session {
     statements: HashMap<String, String>,
@@ -67,7 +67,7 @@ impl Dialogue for Session {
 
     fn asked(&mut self, frame: &Frame) -> Asked {
         let owes_ready = matches!(kind(frame), b'Q' | b'S' | b'F');
-        // Also behind the rows of a COPY.
+        // The client also waits after CopyDone.
         Asked { request: self.read(frame), owes_ready, waits: owes_ready || kind(frame) == b'c' }
     }
 
