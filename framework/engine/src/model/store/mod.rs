@@ -11,11 +11,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use uuid::Uuid;
 
-use crate::model::batch::SliceEnd;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::SeenIds;
-use crate::model::position::{Interval, StartPolicy};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
 
@@ -26,6 +24,10 @@ mod driver;
 pub use driver::ErrorClassifier as Translation;
 #[cfg(feature = "sqlx")]
 pub use driver::{ErrorClassifier, translate_errors_of};
+mod claim;
+pub use claim::{Claim, Claimed, Fence, Identity, Refusal, TopicIdentity, UNCLAIMED, Wanted};
+mod rows;
+pub use rows::{DeadLetterLimit, EventRow, Row, Settled, Starts, Step};
 mod cluster_id;
 #[doc(hidden)]
 pub use cluster_id::is_same_cluster;
@@ -46,212 +48,9 @@ pub mod pauses;
 #[doc(hidden)]
 pub use self::{claim_rules as judge, operator_rules as operate};
 
-/// The kind of an event that says why a partition could not be claimed.
-pub const UNCLAIMED: &str = "blocked";
-
-/// The fencing token of an offset row, which identifies its current owner. A claim or a settle writes it, and
-/// every advance compares it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Fence {
-    /// A counter that every claim, settle and operator command increments.
-    pub epoch: i64,
-    /// A random value for each claim. An epoch can recur after a database failover, but a token cannot.
-    pub token: Uuid,
-}
-
-/// Identifies the sink and the Kafka cluster that offset rows belong to. It is written once, and every claim
-/// compares it under the row lock.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
-    /// The Kafka consumer group, which is also stored in `kafka_offsets.consumer_group`. It has at most 255
-    /// characters.
-    pub group: Arc<str>,
-    /// The sink's name.
-    pub sink: Arc<str>,
-    /// The cluster id that the brokers report. It is empty if they report none.
-    pub cluster_id: Arc<str>,
-    /// The host and process id of this process, for display only.
-    pub owner: Arc<str>,
-}
-
-/// Identifies a topic as the brokers report it now, and the target that its records go to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicIdentity {
-    /// The topic's name, which has at most 249 characters.
-    pub name: Arc<str>,
-    /// Kafka's topic id in base64. It changes when the topic is deleted and created again, and is never
-    /// reused.
-    ///
-    /// It is empty if the brokers report none, as before Kafka 2.8. It is then stored as NULL, and the first
-    /// claim that knows the id fills it in. If an id is already stored, claims wait until the brokers report
-    /// one to compare it with.
-    pub id: Arc<str>,
-    /// The sink's name and the resolved target, such as `orders: public.orders`. It distinguishes two sinks
-    /// that use the same consumer group.
-    pub target: Arc<str>,
-}
-
-/// A request to claim one partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
-    /// The partition.
-    pub place: TopicPartition,
-    /// The current identity of the partition's topic.
-    pub topic: TopicIdentity,
-}
-
-/// The result of claiming one partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Claim {
-    /// The offset row is now ours.
-    Claimed(Claimed),
-    /// Another transaction has locked the row. The claim should be retried for this partition alone.
-    Busy,
-    /// The row has another identity, and was not changed.
-    Refused(Refusal),
-    /// The row is missing although the topic's recorded partition count covers the partition, so the position
-    /// is lost.
-    Missing,
-}
-
-/// An offset row after a successful claim.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claimed {
-    /// The fence that this claim wrote.
-    pub fence: Fence,
-    /// The stored offset, which is the next one to read.
-    pub offset: i64,
-    /// The leader epoch of the stored offset.
-    pub leader_epoch: Option<i32>,
-    /// The fence that the row had before the claim. It is our own previous fence unless somebody else has
-    /// changed the row.
-    pub previous: Fence,
-    /// The previous owner of the row, for display only.
-    pub owner: Option<String>,
-    /// Whether the partition is paused, by an operator or by the limit on bad records.
-    pub paused: bool,
-}
-
-/// Why a claim was refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
-    /// What differs: `cluster`, `topic id` or `sink`.
-    pub what: &'static str,
-    /// The value that is stored in the row.
-    pub stored: String,
-    /// The current value. It is empty if the brokers report none, in which case nothing could be compared.
-    pub here: String,
-    /// The row's unchanged fence, or `None` if there is no row.
-    pub fence: Option<Fence>,
-}
-
-impl Refusal {
-    /// The value of `what` if the offset belongs to another Kafka cluster.
-    pub(crate) const CLUSTER: &'static str = "cluster";
-    /// The value of `what` if the offset belongs to an earlier topic of the same name.
-    pub(crate) const TOPIC_ID: &'static str = "topic id";
-    /// The value of `what` if the offset belongs to another sink or target. It is also stored, as the first
-    /// word of a refusal.
-    pub(crate) const SINK: &'static str = "sink";
-
-    /// Returns whether the current value is unknown, rather than different from the stored one. This can be
-    /// temporary, for example during a rolling upgrade of the brokers.
-    pub fn is_unknown(&self) -> bool {
-        self.here.is_empty()
-    }
-
-    /// Compares a stored part of an identity with its current value, and returns a refusal unless they match.
-    /// A part that was never stored, as in an adopted row, always matches, and the claim fills it in. An
-    /// unknown current value does not match a stored one.
-    pub fn unless_same(what: &'static str, stored: Option<&str>, here: &str) -> Option<Self> {
-        let stored = stored.filter(|stored| *stored != here)?;
-        if what == Self::CLUSTER && is_same_cluster(stored, here) {
-            return None;
-        }
-        Some(Self { what, stored: stored.to_owned(), here: here.to_owned(), fence: None })
-    }
-}
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { what, stored, here, .. } = self;
-        if self.is_unknown() {
-            let reset = crate::util::command_hints::command("reset SINK TOPIC --to stored --reason \"...\"");
-            return write!(
-                f,
-                "{what} unknown: the stored offset belongs to {stored:?}, but the brokers report none now. \
-                 If that is permanent, run: {reset}"
-            );
-        }
-        write!(
-            f,
-            "{what} differs: the stored offset belongs to {stored:?}, but the current one is {here:?}"
-        )?;
-        if *what == Self::TOPIC_ID {
-            f.write_str(" (the topic was deleted and created again)")?;
-        } else if *what == Self::CLUSTER {
-            f.write_str(
-                " (if this topic is a copy of the one that was read, its first records would be written \
-                 again; reset each partition to the matching offset in the copy)",
-            )?;
-        }
-        Ok(())
-    }
-}
-
-/// The change that a transaction makes to the stored offset of one partition.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Step {
-    /// The partition.
-    pub place: TopicPartition,
-    /// The fence that the offset row must have.
-    pub fence: Fence,
-    /// The offset that the row must have, and the offset to store.
-    pub interval: Interval,
-    /// The leader epoch and timestamp to store with the offset.
-    pub end: SliceEnd,
-}
-
-/// The result of a settle for one step. It is read after the old session has been fenced out of the row.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Settled {
-    /// The row is still ours.
-    Mine {
-        /// The stored offset.
-        offset: i64,
-        /// The fence that the settle wrote.
-        fence: Fence,
-    },
-    /// Another owner, or an operator, raised the epoch.
-    Fenced,
-}
-
-/// An offset row as it is read without a lock, for example to detect changes by other processes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
-    /// The partition.
-    pub place: TopicPartition,
-    /// The row's fence.
-    pub fence: Fence,
-    /// The stored offset.
-    pub offset: i64,
-    /// The leader epoch of the stored offset. It can be `None` if no record directly precedes the offset.
-    pub leader_epoch: Option<i32>,
-}
-
-/// The offsets at which the partitions of a topic begin when they have no row yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Starts {
-    /// The topic.
-    pub topic: TopicIdentity,
-    /// The policy from which `first` was resolved.
-    pub policy: StartPolicy,
-    /// The start offsets for the topic's first claim, indexed by partition number.
-    pub first: Vec<i64>,
-    /// The log start offsets, indexed by partition number. They apply to partitions beyond the recorded
-    /// count.
-    pub beginning: Vec<i64>,
-}
+/// The released name of [`DeadLetterLimit`].
+#[doc(hidden)]
+pub use self::DeadLetterLimit as LetterRoom;
 
 /// Keeps the offsets of a consumer group in a database. There is one implementation per database. `Tx` is the
 /// transaction that rows and offsets share, so the author of a sink cannot forget to store the offset.
@@ -505,32 +304,4 @@ pub trait Store: Send + Sync + 'static {
         let _ = (held, why);
         Ok(())
     }
-}
-
-/// The maximum size of a dead letter that a store can save.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DeadLetterLimit {
-    /// The maximum total size of the key, the value and the headers.
-    pub bytes: usize,
-    /// A description of what sets the limit and whether it can be raised, for use in messages.
-    pub limit: &'static str,
-}
-
-/// The released name of [`DeadLetterLimit`].
-#[doc(hidden)]
-pub use self::DeadLetterLimit as LetterRoom;
-
-/// An event to insert into `oncesink_events`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EventRow {
-    /// The partition.
-    pub place: TopicPartition,
-    /// The kind of the event, such as `rewound`, `stopped`, `skipped`, `reset` or `resumed`.
-    pub kind: &'static str,
-    /// The stored offset before the event.
-    pub old_offset: Option<i64>,
-    /// The stored offset after the event.
-    pub new_offset: Option<i64>,
-    /// An explanation for operators.
-    pub reason: String,
 }
