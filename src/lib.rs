@@ -20,20 +20,16 @@ mod diagnosis;
 mod documented;
 mod json_file;
 mod logging;
-mod offline;
-mod operated;
-mod operated_entries;
-mod operated_kafka;
 mod options;
 mod output;
-pub use operated::OperableStore;
+#[doc(inline)]
+pub use oncesink::OperableStore;
 mod commands;
 mod http;
 mod overview;
 mod partition_selector;
 mod progress;
 mod registry;
-mod relays;
 mod signals;
 mod start_positions;
 mod systemd;
@@ -46,13 +42,13 @@ use oncesink::Sink;
 use oncesink::config::{
     Config, Environment, LibrdkafkaValidator, ResolvedConfig, SupportedKindsAndProperties,
 };
-use oncesink::plan::ConfiguredTableMappings;
+use oncesink::entries::EntryStore;
 
 use crate::arguments::{CliArguments, CliCommand};
 use crate::commands::CommandContext;
 use crate::exit::CliError;
 use crate::output::ResultPrinter;
-use crate::registry::ConnectorRegistry;
+use crate::registry::{ConnectorRegistry, RegistryEntry};
 
 // This name was released, and must keep working.
 #[doc(hidden)]
@@ -69,22 +65,19 @@ impl Command {
     /// Returns the program with the connectors that come with oncesink.
     pub fn bundled() -> Self {
         let mut registry = ConnectorRegistry::default();
-        registry.add_relay::<oncesink::postgres::Postgres>();
-        registry.add_relay::<oncesink::mysql::Mysql>();
-        let mut command = Self { registry, environment: None }
-            .with::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<ConfiguredTableMappings>>()
-            .with::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<ConfiguredTableMappings>>()
-            .with::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>()
-            .with::<oncesink::entries::EntryStore<oncesink_redis::Redis>, oncesink_redis::RedisSink>()
-            .with::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>();
-        let registry = &mut command.registry;
-        registry.add_row_deleter::<oncesink::postgres::Postgres, oncesink_postgres::TableSink<ConfiguredTableMappings>>();
-        registry
-            .add_row_deleter::<oncesink::mysql::Mysql, oncesink_mysql::TableSink<ConfiguredTableMappings>>();
-        registry
-            .add_row_deleter::<oncesink::sqlite::Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>(
-            );
-        command
+        for entry in [
+            RegistryEntry::sql::<oncesink_postgres::Postgres>(|| oncesink_postgres::DRY)
+                .with_relay::<oncesink::postgres::Postgres>(),
+            RegistryEntry::sql::<oncesink_mysql::Mysql>(|| oncesink_mysql::DRY)
+                .with_relay::<oncesink::mysql::Mysql>(),
+            RegistryEntry::sql::<oncesink_sqlite::Sqlite>(|| oncesink_sqlite::DRY),
+            RegistryEntry::new::<EntryStore<oncesink_redis::Redis>, oncesink_redis::RedisSink>()
+                .without_columns(),
+            RegistryEntry::new::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>(),
+        ] {
+            registry.add(entry);
+        }
+        Self { registry, environment: None }
     }
 
     /// Adds the sink `K`, which writes to the store `S`. It replaces an earlier sink with the same
@@ -95,7 +88,11 @@ impl Command {
         S: OperableStore,
         K: Sink<S>,
     {
-        self.registry.add::<S, K>();
+        let mut entry = RegistryEntry::new::<S, K>();
+        if let Some(bundled) = Self::bundled().registry.remove(K::KIND) {
+            entry.inherit(bundled);
+        }
+        self.registry.add(entry);
         self
     }
 
@@ -144,14 +141,22 @@ impl Command {
                 return commands::import::run(import, &path, &self.registry, ResultPrinter { json });
             }
             CliCommand::Monitor(monitor) => {
-                let configured = commands::monitor::configure(monitor, &path, environment, &known)?;
+                let configured =
+                    commands::monitor::configure(monitor, &path, environment, &known, &self.registry)?;
                 return commands::monitor::run(monitor, configured, self.registry, ResultPrinter { json });
             }
             CliCommand::Init(init) => {
-                return commands::init::run(init, &path, &known, ResultPrinter { json });
+                return commands::init::run(init, &path, &known, &self.registry, ResultPrinter { json });
             }
             CliCommand::Test(test) => {
-                return commands::test::run(test, &path, &environment, &known, ResultPrinter { json });
+                return commands::test::run(
+                    test,
+                    &path,
+                    &environment,
+                    &known,
+                    &self.registry,
+                    ResultPrinter { json },
+                );
             }
             CliCommand::Status(status) if status.url.is_some() => {
                 return commands::status::run_remote(status, ResultPrinter { json });

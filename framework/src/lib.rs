@@ -100,14 +100,14 @@ pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Class, CommitFailure, ConfigSource, Counts, DataError, DeadLetter,
-    Encoded, Failure, Headers, LiveSink, Part, Pattern, Reason, Record, RecordIter, SinkError, SinkOutcome,
-    SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, StartupCheckReport, Statements, TopicPartition,
-    Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
+    Encoded, Failure, Headers, LiveSink, OperableStore, Part, Pattern, Reason, Record, RecordIter, SinkError,
+    SinkOutcome, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, StartupCheckReport, Statements,
+    TopicPartition, Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
 };
 #[doc(hidden)]
 pub use oncesink_engine::{DeliveryGuarantee, TopicIdSupport};
 #[doc(hidden)]
-pub use oncesink_engine::{FailureCause, host_name, id_paths, refuse_swapped, rehearse};
+pub use oncesink_engine::{FailureCause, host_name, id_paths, observer, refuse_swapped, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{entries, inbox, letters, schemas, tables};
 #[doc(hidden)]

@@ -117,7 +117,8 @@ pub(super) async fn mapping(
     let there: Vec<String> = there.map(ToString::to_string).collect();
     let said = match bad.first() {
         None => {
-            let used = if sink.target.kind == "redis" { "are used" } else { "have a column" };
+            let has_columns = context.registry.sink_entry(sink).is_none_or(|entry| entry.has_columns);
+            let used = if has_columns { "have a column" } else { "are used" };
             let mut said = vec![format!("{records} sampled"), format!("{known} of {fields} fields {used}")];
             if !there.is_empty() {
                 said.push(there.join(", "));

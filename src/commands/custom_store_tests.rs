@@ -9,14 +9,14 @@ use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted};
 use oncesink::{
-    Batch, CommitFailure, DeadLetter, Failure, Sink, SinkError, Statements, TopicPartition, Uuid, Written,
+    Batch, CommitFailure, DeadLetter, Failure, OperableStore, Sink, SinkError, Statements, TopicPartition,
+    Uuid, Written,
 };
 use oncesink_test_support::sqlite::File;
 
 use super::*;
 use crate::arguments::CliArguments;
 use crate::exit::Exit;
-use crate::operated::OperableStore;
 
 /// A custom store without optional operations. It uses SQLite for its data.
 struct MinimalStore(Sqlite);

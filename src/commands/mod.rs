@@ -42,8 +42,7 @@ use serde::Serialize;
 use crate::exit::CliError;
 use crate::output::ResultPrinter;
 use crate::partition_selector::PartitionSelector;
-use crate::registry::{AnyStore, ConnectorRegistry};
-use crate::relays::AnyRelay;
+use crate::registry::{AnyRelay, AnyStore, ConnectorRegistry};
 
 /// The configuration, the connectors and the output format that every command works with.
 pub(crate) struct CommandContext {
@@ -55,7 +54,7 @@ pub(crate) struct CommandContext {
 impl CommandContext {
     /// Creates the relay for a `[relays]` section, which is represented by the sink of its ledger topic.
     pub(crate) fn relay(&self, sink: &SinkSection) -> Result<Box<dyn AnyRelay>, CliError> {
-        let (_, make) = self.registry.relay(sink)?;
+        let make = self.registry.relay(sink)?.make;
         make(&self.config.kafka, sink, &operator_name()).map_err(|failure| sink_error(sink, failure))
     }
 

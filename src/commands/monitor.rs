@@ -72,10 +72,11 @@ pub(crate) fn configure(
     path: &Path,
     environment: Environment,
     known: &SupportedKindsAndProperties<'_>,
+    registry: &ConnectorRegistry,
 ) -> Result<(Config, SocketAddr), CliError> {
     let (text, name, environment) = match &monitor.target {
         Some(url) => {
-            let text = configuration(monitor, &TargetOption::from_url(url, known)?.given);
+            let text = configuration(monitor, &TargetOption::from_url(url, registry)?.given);
             (text, "the command line".to_owned(), without_overrides(monitor))
         }
         None => {

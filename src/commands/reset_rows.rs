@@ -7,18 +7,16 @@ use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::offsets::SqlStore;
-use oncesink::offsets::managed::DdlTransaction;
 use oncesink::offsets::undo::{
     self, FindRowsByOffset, ResetOutcome, RowDeletion, TableWithSourceOffsets, TopicRangeReader,
 };
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
-use oncesink::{Failure, Sink, SinkError, SinkSettings};
+use oncesink::{Failure, OperableStore, Sink, SinkError, SinkSettings};
 
 use super::{CommandContext, operator_name, store_result};
 use crate::arguments::ResetArgs;
 use crate::exit::CliError;
-use crate::operated::OperableStore;
 use crate::output::counted;
 
 /// An opened sink, and the tables to which it writes one topic.
@@ -46,7 +44,7 @@ pub(crate) struct TableRowDeleter<S, K>(pub(crate) PhantomData<fn() -> (S, K)>);
 #[async_trait]
 impl<S, K> RowDeleter for TableRowDeleter<S, K>
 where
-    S: OperableStore + SqlStore<Transaction: DdlTransaction>,
+    S: OperableStore + SqlStore,
     K: Sink<S> + FindRowsByOffset,
 {
     async fn open(&self, sink: &SinkSection, topic: &str) -> Result<TracedSink, CommandError> {

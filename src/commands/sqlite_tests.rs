@@ -69,8 +69,7 @@ impl CommandFixture {
             self.kafka.brokers(),
             self.file.url()
         );
-        let mut registry = ConnectorRegistry::default();
-        registry.add::<Sqlite, NoOpSink>();
+        let registry = crate::Command::default().with::<Sqlite, NoOpSink>().registry;
         let kinds = registry.kinds();
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;

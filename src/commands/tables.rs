@@ -45,12 +45,12 @@ pub(super) async fn preview(
     context: &CommandContext,
     mut sinks: Vec<&SinkSection>,
 ) -> Result<Exit, CliError> {
-    if sinks.iter().any(|sink| crate::offline::connector(sink).is_ok()) {
-        sinks.retain(|sink| crate::offline::connector(sink).is_ok());
+    if sinks.iter().any(|sink| context.registry.offline(sink).is_ok()) {
+        sinks.retain(|sink| context.registry.offline(sink).is_ok());
     }
     let (mut all, mut text) = (Vec::<TableDdl>::new(), String::new());
     for sink in sinks {
-        let (dry, keys) = (crate::offline::connector(sink)?, sink.sink_config::<ConfiguredTableMappings>()?);
+        let (dry, keys) = (context.registry.offline(sink)?, sink.sink_config::<ConfiguredTableMappings>()?);
         for (topic, parts) in samples(context, sink).await? {
             let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
             let tables = sink.schemas.answer(&records, || dry.ddl(&keys, &topic, &records)).await;
@@ -85,7 +85,7 @@ pub(super) async fn preview(
 /// does not manage its tables. An error becomes a SQL comment, so that the internal tables are printed even
 /// if Kafka is unavailable.
 pub(super) async fn migration_text(context: &CommandContext, sink: &SinkSection) -> Option<String> {
-    crate::offline::connector(sink).ok()?;
+    context.registry.offline(sink).ok()?;
     sink.sink_config::<ConfiguredTableMappings>().ok().filter(ConfiguredTableMappings::manage_tables)?;
     let text = pending_statements(context, sink).await.unwrap_or_else(|failed| {
         let ddl = command_hints::command("preview --ddl");

@@ -140,7 +140,8 @@ fn single_row_values<'e>(
     sql: &str,
     section: &str,
 ) -> Result<Vec<&'e str>, CliError> {
-    let kinds = crate::Command::bundled().registry.kinds();
+    let registry = crate::Command::bundled().registry;
+    let kinds = registry.kinds();
     let text = file::configuration("not-yet:1", 1, RECORDS, section);
     let config = Config::parse(
         &text,
@@ -151,7 +152,7 @@ fn single_row_values<'e>(
     let tables = dry::tables(sql, file::DATABASE, DRY.target()).map_err(CliError::preflight)?;
     let mut values = Vec::new();
     for (entry, effects) in
-        entries.iter().zip(crate::offline::trial(&config.sinks[0], &tables, RECORDS.name, records)?.effects)
+        entries.iter().zip(registry.trial(&config.sinks[0], &tables, RECORDS.name, records)?.effects)
     {
         let effects = effects.map_err(|error| {
             let why = match error {

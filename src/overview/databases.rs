@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
-use oncesink::offsets::OffsetsSnapshot;
+use oncesink::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
 use oncesink::{Failure, TopicPartition};
 
 use super::collector::MonitorScope;
-use super::observer::StoreObserver;
 use super::snapshot::{ConnectionKind, ConnectionStatus, DeadLetterCount, GroupKind, OperatorEvent};
 use crate::commands::CommandContext;
 

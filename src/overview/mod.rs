@@ -14,7 +14,6 @@ mod databases;
 mod events;
 pub(crate) mod history;
 mod latest_snapshot;
-pub(crate) mod observer;
 mod problems;
 pub(crate) mod snapshot;
 pub(crate) mod wording;

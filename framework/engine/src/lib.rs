@@ -51,6 +51,9 @@ pub use runtime::supervisor::{LiveSink, SinkOutcome, SinkTask, StartupCheckRepor
 #[doc(hidden)]
 pub use runtime::supervisor::{refuse_swapped, rehearse};
 pub use runtime::writer::ConfigSource;
+pub use services::operable::OperableStore;
+#[doc(hidden)]
+pub use services::operable::observer;
 pub use services::{dead_letters as letters, entries, relay};
 #[doc(hidden)]
 pub use services::{id_paths, verify};

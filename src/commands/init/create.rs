@@ -1,25 +1,21 @@
 //! `init --create`: creates oncesink's internal tables and the proposed target tables, with the connection
 //! settings that the sink will use.
 
+use std::marker::PhantomData;
 use std::path::Path;
 
+use async_trait::async_trait;
 use oncesink::config::SinkSection;
-use oncesink::mysql::{self, Mysql};
-use oncesink::plan::capability::Target;
+use oncesink::offsets::SqlStore;
 use oncesink::plan::dry;
-use oncesink::postgres::Postgres;
-use oncesink::sqlite::Sqlite;
-use oncesink::sqlx::{self, Executor};
-use oncesink::store::Store;
-use oncesink::{CommitFailure, Failure, Statements};
+use oncesink::{CommitFailure, Failure, OperableStore, Statements};
 
 use super::topics::SampledTopic;
 use crate::commands::{operator_name, sink_error, store_result, with_completed_steps};
 use crate::exit::CliError;
-use crate::operated::OperableStore;
 
 /// Statements that create tables.
-pub(super) struct DdlScript<'s> {
+pub(crate) struct DdlScript<'s> {
     sql: &'s str,
     /// Names the statements in an error.
     name: String,
@@ -41,20 +37,12 @@ impl<'s> DdlScript<'s> {
 /// Adds a generated key to the proposed tables that have no primary key, if the server requires one. Returns
 /// one line of text for each such table.
 pub(super) async fn add_required_keys(
+    creator: &dyn TableCreator,
     sink: &SinkSection,
     topics: &mut [SampledTopic],
 ) -> Result<Vec<String>, CliError> {
-    let is_required = async {
-        let store = <Mysql as OperableStore>::of(sink, &sink.group, &operator_name())?;
-        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-        let is_required = mysql::requires_primary_key(&mut tx).await;
-        store.rollback(tx).await;
-        is_required
-    };
     let mut lines = Vec::new();
-    if crate::offline::connector(sink)?.target() == Target::Mysql
-        && is_required.await.map_err(|failure| sink_error(sink, failure))?
-    {
+    if creator.requires_primary_key(sink).await.map_err(|failure| sink_error(sink, failure))? {
         for SampledTopic { proposal, .. } in topics {
             let keyed = dry::with_primary_key(&proposal.sql);
             if keyed != proposal.sql {
@@ -69,60 +57,60 @@ pub(super) async fn add_required_keys(
     Ok(lines)
 }
 
-/// Creates the internal tables and runs the scripts. Returns one line of text for each change.
-pub(super) async fn tables(sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError> {
-    match crate::offline::connector(sink)?.target() {
-        Target::Postgres => {
-            create::<Postgres>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
-                .await
-        }
-        Target::Mysql => {
-            create::<Mysql>(sink, scripts, true, async |tx, sql| tx.sql().execute(sql).await.map(drop)).await
-        }
-        Target::Sqlite => {
-            create::<Sqlite>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
-                .await
-        }
-    }
+/// The operations of `init --create` that need a database connection.
+#[async_trait]
+pub(crate) trait TableCreator: Send + Sync {
+    /// See [`SqlStore::requires_primary_key`].
+    async fn requires_primary_key(&self, sink: &SinkSection) -> Result<bool, Failure>;
+
+    /// Creates the internal tables and runs the scripts. Returns one line of text for each change.
+    async fn create(&self, sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError>;
 }
 
-/// Runs all scripts in one transaction. If `commits` is set, the database commits each DDL statement by
-/// itself, so an error leaves the earlier tables in place.
-async fn create<S: OperableStore>(
-    sink: &SinkSection,
-    scripts: &[DdlScript<'_>],
-    commits: bool,
-    execute: impl AsyncFn(&mut S::Tx, &str) -> sqlx::Result<()>,
-) -> Result<Vec<String>, CliError> {
-    let store = S::of(sink, &sink.group, &operator_name()).map_err(|failure| sink_error(sink, failure))?;
-    let mut done = store_result(sink, store.migrate(None).await)?;
-    let ours = done.len();
-    let outcome = async {
-        let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-        for script in scripts {
-            execute(&mut tx, script.sql).await.map_err(|error| {
-                Failure::fatal(format!(
-                    "{}: {error}. To use an existing table, or to create it yourself, run \
-                 init without --create",
-                    script.name
-                ))
-            })?;
-            done.push(script.done.clone());
-        }
-        if commits {
-            store.rollback(tx).await;
-            return Ok(());
-        }
-        store
-            .commit(tx)
-            .await
-            .map(drop)
-            .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)
-    };
-    match outcome.await {
-        Ok(()) => Ok(done),
-        Err(failure) => {
-            Err(with_completed_steps(if commits { &done } else { &done[..ours] }, sink_error(sink, failure)))
+/// Implements [`TableCreator`] for the store `S`.
+pub(crate) struct SqlTableCreator<S>(pub(crate) PhantomData<fn() -> S>);
+
+#[async_trait]
+impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
+    async fn requires_primary_key(&self, sink: &SinkSection) -> Result<bool, Failure> {
+        S::of(sink, &sink.group, &operator_name())?.requires_primary_key().await
+    }
+
+    /// Runs all scripts in one transaction. If the database commits each DDL statement by itself, an error
+    /// leaves the earlier tables in place.
+    async fn create(&self, sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError> {
+        let store =
+            S::of(sink, &sink.group, &operator_name()).map_err(|failure| sink_error(sink, failure))?;
+        let mut done = store_result(sink, store.migrate(None).await)?;
+        let ours = done.len();
+        let outcome = async {
+            let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+            for script in scripts {
+                S::run_ddl(&mut tx, script.sql).await.map_err(|error| {
+                    Failure::fatal(format!(
+                        "{}: {error}. To use an existing table, or to create it yourself, run \
+                         init without --create",
+                        script.name
+                    ))
+                })?;
+                done.push(script.done.clone());
+            }
+            if S::COMMITS_DDL {
+                store.rollback(tx).await;
+                return Ok(());
+            }
+            store
+                .commit(tx)
+                .await
+                .map(drop)
+                .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)
+        };
+        match outcome.await {
+            Ok(()) => Ok(done),
+            Err(failure) => Err(with_completed_steps(
+                if S::COMMITS_DDL { &done } else { &done[..ours] },
+                sink_error(sink, failure),
+            )),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Invariant: no existing file or table is changed, and a failed `init` leaves no file behind. It must not
 //! join a consumer group, or write a password or a record value.
 
-mod create;
+pub(crate) mod create;
 mod files;
 pub(crate) mod target;
 mod topics;
@@ -22,6 +22,7 @@ use self::topics::SampledTopic;
 use crate::exit::{CliError, Exit};
 use crate::options::schema;
 use crate::output::ResultPrinter;
+use crate::registry::ConnectorRegistry;
 use crate::terminal::Terminal;
 
 #[derive(Debug, clap::Args)]
@@ -69,6 +70,7 @@ pub(crate) fn run(
     init: &InitArgs,
     path: &Path,
     known: &SupportedKindsAndProperties<'_>,
+    registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
     let sql_path = tables_beside(path);
@@ -76,7 +78,7 @@ pub(crate) fn run(
     if earlier.is_none() {
         files::must_be_new(&[path, &sql_path])?;
     }
-    let target = TargetOption::from_url(&init.target, known)?;
+    let target = TargetOption::from_url(&init.target, registry)?;
     let runtime = tokio::runtime::Runtime::new()
         .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
     // Sinks and relays that the environment defines belong to another configuration file.
@@ -89,13 +91,15 @@ pub(crate) fn run(
         Config::parse(&configuration(init, &target.given, topics), "the new file", &environment, known)
     };
 
-    let (mut topics, mut lines) = runtime.block_on(topics::sample_and_propose(&read(&[])?, init))?;
+    let (mut topics, mut lines) =
+        runtime.block_on(topics::sample_and_propose(registry, &read(&[])?, init))?;
     let config = read(&topics)?;
-    topics.iter_mut().try_for_each(|topic| note_bad_records(&config.sinks[0], topic))?;
+    topics.iter_mut().try_for_each(|topic| note_bad_records(registry, &config.sinks[0], topic))?;
+    let creator = registry.table_creator(&config.sinks[0])?;
     let offline_sql = sql_file(&topics);
     let mut added_keys = Vec::new();
     if init.create && earlier.as_ref().is_none_or(|earlier| earlier.sql == offline_sql) {
-        added_keys = runtime.block_on(create::add_required_keys(&config.sinks[0], &mut topics))?;
+        added_keys = runtime.block_on(create::add_required_keys(creator, &config.sinks[0], &mut topics))?;
     }
     let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics));
     let mut files = NewFilesGuard::default();
@@ -110,7 +114,7 @@ pub(crate) fn run(
         files.write(&sql_path, &sql_file(&topics))?;
     }
     let mut created =
-        if init.create { runtime.block_on(create::tables(&config.sinks[0], &scripts))? } else { Vec::new() };
+        if init.create { runtime.block_on(creator.create(&config.sinks[0], &scripts))? } else { Vec::new() };
     created.extend(added_keys);
     files.keep();
     let schema = schema::write_beside(path);
@@ -159,11 +163,14 @@ fn next_steps(init: &InitArgs, target: &TargetOption, sql: &Path) -> Vec<String>
 }
 
 /// Maps the sample records with the generated configuration and SQL, and adds a note if any record is bad.
-fn note_bad_records(sink: &SinkSection, topic: &mut SampledTopic) -> Result<(), CliError> {
-    let tables =
-        dry::tables(&topic.proposal.sql, "the new tables", crate::offline::connector(sink)?.target())
-            .map_err(CliError::preflight)?;
-    let trial = crate::offline::trial(sink, &tables, &topic.name, &topic.records())?;
+fn note_bad_records(
+    registry: &ConnectorRegistry,
+    sink: &SinkSection,
+    topic: &mut SampledTopic,
+) -> Result<(), CliError> {
+    let tables = dry::tables(&topic.proposal.sql, "the new tables", registry.offline(sink)?.target())
+        .map_err(CliError::preflight)?;
+    let trial = registry.trial(sink, &tables, &topic.name, &topic.records())?;
     let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();
     topic.proposal.notes.extend(bad.first().map(|first| {
         format!(

@@ -1,12 +1,12 @@
 //! Converts `--target` into the `target` option of the configuration file, which must not contain the
 //! password.
 
-use oncesink::config::{Secret, SupportedKindsAndProperties};
-use oncesink::plan::capability;
+use oncesink::config::Secret;
 use oncesink::plan::dry::toml_string;
 use percent_encoding::percent_decode_str;
 
 use crate::exit::CliError;
+use crate::registry::ConnectorRegistry;
 
 /// The environment variable that the generated file refers to instead of a password.
 pub(super) const PASSWORD: &str = "DATABASE_PASSWORD";
@@ -20,27 +20,21 @@ pub(crate) struct TargetOption {
 }
 
 impl TargetOption {
-    pub(crate) fn from_url(url: &str, known: &SupportedKindsAndProperties<'_>) -> Result<Self, CliError> {
+    pub(crate) fn from_url(url: &str, registry: &ConnectorRegistry) -> Result<Self, CliError> {
         let wrong = |why: String| CliError::configuration(format!("--target: {why}"));
         let resolved = Secret::parse(url).map_err(wrong)?;
         let scheme = resolved.expose().split(':').next().unwrap_or_default();
-        let kinds = || {
-            known
-                .kinds
-                .iter()
-                .filter(|kind| capability::Target::ALL.iter().any(|target| target.kind() == kind.name))
-        };
-        let kind = kinds().find(|kind| kind.schemes.contains(&scheme)).ok_or_else(|| {
+        let kind = registry.table_kinds().find(|kind| kind.schemes.contains(&scheme)).ok_or_else(|| {
             wrong(format!(
                 "write a URL like {}, because this command supports only these databases",
-                kinds().map(|kind| kind.example).collect::<Vec<_>>().join(" or ")
+                registry.table_kinds().map(|kind| kind.example).collect::<Vec<_>>().join(" or ")
             ))
         })?;
         // Validate the URL first, because the password can be located reliably only in a valid URL.
         (kind.check_url)(resolved.expose()).map_err(wrong)?;
         let keys =
             |url: &str, more: &str| format!("{{ kind = {:?}, url = {}{more} }}", kind.name, toml_string(url));
-        let bare = if scheme == "sqlite" { url.to_owned() } else { without_password(url) };
+        let bare = if kind.is_file(scheme) { url.to_owned() } else { without_password(url) };
         let password =
             if bare == url { String::new() } else { format!(", password = \"${{env:{PASSWORD}}}\"") };
         Ok(Self { given: keys(url, ""), written: keys(&bare, &password) })

@@ -13,6 +13,7 @@ use crate::commands::tables::SAMPLED;
 use crate::commands::{cluster, sample};
 use crate::exit::CliError;
 use crate::output::counted;
+use crate::registry::ConnectorRegistry;
 
 /// The most topics that `init` takes if none are named. With more, the user is unlikely to want all of them.
 const UNNAMED_MAX: usize = 20;
@@ -48,12 +49,13 @@ impl SampledTopic {
 /// Samples the topics and proposes their tables. Returns at least one topic, and a message for each topic
 /// that was skipped. A topic that the user named is never skipped, and causes an error instead.
 pub(super) async fn sample_and_propose(
+    registry: &ConnectorRegistry,
     config: &Config,
     init: &InitArgs,
 ) -> Result<(Vec<SampledTopic>, Vec<String>), CliError> {
     let InitArgs { topics: ref asked, snake_case, offsets, .. } = *init;
     let (kafka, sink) = (&config.kafka, &config.sinks[0]);
-    let (monitor, dry) = (cluster::monitor(kafka)?, crate::offline::connector(sink)?);
+    let (monitor, dry) = (cluster::monitor(kafka)?, registry.offline(sink)?);
     let (mut topics, mut left_out, mut taken) = (Vec::new(), Vec::new(), Vec::new());
     for name in names(&monitor, kafka, asked).await? {
         let Some(parts) = sample::oldest_and_newest(&monitor, kafka, sink, &name, SAMPLED).await? else {

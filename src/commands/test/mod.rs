@@ -19,6 +19,7 @@ use self::rows::MappedRecord;
 use crate::exit::{CliError, Exit};
 use crate::json_file::{self, JsonFileEntry};
 use crate::output::{ResultPrinter, counted};
+use crate::registry::ConnectorRegistry;
 use crate::{logging, partition_selector};
 
 const UNKNOWN: &str = "defaults, constraints, triggers, grants, and existing rows";
@@ -71,6 +72,7 @@ pub(crate) fn run(
     path: &Path,
     environment: &Environment,
     known: &SupportedKindsAndProperties<'_>,
+    registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
     let text = secrets::with_placeholders(&Config::text(path)?, known);
@@ -78,13 +80,13 @@ pub(crate) fn run(
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
     let sink = partition_selector::sink(test.sink.as_deref(), &config)
         .map_err(|failed| CliError::configuration(failed.message))?;
-    let target = crate::offline::connector(sink)?.target();
+    let target = registry.offline(sink)?.target();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
     let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
     let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), target)
         .map_err(CliError::configuration)?;
     let entries = json_file::read(&test.records, "--records")?;
-    let results = map_records(sink, &tables, &records::parse(&entries, test, sink)?)?;
+    let results = map_records(registry, sink, &tables, &records::parse(&entries, test, sink)?)?;
     match &test.rows {
         Some(rows) => compare(&entries, &results, rows, output),
         None => print(&entries, &results, output),
@@ -92,6 +94,7 @@ pub(crate) fn run(
 }
 
 fn map_records(
+    registry: &ConnectorRegistry,
     sink: &SinkSection,
     tables: &[DeclaredTable],
     parts: &[Part],
@@ -103,7 +106,7 @@ fn map_records(
     for topic in all.iter().map(Record::topic).collect::<BTreeSet<_>>() {
         let (places, records): (Vec<usize>, Vec<Record<'_>>) =
             all.iter().cloned().enumerate().filter(|(_, record)| record.topic() == topic).unzip();
-        let trial = crate::offline::trial(sink, tables, topic, &records)?;
+        let trial = registry.trial(sink, tables, topic, &records)?;
         results
             .warnings
             .extend(trial.account.remarks().into_iter().map(|(_, remark)| format!("{topic}: {remark}")));

@@ -4,20 +4,17 @@
 
 mod text;
 
-use std::any::TypeId;
-
 use clap::Args;
+use futures_util::future::LocalBoxFuture;
 use oncesink::config::SinkSection;
-use oncesink::plan::ConfiguredTableMappings;
 use oncesink::verify::{
     MismatchCounts, SinkReport, VerifiableDatabase, VerifyOutcome, VerifyRequest, verify,
 };
-use oncesink::{Failure, TableSink};
+use oncesink::{Failure, OperableStore};
 use serde::Serialize;
 
 use super::{CommandContext, operator_name, sink_error};
 use crate::exit::{CliError, Exit};
-use crate::operated::OperableStore;
 use crate::partition_selector;
 use crate::progress::ProgressReporter;
 
@@ -90,25 +87,21 @@ async fn verify_sink(
     sink: &SinkSection,
     arguments: &VerifyArgs,
 ) -> Result<SinkReport, CliError> {
-    let sink_type = context.registry.connector(sink)?.sink_type();
-    let report = if is_table_sink::<oncesink_postgres::Postgres>(sink_type) {
-        verify_tables::<oncesink_postgres::Postgres>(context, sink, arguments).await
-    } else if is_table_sink::<oncesink_mysql::Mysql>(sink_type) {
-        verify_tables::<oncesink_mysql::Mysql>(context, sink, arguments).await
-    } else if is_table_sink::<oncesink_sqlite::Sqlite>(sink_type) {
-        verify_tables::<oncesink_sqlite::Sqlite>(context, sink, arguments).await
-    } else {
-        Ok(SinkReport::unsupported(&sink.name, &sink.target.kind))
+    let report = match context.registry.sink_entry(sink).and_then(|entry| entry.verifier) {
+        Some(verifier) => verifier(context, sink, arguments).await,
+        None => Ok(SinkReport::unsupported(&sink.name, &sink.target.kind)),
     };
     report.map_err(|failure| sink_error(sink, failure.of_sink(&sink.name)))
 }
 
-/// The name of the kind is not enough, because a program can replace a bundled connector with its own.
-fn is_table_sink<D: VerifiableDatabase>(sink_type: TypeId) -> bool {
-    sink_type == TypeId::of::<TableSink<D, ConfiguredTableMappings>>()
-}
+/// [`verify_tables`] for one kind of database.
+pub(crate) type Verifier = for<'a> fn(
+    &'a CommandContext,
+    &'a SinkSection,
+    &'a VerifyArgs,
+) -> LocalBoxFuture<'a, Result<SinkReport, Failure>>;
 
-async fn verify_tables<D>(
+pub(crate) async fn verify_tables<D>(
     context: &CommandContext,
     sink: &SinkSection,
     arguments: &VerifyArgs,

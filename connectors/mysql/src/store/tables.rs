@@ -8,19 +8,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::{Class, Failure};
+use oncesink_engine::inbox::EventIdEntry;
+use oncesink_engine::store::Store;
+use oncesink_engine::{Class, Failure, Statements};
 use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::{
-    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
-    SqlTransaction,
-};
+use oncesink_sql::offsets::inbox::InboxSql;
+use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
 use super::control_transaction::ControlTransaction;
 use super::names::{self, literal, quote};
 use super::tx::Tx;
-use super::{Mysql, check, classify, url};
+use super::{Mysql, check, inbox, url};
 
 pub(super) const DIALECT: Dialect = Dialect {
     quote,
@@ -95,6 +95,9 @@ impl Mysql {
 impl SqlStore for Mysql {
     type Transaction = ControlTransaction;
 
+    const INBOX: InboxSql = inbox::SQL;
+    const COMMITS_DDL: bool = true;
+
     fn group(&self) -> &str {
         &self.group
     }
@@ -126,73 +129,7 @@ impl SqlStore for Mysql {
         }
         Ok(())
     }
-}
 
-#[async_trait]
-impl SqlTransaction for ControlTransaction {
-    const DIALECT: Dialect = DIALECT;
-
-    fn names(&self) -> Arc<OwnTableNames> {
-        Self::names(self)
-    }
-
-    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
-        let sql = filled(&Self::names(self), statement, values);
-        Ok(self.sql().execute(&*sql).await?.rows_affected())
-    }
-
-    async fn fetch(
-        &mut self,
-        statement: &str,
-        values: &[QueryParameter<'_>],
-    ) -> Result<Vec<ResultRow>, Failure> {
-        let sql = filled(&Self::names(self), statement, values);
-        let rows = self.sql().fetch_all(&*sql).await?;
-        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
-    }
-
-    async fn script(&mut self, text: &str) -> Result<(), Failure> {
-        self.sql().execute(text).await?;
-        Ok(())
-    }
-
-    async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
-        let query = "SELECT LOWER(COLUMN_NAME) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
-        let names = Self::names(self);
-        let rows = sqlx::query(query).bind(&names.schema).bind(table).fetch_all(self.sql()).await?;
-        Ok(rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<_, _>>()?)
-    }
-
-    async fn rename_offsets(&mut self, to: &str) -> Result<(), Failure> {
-        let names = Self::names(self);
-        // An unqualified name would move the table to the connection's default database.
-        let to = DIALECT.qualified(&names.schema, to);
-        self.script(&format!("RENAME TABLE {} TO {to}", names.offsets)).await
-    }
-
-    /// Allows one migration of a database at a time, until the session ends. A server without named locks is
-    /// accepted, because the statements are safe to run concurrently.
-    async fn lock_migrations(&mut self) -> Result<(), Failure> {
-        let query = format!(
-            "SELECT GET_LOCK(CONCAT('oncesink_migrations/', MD5({})), @@innodb_lock_wait_timeout)",
-            (DIALECT.text)(&Self::names(self).schema)
-        );
-        match self.sql().fetch_one(&*query).await {
-            Ok(row) if row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1) => Ok(()),
-            Err(error) if classify::number(&error).is_none() => Err(error.into()),
-            Err(_) => Ok(()),
-            Ok(_) => Err(Failure::new(Class::Transient, "another migration of this database is in progress")),
-        }
-    }
-
-    /// DDL commits implicitly, so commit explicitly and begin a new transaction.
-    async fn checkpoint(&mut self) -> Result<(), Failure> {
-        self.script("COMMIT; START TRANSACTION").await
-    }
-}
-
-#[async_trait]
-impl SinkTransactionSql for Mysql {
     async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&tx.names, statement, values);
         Ok(tx.connection().execute(&*sql).await?.rows_affected())
@@ -207,9 +144,32 @@ impl SinkTransactionSql for Mysql {
         let rows = tx.connection().fetch_all(&*sql).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
+
+    async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
+        tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn requires_primary_key(&self) -> Result<bool, Failure> {
+        let mut tx = self.begin(self.connect().await?, Statements::Known).await?;
+        let is_required = super::requires_primary_key(&mut tx).await;
+        self.rollback(tx).await;
+        is_required
+    }
+
+    async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
+        inbox::insert(self, tx, rows).await
+    }
+
+    async fn inbox_problem(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
+        inbox::problem(control).await
+    }
+
+    async fn inbox_migration_text(&self) -> Result<String, Failure> {
+        inbox::migration_text(self).await
+    }
 }
 
-fn filled(names: &OwnTableNames, statement: &str, values: &[QueryParameter<'_>]) -> String {
+pub(super) fn filled(names: &OwnTableNames, statement: &str, values: &[QueryParameter<'_>]) -> String {
     offsets::fill(statement, names, &DIALECT, |number| match values.get(number.wrapping_sub(1)) {
         Some(QueryParameter::Text(Some(text))) => literal(text),
         Some(QueryParameter::Int(Some(number))) => number.to_string(),

@@ -12,8 +12,9 @@ mod left_open;
 #[doc(hidden)]
 pub use left_open::left_open;
 
-mod managed;
 mod names;
+mod operable;
+mod sql_transaction;
 mod url;
 mod url_parameters;
 pub use url::check_url;
@@ -55,10 +56,8 @@ mod classify;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use async_trait::async_trait;
-use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
@@ -261,7 +260,7 @@ impl Postgres {
     }
 }
 
-#[async_trait]
+oncesink_sql::with_shared_methods!(
 impl Store for Postgres {
     type Session = Session;
     type SessionId = SessionId;
@@ -297,9 +296,6 @@ impl Store for Postgres {
         frozen_sessions::end_session(self, id).await
     }
 
-    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
-        offsets::recorded(self, topics).await
-    }
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
         self.check_same_group(&identity.group)?;
@@ -335,13 +331,7 @@ impl Store for Postgres {
         dead_letters::store(tx, &self.group, letters).await
     }
 
-    fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
-        Some(Box::new(offsets::managed::SqlManagedTables(self)))
-    }
 
-    fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::inbox::SqlInbox(self)))
-    }
 
     fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
         Some(dead_letters::ROOM)
@@ -367,20 +357,7 @@ impl Store for Postgres {
         settle::settle(self, steps, token).await
     }
 
-    async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<Row>, Failure> {
-        offsets::rows(self, places).await
-    }
 
-    async fn forward(
-        &self,
-        place: &TopicPartition,
-        fence: Fence,
-        from: i64,
-        to: i64,
-        reason: &str,
-    ) -> Result<bool, Failure> {
-        offsets::forward(self, place, fence, from, to, reason).await
-    }
 
     async fn record(&self, event: &EventRow) -> Result<(), Failure> {
         offsets::record(self, event).await
@@ -397,19 +374,8 @@ impl Store for Postgres {
         offsets::note_state(self, place, fence, state, reason, leader_epoch).await
     }
 
-    async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
-        offsets::state_reason(self, place).await
-    }
 
-    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
-        offsets::note_epoch(self, seen, leader_epoch).await
-    }
 
-    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
-        offsets::note_complete(self, marks).await
-    }
 
-    async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
-        offsets::let_go(self, held, why).await
-    }
 }
+);

@@ -1,16 +1,14 @@
 //! The Postgres dialect and transactions for the shared statements in [`oncesink_sql::offsets`].
 
 use std::fmt::Write;
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
+use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::bookkeeping::Migrations;
-use oncesink_sql::offsets::{
-    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
-    SqlTransaction,
-};
+use oncesink_sql::offsets::inbox::InboxSql;
+use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{Column, Executor, Row as _, TypeInfo};
@@ -19,7 +17,7 @@ use uuid::Uuid;
 use super::control_transaction::ControlTransaction;
 use super::names::{self, quote};
 use super::tx::Tx;
-use super::{Postgres, check, unnamed, url};
+use super::{Postgres, check, inbox, unnamed, url};
 
 pub(super) const DIALECT: Dialect = Dialect {
     quote,
@@ -70,6 +68,8 @@ impl Postgres {
 impl SqlStore for Postgres {
     type Transaction = ControlTransaction;
 
+    const INBOX: InboxSql = inbox::SQL;
+
     fn group(&self) -> &str {
         &self.group
     }
@@ -96,60 +96,7 @@ impl SqlStore for Postgres {
         self.keep_spare(control.commit().await?);
         Ok(())
     }
-}
 
-#[async_trait]
-impl SqlTransaction for ControlTransaction {
-    const DIALECT: Dialect = DIALECT;
-
-    fn names(&self) -> Arc<OwnTableNames> {
-        Self::names(self)
-    }
-
-    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
-        let sql = filled(&Self::names(self), statement);
-        Ok(query(&sql, values).execute(self.sql()).await?.rows_affected())
-    }
-
-    async fn fetch(
-        &mut self,
-        statement: &str,
-        values: &[QueryParameter<'_>],
-    ) -> Result<Vec<ResultRow>, Failure> {
-        let sql = filled(&Self::names(self), statement);
-        let rows = query(&sql, values).fetch_all(self.sql()).await?;
-        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
-    }
-
-    async fn script(&mut self, text: &str) -> Result<(), Failure> {
-        self.sql().execute(text).await?;
-        Ok(())
-    }
-
-    async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
-        let names = Self::names(self);
-        let columns = unnamed::query_scalar(
-            "SELECT a.attname::text
-             FROM pg_catalog.pg_attribute AS a
-             JOIN pg_catalog.pg_class AS c ON c.oid = a.attrelid
-             JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-             WHERE n.nspname = $1 AND c.relname = $2 AND a.attnum > 0 AND NOT a.attisdropped",
-        );
-        Ok(columns.bind(&names.schema).bind(table).fetch_all(self.sql()).await?)
-    }
-
-    async fn lock_migrations(&mut self) -> Result<(), Failure> {
-        let names = Self::names(self);
-        unnamed::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))")
-            .bind(format!("oncesink_migrations {}", names.schema))
-            .execute(self.sql())
-            .await?;
-        Ok(())
-    }
-}
-
-#[async_trait]
-impl SinkTransactionSql for Postgres {
     async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&tx.names(), statement);
         Ok(query(&sql, values).execute(tx.sql()).await?.rows_affected())
@@ -164,13 +111,32 @@ impl SinkTransactionSql for Postgres {
         let rows = query(&sql, values).fetch_all(tx.sql()).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
+
+    async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
+        tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
+        inbox::insert(self, tx, rows).await
+    }
+
+    async fn inbox_problem(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
+        inbox::problem(control).await
+    }
+
+    async fn inbox_migration_text(&self) -> Result<String, Failure> {
+        inbox::migration_text(self).await
+    }
 }
 
-fn filled(names: &OwnTableNames, statement: &str) -> String {
+pub(super) fn filled(names: &OwnTableNames, statement: &str) -> String {
     offsets::fill(statement, names, &DIALECT, |number| format!("${number}"))
 }
 
-fn query<'q>(sql: &'q str, values: &[QueryParameter<'q>]) -> Query<'q, sqlx::Postgres, PgArguments> {
+pub(super) fn query<'q>(
+    sql: &'q str,
+    values: &[QueryParameter<'q>],
+) -> Query<'q, sqlx::Postgres, PgArguments> {
     values.iter().fold(unnamed::query(sql), |query, value| match *value {
         QueryParameter::Text(text) => query.bind(text),
         QueryParameter::Int(number) => query.bind(number),

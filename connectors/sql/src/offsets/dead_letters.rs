@@ -9,8 +9,8 @@ use oncesink_engine::letters::{
     DeadLetterStore, DeadLetterTally, OffsetHistory, REPLAYED, ReplayOperations,
 };
 use oncesink_engine::position::{Interval, after};
+use oncesink_engine::store::EventRow;
 use oncesink_engine::store::halts::HaltKind;
-use oncesink_engine::store::{EventRow, Store};
 use oncesink_engine::{Class, Failure, TopicPartition};
 
 use super::events::write_event;
@@ -20,25 +20,6 @@ use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
 /// The condition that selects one partition in any of oncesink's tables.
 const PARTITION: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
-
-/// A store that can run statements on oncesink's tables inside the transaction that writes a sink's rows.
-/// [`SqlTransaction`] does the same in a separate transaction.
-#[async_trait]
-pub trait SinkTransactionSql: Store + SqlStore {
-    /// See [`SqlTransaction::execute`].
-    async fn execute(
-        tx: &mut Self::Tx,
-        statement: &str,
-        values: &[QueryParameter<'_>],
-    ) -> Result<u64, Failure>;
-
-    /// See [`SqlTransaction::fetch`].
-    async fn fetch(
-        tx: &mut Self::Tx,
-        statement: &str,
-        values: &[QueryParameter<'_>],
-    ) -> Result<Vec<ResultRow>, Failure>;
-}
 
 /// Implements the dead letter operations for a store with SQL tables.
 pub struct SqlDeadLetterStore<'s, S>(pub &'s S);
@@ -218,7 +199,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
 }
 
 #[async_trait]
-impl<S: SinkTransactionSql> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
+impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
     async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         let ([row, events], values) = (Self::history_queries(), self.partition(place));
         let row = S::fetch(tx, &format!("{row} @lock@"), &values).await?;

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::events::write_event;
 use super::optional_table::OptionalTable;
 use super::rows::list;
-use super::{QueryParameter, ResultRow, SinkTransactionSql, SqlTransaction};
+use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 use crate::bookkeeping;
 
 /// The unqualified name of the inbox table.
@@ -37,36 +37,24 @@ const DELETED_MAX: i64 = 10_000;
 const FAR_FUTURE: i64 = 32_503_680_000_000;
 
 /// The database-specific SQL for the inbox table, `oncesink_seen`.
-#[async_trait]
-pub trait InboxTable: SinkTransactionSql {
+pub struct InboxSql {
     /// The definition of the inbox table.
-    const SEEN: OptionalTable;
+    pub table: OptionalTable,
     /// An expression that returns the column `seen` as hexadecimal text.
-    const HEX: &'static str;
+    pub hex: &'static str,
     /// The prefix that turns a quoted hexadecimal string into a literal for the column `seen`.
-    const LITERAL: &'static str;
+    pub literal_prefix: &'static str,
     /// A query for the primary key columns of table `$2` in schema `$1`.
-    const KEY: &'static str;
+    pub primary_key: &'static str,
     /// A statement that deletes at most `$3` ids of group `$1` that are older than `$2`, in milliseconds
     /// since the Unix epoch.
-    const FORGET: &'static str;
-
-    /// Inserts these event ids in order, each with its topic id. A duplicate must fail the statement. Returns
-    /// the number of inserted rows.
-    async fn insert(&self, tx: &mut Self::Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure>;
-
-    /// Returns a message if a privilege is missing, or if the table's storage does not commit atomically with
-    /// the offsets.
-    async fn unfit(transaction: &mut Self::Transaction) -> Result<Option<String>, Failure>;
-
-    /// Returns the SQL with which a DBA creates the table and grants access to it.
-    async fn text(&self) -> Result<String, Failure>;
+    pub forget: &'static str,
 }
 
 /// Implements the inbox's storage of event ids for a store with SQL tables.
 pub struct SqlInbox<'s, S>(pub &'s S);
 
-impl<S: InboxTable> SqlInbox<'_, S> {
+impl<S: SqlStore> SqlInbox<'_, S> {
     /// Returns the topic ids that are stored with the offsets of these records, if the brokers reported any.
     async fn topic_ids(&self, tx: &mut S::Tx, records: &[EventIdEntry]) -> Result<EventIdsOfTopic, Failure> {
         let (mut topics, mut partitions) = (BTreeSet::new(), BTreeSet::new());
@@ -127,18 +115,18 @@ impl EventIdsOfTopic {
 }
 
 #[async_trait]
-impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
+impl<S: SqlStore> SeenIds<S::Tx> for SqlInbox<'_, S> {
     async fn migrate(&self) -> Result<Option<String>, Failure> {
-        S::SEEN.make(self.0).await
+        S::INBOX.table.make(self.0).await
     }
 
     async fn migration_text(&self) -> Result<String, Failure> {
-        self.0.text().await
+        self.0.inbox_migration_text().await
     }
 
     async fn problem(&self) -> Result<Option<String>, Failure> {
         let mut transaction = self.0.begin_read().await?;
-        let problem = match S::unfit(&mut transaction).await? {
+        let problem = match S::inbox_problem(&mut transaction).await? {
             None => definition_problem::<S>(&mut transaction).await?,
             unfit => unfit,
         };
@@ -149,7 +137,7 @@ impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
     async fn note(&self, tx: &mut S::Tx, new: &[EventIdEntry]) -> Result<bool, Failure> {
         let topics = self.topic_ids(tx, new).await?;
         let rows: Vec<_> = new.iter().map(|record| (record, topics.id_of(&record.place))).collect();
-        match self.0.insert(tx, &rows).await {
+        match self.0.insert_event_ids(tx, &rows).await {
             Ok(took) if took == new.len() as u64 => Ok(true),
             Ok(took) => Err(Failure::new(
                 Class::SickObject,
@@ -171,10 +159,11 @@ impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
         ids.dedup();
         let mut known = StoredEventIds::new();
         for ids in ids.chunks(LOOKUP_IDS_MAX) {
-            let ids: Vec<String> = ids.iter().map(|id| format!("{}'{}'", S::LITERAL, id.simple())).collect();
+            let ids: Vec<String> =
+                ids.iter().map(|id| format!("{}'{}'", S::INBOX.literal_prefix, id.simple())).collect();
             let query = format!(
                 "SELECT {}, topic_id, partition_id, record_offset FROM @seen@ WHERE seen IN ({})",
-                S::HEX,
+                S::INBOX.hex,
                 ids.join(",")
             );
             for row in S::fetch(tx, &query, &[]).await.map_err(|failure| failure.context(TABLE))? {
@@ -196,7 +185,10 @@ impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
         if let Some(complete) = self.complete_until(&mut transaction, topics).await? {
             let before = complete.saturating_sub(number(window.as_millis())).max(0);
             let values = [self.0.group().into(), before.into(), number(most.into()).into()];
-            gone = transaction.execute(S::FORGET, &values).await.map_err(|failure| failure.context(TABLE))?;
+            gone = transaction
+                .execute(S::INBOX.forget, &values)
+                .await
+                .map_err(|failure| failure.context(TABLE))?;
         }
         self.0.finish(transaction).await?;
         Ok(gone)
@@ -208,7 +200,7 @@ impl<S: InboxTable> SeenIds<S::Tx> for SqlInbox<'_, S> {
 }
 
 #[async_trait]
-impl<S: InboxTable> EventIdPathStore for SqlInbox<'_, S> {
+impl<S: SqlStore> EventIdPathStore for SqlInbox<'_, S> {
     async fn recorded(&self) -> Result<Option<Vec<String>>, Failure> {
         let query = format!(
             "SELECT reason FROM @events@ WHERE consumer_group = $1 AND kind = '{PATHS}' ORDER BY id DESC LIMIT 1"
@@ -250,8 +242,10 @@ impl<S: InboxTable> EventIdPathStore for SqlInbox<'_, S> {
         let (values, mut deleted) = ([self.0.group().into(), FAR_FUTURE.into(), DELETED_MAX.into()], 0);
         loop {
             let mut transaction = self.0.begin_write().await?;
-            let rows =
-                transaction.execute(S::FORGET, &values).await.map_err(|failure| failure.context(TABLE))?;
+            let rows = transaction
+                .execute(S::INBOX.forget, &values)
+                .await
+                .map_err(|failure| failure.context(TABLE))?;
             self.0.finish(transaction).await?;
             deleted += rows;
             if rows == 0 {
@@ -263,7 +257,7 @@ impl<S: InboxTable> EventIdPathStore for SqlInbox<'_, S> {
 
 /// Returns a message if the inbox table is missing, or lacks a column or its primary key. Without the key, it
 /// would silently accept every duplicate.
-async fn definition_problem<S: InboxTable>(
+async fn definition_problem<S: SqlStore>(
     transaction: &mut S::Transaction,
 ) -> Result<Option<String>, Failure> {
     let names = transaction.names();
@@ -271,7 +265,7 @@ async fn definition_problem<S: InboxTable>(
     if columns.is_empty() {
         return Ok(Some(bookkeeping::no_table(&shown)));
     }
-    let key = transaction.fetch(S::KEY, &[names.schema.as_str().into(), TABLE.into()]).await?;
+    let key = transaction.fetch(S::INBOX.primary_key, &[names.schema.as_str().into(), TABLE.into()]).await?;
     let key = key.iter().map(|row| row.text(0)).collect::<Result<Vec<_>, _>>()?;
     let lacks = match COLUMNS.split(", ").chain(["seen_at"]).find(|name| !columns.iter().any(|is| is == name))
     {

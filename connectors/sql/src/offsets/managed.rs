@@ -24,38 +24,6 @@ const LOCK_MAX: Duration = Duration::from_secs(2);
 const USED: &str = "table_used";
 const DROPPED: &str = "table_dropped";
 
-/// A transaction with the database-specific operations for creating, altering and identifying tables.
-#[async_trait]
-pub trait DdlTransaction: SqlTransaction {
-    /// A query for the foreign keys through which a DELETE from the table `$1` changes other rows. The name has
-    /// the form that messages use. For each column of such a key, the query returns the schema and the name of
-    /// the referencing table, the name of the key, the referencing column and the referenced column.
-    const CASCADING_KEYS: Option<&'static str> = None;
-
-    /// Takes an exclusive lock on a table name, which is held until the transaction or its session ends.
-    async fn lock_name(&mut self, table: &str) -> Result<(), Failure>;
-
-    /// See [`Tables::forbids`].
-    async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure>;
-
-    /// Returns an [identity](super::table_id) that survives a rename, or `None` if there is no such table.
-    /// The name has the form that messages use.
-    async fn table_id(&mut self, table: &str) -> Result<Option<String>, Failure> {
-        let _ = table;
-        Ok(None)
-    }
-
-    /// Makes the following statements fail if the database would hide rows from them.
-    async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    /// Returns the fix for a statement that failed, if the database's message does not name one.
-    fn advice(_failure: &Failure) -> Option<&'static str> {
-        None
-    }
-}
-
 /// Implements [`Tables`] for a store with SQL tables.
 pub struct SqlManagedTables<'s, S>(pub &'s S);
 
@@ -78,7 +46,7 @@ impl<S: SqlStore> SqlManagedTables<'_, S> {
 }
 
 #[async_trait]
-impl<S: SqlStore<Transaction: DdlTransaction>> Tables for SqlManagedTables<'_, S> {
+impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
     async fn alter(&self, alteration: &TableAlteration) -> Result<(), Failure> {
         let mut transaction = self.0.begin_with_lock_timeout(LOCK_MAX).await?;
         transaction.lock_name(&alteration.table).await?;

@@ -4,75 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::entries::{EntrySurvey, GroupEntries};
-use oncesink_engine::store::controls::{EventFilter, StoredEvent};
-use oncesink_engine::store::operator_rules::StatusRow;
-use oncesink_engine::store::pauses::Pauses;
-use oncesink_engine::{Failure, TopicPartition, command_hints};
+use oncesink_engine::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow};
+use oncesink_engine::store::controls::EventFilter;
+use oncesink_engine::{Failure, command_hints};
 
 use super::pause::pauses_by_group;
 use super::status::status_within;
 use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
 
-/// How many of the latest events are read. One command may write an event for each partition.
-const EVENTS: usize = 200;
 /// The kinds of events that only record facts for oncesink itself.
 const BOOKKEEPING: [&str; 2] = [super::table_owners::FILLED, super::inbox::PATHS];
-
-/// The contents of an offsets table and of the tables next to it.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct OffsetsSnapshot {
-    /// The name of the offsets table, with its schema.
-    pub table: String,
-    /// The rows of oncesink's own offsets table.
-    pub rows: Vec<StatusRow>,
-    /// The rows of a table that another consumer maintains.
-    pub plain_rows: Vec<PlainOffsetRow>,
-    /// The pending dead letters.
-    pub dead_letters: Vec<DeadLetterCount>,
-    /// The latest events that concern an operator, the newest first.
-    pub events: Vec<StoredEvent>,
-    /// The pauses of each consumer group that apply to partitions without a row.
-    pub pauses: BTreeMap<String, Pauses>,
-    /// For each consumer group, its recorded topics and patterns with their numbers of partitions.
-    pub recorded: BTreeMap<String, BTreeMap<String, i32>>,
-}
-
-/// A row of a plain table `(topic, partition_id, last_offset)`.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct PlainOffsetRow {
-    /// The value of the column `consumer_group`, if the table has one.
-    pub group: Option<String>,
-    /// The partition.
-    pub place: TopicPartition,
-    /// The value of `last_offset`. The table does not say whether that record has been processed.
-    pub offset: i64,
-}
-
-/// The number of pending dead letters with the same group, topic and reason code.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct DeadLetterCount {
-    /// The consumer group.
-    pub group: String,
-    /// The topic.
-    pub topic: String,
-    /// The reason code.
-    pub reason: String,
-    /// The number of dead letters.
-    pub count: i64,
-}
-
-/// Like [`survey`], for a target that keeps entries instead of tables.
-pub async fn survey_entries(entries: &GroupEntries, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
-    let EntrySurvey { rows, dead_letters, events, pauses, recorded, .. } =
-        entries.survey(group, EVENTS).await?;
-    let count = |((group, topic, reason), count)| DeadLetterCount { group, topic, reason, count };
-    let dead_letters = dead_letters.into_iter().map(count).collect();
-    Ok(OffsetsSnapshot { rows, dead_letters, events, pauses, recorded, ..OffsetsSnapshot::default() })
-}
 
 /// Reads the rows of one consumer group, or of all groups.
 pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {

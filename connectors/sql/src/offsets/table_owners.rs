@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink_engine::tables::{GroupTargetTable, TableOwners, target_tables};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::managed::DdlTransaction;
 use super::{SqlStore, SqlTransaction};
 
 /// The kind of the events. Their reason has the form `TABLE (id ID)`, which is a stored format.
@@ -23,7 +22,7 @@ struct GroupOffset {
 }
 
 /// See [`Tables::owners`](oncesink_engine::tables::Tables::owners).
-pub(super) async fn owners<S: SqlStore<Transaction: DdlTransaction>>(
+pub(super) async fn owners<S: SqlStore>(
     store: &S,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
@@ -35,7 +34,7 @@ pub(super) async fn owners<S: SqlStore<Transaction: DdlTransaction>>(
 
 async fn read(
     group: &str,
-    transaction: &mut impl DdlTransaction,
+    transaction: &mut impl SqlTransaction,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
     let mut owners = TableOwners::default();

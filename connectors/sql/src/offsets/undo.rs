@@ -24,7 +24,6 @@ use self::obstacles::rows;
 use self::records::RecordCheck;
 use self::session::Session;
 use super::events::write_moves;
-use super::managed::DdlTransaction;
 use super::operator::{LOCK_TIMEOUT, reset_within};
 use super::statement::verbatim;
 use super::{QueryParameter, SqlStore, SqlTransaction, status};
@@ -68,7 +67,7 @@ type OffsetRanges = [(TopicPartition, Interval)];
 ///
 /// # Errors
 /// Refuses if a row might not be written again. Nothing is changed after any error but a failed commit.
-pub async fn reset_and_delete<S: SqlStore<Transaction: DdlTransaction>>(
+pub async fn reset_and_delete<S: SqlStore>(
     store: &S,
     reset: &ResetRequest<'_>,
     planned: Vec<OffsetMove>,
@@ -172,7 +171,7 @@ async fn refuse_expired(kafka: &TopicRangeReader, ranges: &OffsetRanges) -> Resu
 }
 
 /// Returns a warning for each table that has rows at offsets that the group has not reached.
-async fn later_rows<S: SqlStore<Transaction: DdlTransaction>>(
+async fn later_rows<S: SqlStore>(
     store: &S,
     topic: &str,
     ranges: &OffsetRanges,

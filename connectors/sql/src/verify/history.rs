@@ -8,7 +8,7 @@ use oncesink_engine::letters::{DEAD_LETTERS_DELETED, REPLAYED};
 use oncesink_engine::position::{Interval, after};
 use oncesink_engine::{Failure, TopicPartition};
 
-use crate::offsets::{QueryParameter, ROWS_DELETED, ResultRow, STARTED, SinkTransactionSql, SqlTransaction};
+use crate::offsets::{QueryParameter, ROWS_DELETED, ResultRow, STARTED, SqlStore, SqlTransaction};
 
 /// An event that moved the stored offset of a partition without reading records.
 #[derive(Clone, Copy, Debug)]
@@ -140,7 +140,7 @@ fn place(row: &ResultRow) -> Result<TopicPartition, Failure> {
 }
 
 /// Reads the history of every partition of the group.
-pub(super) async fn read<S: SinkTransactionSql>(
+pub(super) async fn read<S: SqlStore>(
     tx: &mut S::Tx,
     group: &str,
 ) -> Result<BTreeMap<TopicPartition, PartitionHistory>, Failure> {
@@ -214,7 +214,7 @@ pub(super) async fn read<S: SinkTransactionSql>(
 }
 
 /// Returns the start policy that is recorded for each topic of the group.
-pub(super) async fn start_policies<S: SinkTransactionSql>(
+pub(super) async fn start_policies<S: SqlStore>(
     tx: &mut S::Tx,
     group: &str,
 ) -> Result<BTreeMap<String, String>, Failure> {
@@ -223,7 +223,7 @@ pub(super) async fn start_policies<S: SinkTransactionSql>(
 }
 
 /// Returns the topic and the sink of every stored offset of other groups that has moved.
-pub(super) async fn other_groups<S: SinkTransactionSql>(
+pub(super) async fn other_groups<S: SqlStore>(
     tx: &mut S::Tx,
     group: &str,
 ) -> Result<Vec<(String, String)>, Failure> {
@@ -233,7 +233,7 @@ pub(super) async fn other_groups<S: SinkTransactionSql>(
 }
 
 /// Reads the dead letters in a range, by offset.
-pub(super) async fn letters<S: SinkTransactionSql>(
+pub(super) async fn letters<S: SqlStore>(
     tx: &mut S::Tx,
     group: &str,
     place: &TopicPartition,
@@ -266,7 +266,7 @@ pub(super) struct ReplayedContent {
 }
 
 /// Reads the content of the replayed dead letters in a range, by offset.
-pub(super) async fn replayed_contents<S: SinkTransactionSql>(
+pub(super) async fn replayed_contents<S: SqlStore>(
     tx: &mut S::Tx,
     group: &str,
     place: &TopicPartition,

@@ -20,7 +20,6 @@ mod sources;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::config::{KafkaSection, SinkSection};
-use oncesink_engine::store::Store;
 
 pub use self::report::{
     MismatchCounts, MismatchExample, MismatchKind, RecordCounts, SinkReport, TableReport, VerificationGap,
@@ -28,7 +27,7 @@ pub use self::report::{
 };
 pub use self::run::verify;
 use crate::Database;
-use crate::offsets::SinkTransactionSql;
+use crate::offsets::SqlStore;
 use crate::plan::Column;
 
 /// What to verify, and how much to show.
@@ -55,7 +54,7 @@ pub type RowVisitor<'v> = dyn FnMut(&[Option<&[u8]>]) + Send + 'v;
 #[async_trait]
 pub trait VerifiableDatabase: Database {
     /// The offset store for this database.
-    type Store: SinkTransactionSql + Store<Tx = Self::Tx>;
+    type Store: SqlStore<Tx = Self::Tx>;
 
     /// A statement after which only temporary tables can be written, until the enclosing savepoint ends.
     const READ_ONLY: Option<&'static str> = None;

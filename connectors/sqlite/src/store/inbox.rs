@@ -1,54 +1,45 @@
-//! The SQLite-specific SQL for the inbox table. See [`oncesink_sql::offsets::seen`].
+//! The SQLite-specific SQL for the inbox table. See [`oncesink_sql::offsets::inbox`].
 
-use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
-use oncesink_sql::offsets::inbox::{COLUMNS, InboxTable, TABLE};
+use oncesink_sql::offsets::inbox::{COLUMNS, InboxSql, TABLE};
 use oncesink_sql::offsets::optional_table::OptionalTable;
 
 use super::Sqlite;
-use super::control_transaction::ControlTransaction;
 use super::tables::DIALECT;
 use super::tx::Tx;
 
 /// The number of rows in one statement, which stays within the lowest possible limit of 999 parameters.
 const CHUNK: usize = 199;
 
-#[async_trait]
-impl InboxTable for Sqlite {
-    const SEEN: OptionalTable =
-        OptionalTable { table: TABLE, template: include_str!("../../migrations/seen.sql") };
-    const HEX: &'static str = "hex(seen)";
-    const LITERAL: &'static str = "X";
-    const KEY: &'static str = "SELECT lower(name) FROM pragma_table_info($2, $1) WHERE pk > 0";
-    const FORGET: &'static str = "
+pub(super) const SQL: InboxSql = InboxSql {
+    table: OptionalTable { table: TABLE, template: include_str!("../../migrations/seen.sql") },
+    hex: "hex(seen)",
+    literal_prefix: "X",
+    primary_key: "SELECT lower(name) FROM pragma_table_info($2, $1) WHERE pk > 0",
+    forget: "
         DELETE FROM @seen@ WHERE rowid IN (
             SELECT rowid FROM @seen@
             WHERE consumer_group = $1 AND seen_at < strftime('%Y-%m-%dT%H:%M:%fZ', $2 / 1000.0, 'unixepoch')
-            LIMIT $3)";
+            LIMIT $3)",
+};
 
-    async fn insert(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
-        let (table, mut took) = (Self::SEEN.qualified(&DIALECT, &self.names), 0);
-        for rows in rows.chunks(CHUNK) {
-            let values = vec!["(?,?,?,?,?)"; rows.len()].join(",");
-            let statement = format!("INSERT INTO {table} ({COLUMNS}) VALUES {values}");
-            // Do not cache the last chunk. Its varying lengths would evict the sink's own statements.
-            let mut insert = sqlx::query(&statement).persistent(rows.len() == CHUNK);
-            for (EventIdEntry { id, place, offset, .. }, topic) in rows {
-                insert = insert.bind(&id.as_bytes()[..]).bind(&*self.group);
-                insert = insert.bind(*topic).bind(place.partition).bind(offset);
-            }
-            took += insert.execute(tx.sql()).await?.rows_affected();
+pub(super) async fn insert(
+    store: &Sqlite,
+    tx: &mut Tx,
+    rows: &[(&EventIdEntry, &str)],
+) -> Result<u64, Failure> {
+    let (table, mut took) = (SQL.table.qualified(&DIALECT, &store.names), 0);
+    for rows in rows.chunks(CHUNK) {
+        let values = vec!["(?,?,?,?,?)"; rows.len()].join(",");
+        let statement = format!("INSERT INTO {table} ({COLUMNS}) VALUES {values}");
+        // Do not cache the last chunk. Its varying lengths would evict the sink's own statements.
+        let mut insert = sqlx::query(&statement).persistent(rows.len() == CHUNK);
+        for (EventIdEntry { id, place, offset, .. }, topic) in rows {
+            insert = insert.bind(&id.as_bytes()[..]).bind(&*store.group);
+            insert = insert.bind(*topic).bind(place.partition).bind(offset);
         }
-        Ok(took)
+        took += insert.execute(tx.sql()).await?.rows_affected();
     }
-
-    /// Finds no problems, because SQLite has no privileges and only one storage engine.
-    async fn unfit(_: &mut ControlTransaction) -> Result<Option<String>, Failure> {
-        Ok(None)
-    }
-
-    async fn text(&self) -> Result<String, Failure> {
-        Ok(Self::SEEN.text(&DIALECT, &self.names))
-    }
+    Ok(took)
 }

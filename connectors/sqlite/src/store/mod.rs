@@ -10,8 +10,9 @@ pub use config::{SqliteConfig, check_url};
 
 mod ffi;
 pub(crate) use ffi::HASH_FUNCTION;
-mod managed;
 mod names;
+mod operable;
+mod sql_transaction;
 
 mod session;
 pub use session::{Session, SessionId};
@@ -45,12 +46,10 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use classify::is_busy;
 use oncesink_engine::config::Durability;
-use oncesink_engine::inbox::SeenIds;
 use oncesink_engine::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
@@ -238,7 +237,7 @@ impl Sqlite {
     }
 }
 
-#[async_trait]
+oncesink_sql::with_shared_methods!(
 impl Store for Sqlite {
     type Session = Session;
     type SessionId = SessionId;
@@ -282,9 +281,6 @@ impl Store for Sqlite {
         Ok(id.end())
     }
 
-    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
-        offsets::recorded(self, topics).await
-    }
 
     async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
         self.take_process_lock(&identity.group)?;
@@ -318,13 +314,7 @@ impl Store for Sqlite {
         dead_letters::store(tx, &self.group, letters).await
     }
 
-    fn tables(&self) -> Option<Box<dyn oncesink_engine::tables::Tables + '_>> {
-        Some(Box::new(offsets::managed::SqlManagedTables(self)))
-    }
 
-    fn seen_ids(&self) -> Option<Box<dyn SeenIds<Tx> + '_>> {
-        Some(Box::new(offsets::inbox::SqlInbox(self)))
-    }
 
     fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
         Some(dead_letters::ROOM)
@@ -354,20 +344,7 @@ impl Store for Sqlite {
         settle::settle(self, steps, token).await
     }
 
-    async fn rows(&self, places: &[TopicPartition]) -> Result<Vec<Row>, Failure> {
-        offsets::rows(self, places).await
-    }
 
-    async fn forward(
-        &self,
-        place: &TopicPartition,
-        fence: Fence,
-        from: i64,
-        to: i64,
-        reason: &str,
-    ) -> Result<bool, Failure> {
-        offsets::forward(self, place, fence, from, to, reason).await
-    }
 
     async fn record(&self, event: &EventRow) -> Result<(), Failure> {
         self.record_write_result(offsets::record(self, event).await)
@@ -384,19 +361,8 @@ impl Store for Sqlite {
         self.record_write_result(offsets::note_state(self, place, fence, state, reason, leader_epoch).await)
     }
 
-    async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
-        offsets::state_reason(self, place).await
-    }
 
-    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
-        offsets::note_epoch(self, seen, leader_epoch).await
-    }
 
-    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
-        offsets::note_complete(self, marks).await
-    }
 
-    async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
-        offsets::let_go(self, held, why).await
-    }
 }
+);

@@ -1,16 +1,16 @@
 //! The SQLite dialect and transactions for the shared statements in [`oncesink_sql::offsets`], and the
 //! startup checks.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
+use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::store::operator_rules::{StatusRow, StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, Migrations};
+use oncesink_sql::offsets::inbox::InboxSql;
 use oncesink_sql::offsets::{
-    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SinkTransactionSql, SqlStore,
-    SqlTransaction,
+    self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore, SqlTransaction,
 };
 use sqlx::query::Query;
 use sqlx::sqlite::{SqliteArguments, SqliteRow};
@@ -19,7 +19,7 @@ use sqlx::{Executor, Row as _, TypeInfo, ValueRef};
 use super::control_transaction::ControlTransaction;
 use super::names::quote;
 use super::tx::Tx;
-use super::{NOW, Sqlite, lock};
+use super::{NOW, Sqlite, inbox, lock};
 
 pub(super) const DIALECT: Dialect = Dialect {
     quote,
@@ -99,6 +99,8 @@ impl Sqlite {
 impl SqlStore for Sqlite {
     type Transaction = ControlTransaction;
 
+    const INBOX: InboxSql = inbox::SQL;
+
     fn group(&self) -> &str {
         &self.group
     }
@@ -141,50 +143,7 @@ impl SqlStore for Sqlite {
         let why = if runs { lock::recorded_error(&self.path) } else { None };
         row.unclaimed(why)
     }
-}
 
-#[async_trait]
-impl SqlTransaction for ControlTransaction {
-    const DIALECT: Dialect = DIALECT;
-
-    fn names(&self) -> Arc<OwnTableNames> {
-        Self::names(self)
-    }
-
-    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
-        let sql = filled(&Self::names(self), statement);
-        Ok(query(&sql, values).execute(self.sql()).await?.rows_affected())
-    }
-
-    async fn fetch(
-        &mut self,
-        statement: &str,
-        values: &[QueryParameter<'_>],
-    ) -> Result<Vec<ResultRow>, Failure> {
-        let sql = filled(&Self::names(self), statement);
-        let rows = query(&sql, values).fetch_all(self.sql()).await?;
-        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
-    }
-
-    async fn script(&mut self, text: &str) -> Result<(), Failure> {
-        self.sql().execute(text).await?;
-        Ok(())
-    }
-
-    /// SQLite compares the names of tables without regard to case.
-    async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
-        let columns = sqlx::query_scalar("SELECT lower(name) FROM pragma_table_xinfo(?1, 'main')");
-        Ok(columns.bind(table).fetch_all(self.sql()).await?)
-    }
-
-    /// Does nothing, because a write transaction already has the whole file to itself.
-    async fn lock_migrations(&mut self) -> Result<(), Failure> {
-        Ok(())
-    }
-}
-
-#[async_trait]
-impl SinkTransactionSql for Sqlite {
     async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&tx.names, statement);
         Ok(query(&sql, values).execute(tx.sql()).await?.rows_affected())
@@ -199,13 +158,33 @@ impl SinkTransactionSql for Sqlite {
         let rows = query(&sql, values).fetch_all(tx.sql()).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
+
+    async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
+        tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
+        inbox::insert(self, tx, rows).await
+    }
+
+    /// Finds no problems, because SQLite has no privileges and only one storage engine.
+    async fn inbox_problem(_: &mut ControlTransaction) -> Result<Option<String>, Failure> {
+        Ok(None)
+    }
+
+    async fn inbox_migration_text(&self) -> Result<String, Failure> {
+        Ok(inbox::SQL.table.text(&DIALECT, &self.names))
+    }
 }
 
-fn filled(names: &OwnTableNames, statement: &str) -> String {
+pub(super) fn filled(names: &OwnTableNames, statement: &str) -> String {
     offsets::fill(statement, names, &DIALECT, |number| format!("?{number}"))
 }
 
-fn query<'q>(sql: &'q str, values: &[QueryParameter<'q>]) -> Query<'q, sqlx::Sqlite, SqliteArguments<'q>> {
+pub(super) fn query<'q>(
+    sql: &'q str,
+    values: &[QueryParameter<'q>],
+) -> Query<'q, sqlx::Sqlite, SqliteArguments<'q>> {
     values.iter().fold(sqlx::query(sql).persistent(false), |query, value| match *value {
         QueryParameter::Text(text) => query.bind(text),
         QueryParameter::Int(number) => query.bind(number),
@@ -213,7 +192,7 @@ fn query<'q>(sql: &'q str, values: &[QueryParameter<'q>]) -> Query<'q, sqlx::Sql
     })
 }
 
-fn row(row: &SqliteRow) -> Result<ResultRow, sqlx::Error> {
+pub(super) fn row(row: &SqliteRow) -> Result<ResultRow, sqlx::Error> {
     let cell = |nth| {
         let raw = row.try_get_raw(nth)?;
         if raw.is_null() {

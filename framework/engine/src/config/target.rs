@@ -58,7 +58,8 @@ impl SinkKind {
 
     /// Returns whether URLs with this scheme name a file, and so contain no secret. This is false for a store
     /// that refuses every feature, because nothing is known about its URLs.
-    pub(crate) fn is_file(&self, scheme: &str) -> bool {
+    #[doc(hidden)]
+    pub fn is_file(&self, scheme: &str) -> bool {
         let has_no_password = (self.refuses)(OptionalFeature::Password).is_some()
             && (self.refuses)(OptionalFeature::DeadLetters).is_none();
         has_no_password && self.schemes.contains(&scheme) && !self.example.contains("://")

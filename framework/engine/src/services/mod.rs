@@ -5,6 +5,7 @@ pub mod dead_letters;
 pub mod entries;
 #[doc(hidden)]
 pub mod id_paths;
+pub(crate) mod operable;
 pub mod relay;
 #[doc(hidden)]
 pub mod verify;

@@ -14,7 +14,6 @@ use oncesink_engine::tables::{GroupTargetTable, TableOwners, target_tables};
 
 use super::session::Session;
 use crate::offsets::events::write_moves;
-use crate::offsets::managed::DdlTransaction;
 use crate::offsets::{ResultRow, STARTED, SqlStore, SqlTransaction};
 
 /// The kind of the event which says that the records from its new offset on are not those that the sink read.
@@ -76,7 +75,7 @@ impl PartitionReads {
 pub(super) type TopicReads = BTreeMap<i32, BTreeMap<String, PartitionReads>>;
 
 /// Reads the history of every group in the topic of a reset.
-pub(super) async fn read<S: SqlStore<Transaction: DdlTransaction>>(
+pub(super) async fn read<S: SqlStore>(
     session: &mut Session<'_, S>,
     reset: &ResetRequest<'_>,
 ) -> Result<TopicReads, Failure> {

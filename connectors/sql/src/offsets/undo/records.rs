@@ -17,7 +17,6 @@ use super::obstacles::{Obstacle, Obstacles};
 use super::session::Session;
 use super::{OffsetRanges, RowDeletion, condition};
 use crate::bookkeeping::DEAD_LETTERS;
-use crate::offsets::managed::DdlTransaction;
 use crate::offsets::statement::verbatim;
 use crate::offsets::{ResultRow, SqlStore, SqlTransaction, table_owners};
 
@@ -60,7 +59,7 @@ pub(super) struct RecordCheck<'c> {
 }
 
 impl<'c> RecordCheck<'c> {
-    pub(super) async fn new<S: SqlStore<Transaction: DdlTransaction>>(
+    pub(super) async fn new<S: SqlStore>(
         store: &'c S,
         reset: &'c ResetRequest<'c>,
         deletion: RowDeletion<'c>,
@@ -83,7 +82,7 @@ impl<'c> RecordCheck<'c> {
     }
 
     /// Checks the parts of the ranges that have not been checked yet, and refuses if a row must be kept.
-    pub(super) async fn extend_to<S: SqlStore<Transaction: DdlTransaction>>(
+    pub(super) async fn extend_to<S: SqlStore>(
         &mut self,
         session: &mut Session<'_, S>,
         ranges: &OffsetRanges,
@@ -97,7 +96,7 @@ impl<'c> RecordCheck<'c> {
         self.obstacles.refusal(self.counts.iter().sum()).map_or(Ok(()), |why| Err(CommandError::Refused(why)))
     }
 
-    async fn stored_rows<S: SqlStore<Transaction: DdlTransaction>>(
+    async fn stored_rows<S: SqlStore>(
         &mut self,
         session: &mut Session<'_, S>,
         window: &OffsetRanges,
@@ -124,7 +123,7 @@ impl<'c> RecordCheck<'c> {
         Ok(rows)
     }
 
-    async fn check_window<S: SqlStore<Transaction: DdlTransaction>>(
+    async fn check_window<S: SqlStore>(
         &mut self,
         session: &mut Session<'_, S>,
         mut window: Vec<(TopicPartition, Interval)>,
@@ -218,7 +217,7 @@ impl<'c> RecordCheck<'c> {
         (!is_written).then_some(Obstacle::NotWritten)
     }
 
-    async fn dead_letters<S: SqlStore<Transaction: DdlTransaction>>(
+    async fn dead_letters<S: SqlStore>(
         &self,
         session: &mut Session<'_, S>,
         part: &Part,

@@ -2,7 +2,6 @@
 
 use oncesink_engine::Failure;
 
-use crate::offsets::managed::DdlTransaction;
 use crate::offsets::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
 /// Where the queries of a check run.
@@ -13,7 +12,7 @@ pub(super) enum Session<'s, S: SqlStore> {
     Locked(&'s mut S::Transaction),
 }
 
-impl<S: SqlStore<Transaction: DdlTransaction>> Session<'_, S> {
+impl<S: SqlStore> Session<'_, S> {
     pub(super) async fn fetch(
         &mut self,
         query: &str,

@@ -10,12 +10,11 @@ use oncesink_engine::{Failure, Origin};
 use super::obstacles::rows;
 use super::session::Session;
 use super::{OffsetRanges, RowDeletion, TableWithSourceOffsets, condition, refused, topic_condition};
-use crate::offsets::managed::DdlTransaction;
 use crate::offsets::statement::verbatim;
 use crate::offsets::{QueryParameter, SqlStore, SqlTransaction};
 
 /// Refuses unless deleting by offset affects exactly the rows of the ranges.
-pub(super) async fn check<S: SqlStore<Transaction: DdlTransaction>>(
+pub(super) async fn check<S: SqlStore>(
     session: &mut Session<'_, S>,
     topic: &str,
     ranges: &OffsetRanges,
@@ -32,7 +31,7 @@ pub(super) async fn check<S: SqlStore<Transaction: DdlTransaction>>(
 }
 
 /// Refuses if a foreign key would delete or change rows that are not written again.
-async fn refuse_cascades<S: SqlStore<Transaction: DdlTransaction>>(
+async fn refuse_cascades<S: SqlStore>(
     session: &mut Session<'_, S>,
     topic: &str,
     parent: &TableWithSourceOffsets,
@@ -80,7 +79,7 @@ async fn refuse_cascades<S: SqlStore<Transaction: DdlTransaction>>(
 
 /// Refuses if another topic writes to one of the tables and no column tells the topics apart. A partition and
 /// an offset identify a record only within one topic.
-async fn refuse_other_topics<S: SqlStore<Transaction: DdlTransaction>>(
+async fn refuse_other_topics<S: SqlStore>(
     session: &mut Session<'_, S>,
     topic: &str,
     tables: &[TableWithSourceOffsets],
@@ -105,7 +104,7 @@ async fn refuse_other_topics<S: SqlStore<Transaction: DdlTransaction>>(
 
 /// Refuses if rows without a partition or offset may belong to the range. They cannot be deleted, and would
 /// be written again.
-async fn refuse_untraced_rows<S: SqlStore<Transaction: DdlTransaction>>(
+async fn refuse_untraced_rows<S: SqlStore>(
     session: &mut Session<'_, S>,
     topic: &str,
     table: &TableWithSourceOffsets,
@@ -134,7 +133,7 @@ async fn refuse_untraced_rows<S: SqlStore<Transaction: DdlTransaction>>(
     Ok(())
 }
 
-async fn exists<S: SqlStore<Transaction: DdlTransaction>>(
+async fn exists<S: SqlStore>(
     session: &mut Session<'_, S>,
     table: &str,
     condition: &str,

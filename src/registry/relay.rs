@@ -5,14 +5,21 @@ use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::relay::dead_events::{self, DeadEvent};
 use oncesink::relay::{self, OutboxSnapshot, OutboxStore, OutboxTableConfig, Relay, SqlOutbox};
 use oncesink::store::operator_rules::CommandError;
-use oncesink::{Failure, Part, SinkTask};
+use oncesink::{Failure, OperableStore, Part, SinkTask};
 
-use crate::operated::OperableStore;
+use super::connector::AnyConnector;
 
 /// A function that creates the relay for a configuration section. The last argument names the operator.
 pub(crate) type RelayFactory = fn(&KafkaSection, &SinkSection, &str) -> Result<Box<dyn AnyRelay>, Failure>;
 
-pub(crate) fn make<S: OperableStore + OutboxStore>(
+/// What the commands need for the relays that read one kind of database.
+pub(crate) struct RelaySupport {
+    /// The connector of the sink that consumes the relay's ledger topic.
+    pub(super) connector: Box<dyn AnyConnector>,
+    pub(crate) make: RelayFactory,
+}
+
+pub(super) fn make<S: OperableStore + OutboxStore>(
     kafka: &KafkaSection,
     sink: &SinkSection,
     who: &str,

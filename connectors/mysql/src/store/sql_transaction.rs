@@ -1,10 +1,12 @@
-//! The MySQL locks and privilege checks for tables that a sink creates and alters.
+//! Runs the shared statements and the DDL of a sink in a control transaction. It also takes the locks and
+//! checks the privileges that they need.
+
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::tables::TableAlteration;
 use oncesink_engine::{Class, Failure, FailureCause};
-use oncesink_sql::offsets::managed::DdlTransaction;
-use oncesink_sql::offsets::table_id;
+use oncesink_sql::offsets::{Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id};
 use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::{self, FEWER_COLUMNS};
 use sqlx::{Executor, Row};
@@ -13,7 +15,7 @@ use super::classify;
 use super::control_transaction::ControlTransaction;
 use super::names::literal;
 use super::row_size::RowSizeRules;
-use super::tables::DIALECT;
+use super::tables::{DIALECT, filled, row};
 
 // These are error numbers of the server.
 const ROW_TOO_LARGE: u16 = 1118;
@@ -21,7 +23,9 @@ const ACCESS_DENIED: u16 = 1142;
 const NO_SUCH_TABLE: u16 = 1146;
 
 #[async_trait]
-impl DdlTransaction for ControlTransaction {
+impl SqlTransaction for ControlTransaction {
+    const DIALECT: Dialect = DIALECT;
+
     const CASCADING_KEYS: Option<&'static str> = Some(
         "SELECT k.TABLE_SCHEMA, k.TABLE_NAME, k.CONSTRAINT_NAME, k.COLUMN_NAME, k.REFERENCED_COLUMN_NAME
            FROM information_schema.KEY_COLUMN_USAGE k
@@ -29,6 +33,64 @@ impl DdlTransaction for ControlTransaction {
           WHERE CAST(CONCAT(k.REFERENCED_TABLE_SCHEMA, '.', k.REFERENCED_TABLE_NAME) AS BINARY) = $1
             AND COALESCE(r.DELETE_RULE, '') NOT IN ('RESTRICT', 'NO ACTION')",
     );
+
+    fn names(&self) -> Arc<OwnTableNames> {
+        Self::names(self)
+    }
+
+    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
+        let sql = filled(&Self::names(self), statement, values);
+        Ok(self.sql().execute(&*sql).await?.rows_affected())
+    }
+
+    async fn fetch(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
+        let sql = filled(&Self::names(self), statement, values);
+        let rows = self.sql().fetch_all(&*sql).await?;
+        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
+    }
+
+    async fn script(&mut self, text: &str) -> Result<(), Failure> {
+        self.sql().execute(text).await?;
+        Ok(())
+    }
+
+    async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
+        let query = "SELECT LOWER(COLUMN_NAME) FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
+        let names = Self::names(self);
+        let rows = sqlx::query(query).bind(&names.schema).bind(table).fetch_all(self.sql()).await?;
+        Ok(rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<_, _>>()?)
+    }
+
+    async fn rename_offsets(&mut self, to: &str) -> Result<(), Failure> {
+        let names = Self::names(self);
+        // An unqualified name would move the table to the connection's default database.
+        let to = DIALECT.qualified(&names.schema, to);
+        self.script(&format!("RENAME TABLE {} TO {to}", names.offsets)).await
+    }
+
+    /// Allows one migration of a database at a time, until the session ends. A server without named locks is
+    /// accepted, because the statements are safe to run concurrently.
+    async fn lock_migrations(&mut self) -> Result<(), Failure> {
+        let query = format!(
+            "SELECT GET_LOCK(CONCAT('oncesink_migrations/', MD5({})), @@innodb_lock_wait_timeout)",
+            (DIALECT.text)(&Self::names(self).schema)
+        );
+        match self.sql().fetch_one(&*query).await {
+            Ok(row) if row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1) => Ok(()),
+            Err(error) if classify::number(&error).is_none() => Err(error.into()),
+            Err(_) => Ok(()),
+            Ok(_) => Err(Failure::new(Class::Transient, "another migration of this database is in progress")),
+        }
+    }
+
+    /// DDL commits implicitly, so commit explicitly and begin a new transaction.
+    async fn checkpoint(&mut self) -> Result<(), Failure> {
+        self.script("COMMIT; START TRANSACTION").await
+    }
 
     /// A server without named locks is accepted. The second of two identical statements then fails, which has
     /// the same effect.

@@ -1,20 +1,19 @@
 //! Implements the operator commands for every target that keeps entries.
 
 use async_trait::async_trait;
-use oncesink::config::SinkSection;
-use oncesink::entries::{EntryStore, EntryTarget, GroupEntries, TargetCheck};
-use oncesink::letters::ReplayOperations;
-use oncesink::offsets::{self, OffsetsSnapshot};
-use oncesink::plan::capability::OptionalFeature;
-use oncesink::store::TopicIdentity;
-use oncesink::store::controls::OperatorControls;
-use oncesink::store::operator_rules::{
+
+use super::OperableStore;
+use super::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, StoreObserver};
+use crate::config::{OptionalFeature, SinkSection};
+use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
+use crate::model::store::controls::OperatorControls;
+use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
 };
-use oncesink::{Failure, TopicPartition};
-
-use crate::operated::OperableStore;
-use crate::overview::observer::StoreObserver;
+use crate::model::store::{Store, TopicIdentity};
+use crate::services::dead_letters::ReplayOperations;
+use crate::services::entries::{EntryStore, EntrySurvey, EntryTarget, GroupEntries, TargetCheck};
 
 #[async_trait]
 impl<T: EntryTarget> OperableStore for EntryStore<T> {
@@ -60,7 +59,7 @@ impl<T: EntryTarget> OperableStore for EntryStore<T> {
             let why = "this kind of target has no offsets table that could be adopted";
             return Err(CommandError::Unsupported(why.to_owned()));
         }
-        oncesink::store::Store::verify(self).await?;
+        Store::verify(self).await?;
         Ok(Vec::new())
     }
 
@@ -112,6 +111,10 @@ impl<T: EntryTarget> OperableStore for EntryStore<T> {
 #[async_trait]
 impl StoreObserver for GroupEntries {
     async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
-        Ok(offsets::survey_entries(self, group).await?)
+        let EntrySurvey { rows, dead_letters, events, pauses, recorded, .. } =
+            Self::survey(self, group, EVENTS).await?;
+        let count = |((group, topic, reason), count)| DeadLetterCount { group, topic, reason, count };
+        let dead_letters = dead_letters.into_iter().map(count).collect();
+        Ok(OffsetsSnapshot { rows, dead_letters, events, pauses, recorded, ..OffsetsSnapshot::default() })
     }
 }

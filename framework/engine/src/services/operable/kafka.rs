@@ -1,15 +1,17 @@
 //! Implements the operator commands for sinks that write to Kafka.
 
 use async_trait::async_trait;
-use oncesink::config::SinkSection;
-use oncesink::kafka::Kafka;
-use oncesink::letters::ReplayOperations;
-use oncesink::store::operator_rules::{
+
+use super::OperableStore;
+use crate::clients::kafka::Kafka;
+use crate::config::SinkSection;
+use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
+use crate::model::settings::SinkSettings;
+use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
 };
-use oncesink::{Failure, SinkSettings, TopicPartition};
-
-use crate::operated::OperableStore;
+use crate::services::dead_letters::ReplayOperations;
 
 #[async_trait]
 impl OperableStore for Kafka {

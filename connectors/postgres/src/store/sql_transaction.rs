@@ -1,12 +1,16 @@
-//! The Postgres locks and privilege checks for tables that a sink creates and alters.
+//! Runs the shared statements and the DDL of a sink in a control transaction. It also takes the locks and
+//! checks the privileges that they need.
+
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::tables::TableAlteration;
-use oncesink_sql::offsets::managed::DdlTransaction;
-use oncesink_sql::offsets::{SqlTransaction, table_id};
+use oncesink_sql::offsets::{Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id};
+use sqlx::Executor;
 
 use super::control_transaction::ControlTransaction;
+use super::tables::{DIALECT, filled, query, row};
 use super::unnamed;
 
 const MAY_NOT_CREATE: &str = "
@@ -36,7 +40,9 @@ const TABLE_ID: &str = "
      WHERE starts_with($1, n.nspname::text || '.') AND c.relname = substr($1, length(n.nspname::text) + 2)::name";
 
 #[async_trait]
-impl DdlTransaction for ControlTransaction {
+impl SqlTransaction for ControlTransaction {
+    const DIALECT: Dialect = DIALECT;
+
     const CASCADING_KEYS: Option<&'static str> = Some(
         "SELECT n.nspname::text, c.relname::text, k.conname::text, a.attname::text, b.attname::text
            FROM pg_catalog.pg_class p JOIN pg_catalog.pg_namespace pn ON pn.oid = p.relnamespace
@@ -49,6 +55,51 @@ impl DdlTransaction for ControlTransaction {
           WHERE pn.nspname || '.' || p.relname = $1 AND k.confdeltype IN ('c', 'n', 'd')
             AND (k.conparentid = 0 OR (k.confrelid = p.oid AND NOT c.relispartition))",
     );
+
+    fn names(&self) -> Arc<OwnTableNames> {
+        Self::names(self)
+    }
+
+    async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
+        let sql = filled(&Self::names(self), statement);
+        Ok(query(&sql, values).execute(self.sql()).await?.rows_affected())
+    }
+
+    async fn fetch(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<Vec<ResultRow>, Failure> {
+        let sql = filled(&Self::names(self), statement);
+        let rows = query(&sql, values).fetch_all(self.sql()).await?;
+        Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
+    }
+
+    async fn script(&mut self, text: &str) -> Result<(), Failure> {
+        self.sql().execute(text).await?;
+        Ok(())
+    }
+
+    async fn columns(&mut self, table: &str) -> Result<Vec<String>, Failure> {
+        let names = Self::names(self);
+        let columns = unnamed::query_scalar(
+            "SELECT a.attname::text
+             FROM pg_catalog.pg_attribute AS a
+             JOIN pg_catalog.pg_class AS c ON c.oid = a.attrelid
+             JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+             WHERE n.nspname = $1 AND c.relname = $2 AND a.attnum > 0 AND NOT a.attisdropped",
+        );
+        Ok(columns.bind(&names.schema).bind(table).fetch_all(self.sql()).await?)
+    }
+
+    async fn lock_migrations(&mut self) -> Result<(), Failure> {
+        let names = Self::names(self);
+        unnamed::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))")
+            .bind(format!("oncesink_migrations {}", names.schema))
+            .execute(self.sql())
+            .await?;
+        Ok(())
+    }
 
     async fn lock_name(&mut self, table: &str) -> Result<(), Failure> {
         let lock = unnamed::query("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))");

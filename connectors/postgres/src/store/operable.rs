@@ -1,0 +1,67 @@
+//! Connects the store to the commands of `oncesink`.
+
+use async_trait::async_trait;
+use oncesink_engine::config::{Environment, OptionalFeature, SinkSection};
+use oncesink_engine::entries::TargetCheck;
+use oncesink_engine::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink_engine::relay::{Backlog, OutboxTableConfig};
+use oncesink_engine::store::operator_rules::CommandError;
+use oncesink_engine::{Failure, OperableStore};
+use oncesink_sql::offsets;
+use oncesink_sql::outbox::SqlOutbox;
+use oncesink_sql::plan::capability::{self, Target};
+
+use super::{Postgres, PostgresConfig};
+
+oncesink_sql::with_shared_methods!(
+impl OperableStore for Postgres {
+    const SCHEMES: &'static [&'static str] = &["postgres", "postgresql"];
+    const EXAMPLE: &'static str = "postgres://app@localhost/shop";
+    const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Postgres).holds();
+    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(|store| Box::new(store.read_only()));
+
+    fn check_url(url: &str) -> Result<(), String> {
+        super::check_url(url)
+    }
+
+    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
+        capability::option(choice).on(Target::Postgres).refusal()
+    }
+
+    fn left_open(url: &str, environment: &Environment) -> Option<String> {
+        super::left_open(url, environment)
+    }
+
+    fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
+        let mut config = PostgresConfig::new(sink.target.url.clone()).with_offsets(&sink.target.offsets);
+        config.password.clone_from(&sink.target.password);
+        config.timeouts.statement = sink.timeout;
+        config.durability = sink.target.durability;
+        config.pooler = sink.target.pooler;
+        Ok(Self::new(config, group)?.acting_as(who))
+    }
+
+
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        Self::advice(self).await
+    }
+
+
+
+
+    async fn migration_text(&self) -> Result<String, CommandError> {
+        Ok(self.print().await?)
+    }
+}
+);
+
+#[async_trait]
+impl StoreObserver for Postgres {
+    async fn survey(&self, group: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
+        Ok(offsets::survey(self, group).await?)
+    }
+
+    async fn backlog(&self, keys: &OutboxTableConfig) -> Result<Backlog, Failure> {
+        SqlOutbox::count_events(self, keys).await
+    }
+}

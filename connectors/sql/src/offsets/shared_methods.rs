@@ -1,0 +1,155 @@
+//! The methods of `Store` and `OperableStore` that are the same for all SQL stores. A macro writes them,
+//! because the orphan rule forbids a blanket implementation of the engine's traits.
+
+/// Completes an `impl Store` or an `impl OperableStore` block with the methods that only call the shared
+/// statements. The store must implement `SqlStore`, use `operator_methods!`, and have an inherent method
+/// `preflight_with_cause`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_shared_methods {
+    (impl Store for $store:ty { $($own:tt)* }) => {
+        const _: () = {
+            use oncesink_engine as engine;
+
+            #[async_trait::async_trait]
+            impl Store for $store {
+                $($own)*
+
+                async fn recorded(
+                    &self,
+                    topics: &[std::sync::Arc<str>],
+                ) -> Result<Vec<Option<i32>>, engine::Failure> {
+                    $crate::offsets::recorded(self, topics).await
+                }
+
+                fn tables(&self) -> Option<Box<dyn engine::tables::Tables + '_>> {
+                    Some(Box::new($crate::offsets::managed::SqlManagedTables(self)))
+                }
+
+                fn seen_ids(&self) -> Option<Box<dyn engine::inbox::SeenIds<Self::Tx> + '_>> {
+                    Some(Box::new($crate::offsets::inbox::SqlInbox(self)))
+                }
+
+                async fn rows(
+                    &self,
+                    places: &[engine::TopicPartition],
+                ) -> Result<Vec<engine::store::Row>, engine::Failure> {
+                    $crate::offsets::rows(self, places).await
+                }
+
+                async fn forward(
+                    &self,
+                    place: &engine::TopicPartition,
+                    fence: engine::store::Fence,
+                    from: i64,
+                    to: i64,
+                    reason: &str,
+                ) -> Result<bool, engine::Failure> {
+                    $crate::offsets::forward(self, place, fence, from, to, reason).await
+                }
+
+                async fn state_reason(
+                    &self,
+                    place: &engine::TopicPartition,
+                ) -> Result<Option<String>, engine::Failure> {
+                    $crate::offsets::state_reason(self, place).await
+                }
+
+                async fn note_epoch(
+                    &self,
+                    seen: &engine::store::Row,
+                    leader_epoch: i32,
+                ) -> Result<(), engine::Failure> {
+                    $crate::offsets::note_epoch(self, seen, leader_epoch).await
+                }
+
+                async fn note_complete(&self, marks: &[engine::store::Mark]) -> Result<(), engine::Failure> {
+                    $crate::offsets::note_complete(self, marks).await
+                }
+
+                async fn let_go(
+                    &self,
+                    held: &[(engine::TopicPartition, engine::store::Fence)],
+                    why: Option<&str>,
+                ) -> Result<(), engine::Failure> {
+                    $crate::offsets::let_go(self, held, why).await
+                }
+            }
+        };
+    };
+    (impl OperableStore for $store:ty { $($own:tt)* }) => {
+        const _: () = {
+            use oncesink_engine as engine;
+            use oncesink_engine::store::operator_rules as rules;
+
+            #[async_trait::async_trait]
+            impl OperableStore for $store {
+                $($own)*
+
+                async fn preflight(&self) -> Result<rules::StoreCheckReport, engine::Failure> {
+                    Ok(Self::preflight_with_cause(self).await?.0)
+                }
+
+                async fn preflight_with_cause(&self) -> Result<rules::StoreCheckWithCause, engine::Failure> {
+                    Self::preflight_with_cause(self).await
+                }
+
+                async fn migrate(
+                    &self,
+                    adopt: Option<rules::OffsetMeaning>,
+                ) -> Result<Vec<String>, rules::CommandError> {
+                    Ok(self.apply(adopt).await?)
+                }
+
+                async fn status(&self, group: &str) -> Result<Vec<rules::StatusRow>, rules::CommandError> {
+                    Ok($crate::offsets::status(self, Some(group)).await?)
+                }
+
+                fn letters(
+                    &self,
+                ) -> Result<Box<dyn engine::letters::ReplayOperations<Self::Tx> + '_>, rules::CommandError>
+                {
+                    Ok(Box::new($crate::offsets::SqlDeadLetterStore(self)))
+                }
+
+                fn controls(&self) -> Option<Box<dyn engine::store::controls::OperatorControls + '_>> {
+                    Some(Box::new($crate::offsets::SqlOperatorControls(self)))
+                }
+
+                async fn skip(
+                    &self,
+                    place: &engine::TopicPartition,
+                    expect: i64,
+                    reason: &str,
+                ) -> Result<rules::OffsetMove, rules::CommandError> {
+                    $crate::offsets::skip(self, place, expect, reason).await
+                }
+
+                async fn resume(
+                    &self,
+                    place: &engine::TopicPartition,
+                    reason: Option<&str>,
+                ) -> Result<rules::OffsetMove, rules::CommandError> {
+                    $crate::offsets::resume(self, place, reason).await
+                }
+
+                async fn reset(
+                    &self,
+                    reset: &rules::ResetRequest<'_>,
+                ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
+                    $crate::offsets::reset(self, reset).await
+                }
+
+                async fn take_over(
+                    &self,
+                    _: &str,
+                    topic: &engine::store::TopicIdentity,
+                    cluster_id: &str,
+                    reason: &str,
+                ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
+                    $crate::offsets::take_over(self, topic, cluster_id, reason).await
+                }
+            }
+        };
+    };
+}

@@ -1,0 +1,269 @@
+//! Connectors as trait objects, with the operations that every connector has.
+
+use std::collections::HashMap;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use async_trait::async_trait;
+use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
+use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
+use oncesink::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink::store::controls::DeadLetterRangeSource;
+use oncesink::store::operator_rules::CommandError;
+use oncesink::{
+    ConfigSource, Failure, OperableStore, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
+    TopicPartition,
+};
+
+use super::preview::{SampledRecords, TopicPreview, previewed};
+use super::store::{AnyStore, StoreAdapter};
+
+/// A connector, which is a sink type together with its store type, as a trait object.
+#[async_trait]
+pub(crate) trait AnyConnector: Send + Sync {
+    fn kind(&self) -> SinkKind;
+
+    /// Returns the type that implements [`Sink`].
+    fn sink_type(&self) -> std::any::TypeId;
+
+    fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError>;
+
+    /// Describes what affects the sink's connection besides the configuration file. See
+    /// [`OperableStore::left_open`].
+    fn left_open(&self, sink: &SinkSection, environment: &Environment) -> Option<String>;
+
+    /// Creates the store for a consumer group in the sink's database. The group need not be the sink's own.
+    fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure>;
+
+    /// Returns whether the connector keeps its offsets in a table that other consumer groups may share.
+    fn has_offsets_table(&self) -> bool;
+
+    /// Returns read-only access to the offsets of this sink, and to all others in the same table.
+    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn StoreObserver>, Failure>;
+
+    /// Creates the task that runs the sink.
+    fn task(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+        until_end: bool,
+    ) -> Result<SinkTask, Failure>;
+
+    /// Writes dead letters through the sink.
+    async fn replay(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+        selection: &DeadLetterFilter,
+        permissions: AcceptedRisks,
+        handled: Arc<AtomicU64>,
+    ) -> Result<ReplayReport, CommandError>;
+
+    /// Performs the startup checks of `run` once, without waiting for a server that is unavailable.
+    async fn check_startup(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+    ) -> Result<StartupCheckReport, Failure>;
+
+    /// Opens the sink in a transaction that is rolled back, and returns the target of each topic.
+    async fn targets(
+        &self,
+        sink: &SinkSection,
+        topics: &[Arc<str>],
+        who: &str,
+    ) -> Result<Vec<(Arc<str>, String)>, SinkError>;
+
+    /// Returns whether the target of a topic has rows that would be duplicated if the topic were read again.
+    /// The check runs in a transaction that is rolled back.
+    async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
+
+    /// Returns what the sink would write for sample records of a topic, without writing anything.
+    async fn preview(
+        &self,
+        sink: &SinkSection,
+        who: &str,
+        topic: &str,
+        sampled: &SampledRecords<'_>,
+    ) -> Result<TopicPreview, SinkError>;
+}
+
+/// Implements [`AnyConnector`] for the sink type `K` and the store type `S`.
+pub(super) struct TypedConnector<S, K>(pub(super) PhantomData<fn() -> (S, K)>);
+
+#[async_trait]
+impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
+    fn kind(&self) -> SinkKind {
+        SinkKind {
+            name: K::KIND,
+            schemes: S::SCHEMES,
+            example: S::EXAMPLE,
+            check_url: S::check_url,
+            one_writer: S::ONE_WRITER,
+            refuses: S::refuses,
+        }
+    }
+
+    fn sink_type(&self) -> std::any::TypeId {
+        std::any::TypeId::of::<K>()
+    }
+
+    fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError> {
+        sink.sink_config::<K::Config>().map(drop)
+    }
+
+    fn left_open(&self, sink: &SinkSection, environment: &Environment) -> Option<String> {
+        S::left_open(sink.target.url.expose(), environment)
+    }
+
+    fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
+        Ok(Box::new(StoreAdapter(S::of(sink, group, who)?, sink.dedupe.is_some())))
+    }
+
+    fn has_offsets_table(&self) -> bool {
+        S::OBSERVER.is_some()
+    }
+
+    fn observer(&self, sink: &SinkSection) -> Result<Box<dyn StoreObserver>, Failure> {
+        // Database sessions are named after their group, and the monitor's must not be mistaken for a sink's.
+        const NAME: &str = "monitor";
+        Ok(match S::OBSERVER {
+            Some(observer) => observer(S::of(sink, NAME, NAME)?),
+            None => Box::new(SingleGroupObserver {
+                store: S::of(sink, &sink.group, NAME)?,
+                group: sink.group.clone(),
+            }),
+        })
+    }
+
+    fn task(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+        until_end: bool,
+    ) -> Result<SinkTask, Failure> {
+        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        let has_controls = store.controls().is_some();
+        let ranges = has_controls
+            .then(|| Arc::new(StoreDeadLetterRanges(Arc::clone(&store))) as Arc<dyn DeadLetterRangeSource>);
+        Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end).dead_letter_ranges(ranges))
+    }
+
+    async fn replay(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+        selection: &DeadLetterFilter,
+        permissions: AcceptedRisks,
+        handled: Arc<AtomicU64>,
+    ) -> Result<ReplayReport, CommandError> {
+        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        let (settings, config) = (SinkSettings::for_store(kafka, sink), config_source::<S, K>(sink));
+        let (kept, mut reading) = (store.letters()?, RecordReadSettings::default());
+        (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
+        reading.handled = handled;
+        Ok(letters::replay::<S, K>(&settings, &reading, &store, &*kept, &config, selection, permissions)
+            .await)
+    }
+
+    async fn check_startup(
+        &self,
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        who: &str,
+    ) -> Result<StartupCheckReport, Failure> {
+        let store = Arc::new(S::of(sink, &sink.group, who)?);
+        oncesink::rehearse::<S, K>(kafka, sink, &store, &config_source::<S, K>(sink)).await
+    }
+
+    async fn targets(
+        &self,
+        sink: &SinkSection,
+        topics: &[Arc<str>],
+        who: &str,
+    ) -> Result<Vec<(Arc<str>, String)>, SinkError> {
+        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+        let store = S::of(sink, &sink.group, who)?;
+        let session = store.connect().await?;
+        let mut tx = store.begin(session, K::STATEMENTS).await?;
+        let names: Vec<String> = topics.iter().map(|topic| topic.to_string()).collect();
+        let opened = K::open(config, &names, &mut tx).await;
+        let targets = opened
+            .map(|opened| topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))).collect());
+        store.rollback(tx).await;
+        targets
+    }
+
+    async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {
+        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+        let store = S::of(sink, &sink.group, who)?;
+        let session = store.connect().await?;
+        let mut tx = store.begin(session, K::STATEMENTS).await?;
+        let holds = match K::open(config, &[topic.to_owned()], &mut tx).await {
+            Ok(opened) => match store.may_begin(&opened.target(topic)).await {
+                Ok(()) => opened.holds_rows(&mut tx, topic).await,
+                Err(failure) if failure.class == oncesink::Class::Fatal => Ok(true),
+                Err(failure) => Err(failure.into()),
+            },
+            Err(failed) => Err(failed),
+        };
+        store.rollback(tx).await;
+        holds
+    }
+
+    async fn preview(
+        &self,
+        sink: &SinkSection,
+        who: &str,
+        topic: &str,
+        sampled: &SampledRecords<'_>,
+    ) -> Result<TopicPreview, SinkError> {
+        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+        let store = S::of(sink, &sink.group, who)?;
+        let session = store.connect().await?;
+        let mut tx = store.begin(session, K::STATEMENTS).await?;
+        let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
+        store.rollback(tx).await;
+        let opened = opened?;
+        sink.schemas.answer(&sampled.records, || previewed::<S, K>(&opened, sink, topic, sampled)).await?
+    }
+}
+
+/// Returns a function that parses the connector-specific options of a sink. It is called for each new
+/// connection.
+fn config_source<S: OperableStore, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
+    let section = sink.clone();
+    Arc::new(move || section.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string())))
+}
+
+/// Tells a running sink up to which offset `resume --dead-letter` lets it save bad records as dead letters.
+struct StoreDeadLetterRanges<S>(Arc<S>);
+
+#[async_trait]
+impl<S: OperableStore> DeadLetterRangeSource for StoreDeadLetterRanges<S> {
+    async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
+        match self.0.controls() {
+            Some(controls) => controls.dead_letter_ranges().await,
+            None => Ok(HashMap::new()),
+        }
+    }
+}
+
+/// Observes a store that knows only the offsets of its own consumer group.
+struct SingleGroupObserver<S> {
+    store: S,
+    group: String,
+}
+
+#[async_trait]
+impl<S: OperableStore> StoreObserver for SingleGroupObserver<S> {
+    async fn survey(&self, _: Option<&str>) -> Result<OffsetsSnapshot, CommandError> {
+        Ok(OffsetsSnapshot { rows: self.store.status(&self.group).await?, ..OffsetsSnapshot::default() })
+    }
+}

@@ -1,0 +1,154 @@
+//! Stores as trait objects, for the commands that read or change offsets.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use oncesink::entries::TargetCheck;
+use oncesink::id_paths::{self, StoredIdsAction};
+use oncesink::inbox::{self, DedupeOptions, SeenIds};
+use oncesink::kafka::Monitor;
+use oncesink::letters::{self, DeadLetterStore};
+use oncesink::store::TopicIdentity;
+use oncesink::store::controls::OperatorControls;
+use oncesink::store::operator_rules::{
+    CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport, StoreCheckWithCause,
+};
+use oncesink::tables::{self, Tables};
+use oncesink::{Failure, OperableStore, TopicPartition};
+
+/// A store as a trait object. Most methods forward to [`OperableStore`].
+#[async_trait]
+pub(crate) trait AnyStore: Send + Sync {
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure>;
+    async fn preflight(&self) -> Result<StoreCheckReport, Failure> {
+        Ok(self.preflight_with_cause().await?.0)
+    }
+    async fn advice(&self) -> Result<TargetCheck, Failure>;
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError>;
+    async fn migration_text(&self) -> Result<String, CommandError>;
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
+    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
+    fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError>;
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>>;
+    fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
+    async fn change_dedupe(
+        &self,
+        monitor: &Monitor,
+        group: &str,
+        dedupe: &DedupeOptions,
+        stored: StoredIdsAction,
+        reason: &str,
+    ) -> Result<u64, CommandError>;
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError>;
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError>;
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError>;
+    async fn take_over(
+        &self,
+        group: &str,
+        topic: &TopicIdentity,
+        cluster_id: &str,
+        reason: &str,
+    ) -> Result<Vec<OffsetMove>, CommandError>;
+}
+
+/// Implements [`AnyStore`] for a store. The flag says whether the store's sink has the `dedupe` option.
+pub(super) struct StoreAdapter<S>(pub(super) S, pub(super) bool);
+
+impl<S: OperableStore> StoreAdapter<S> {
+    fn seen_ids(&self) -> Result<Option<Box<dyn SeenIds<S::Tx> + '_>>, Failure> {
+        self.1.then(|| inbox::of(&self.0)).transpose()
+    }
+}
+
+#[async_trait]
+impl<S: OperableStore> AnyStore for StoreAdapter<S> {
+    async fn preflight_with_cause(&self) -> Result<StoreCheckWithCause, Failure> {
+        let ids = self.seen_ids()?;
+        let (mut found, cause) = self.0.preflight_with_cause().await?;
+        if let Some(ids) = ids.filter(|_| found.problems.is_empty()) {
+            found.problems.extend(ids.problem().await?);
+        }
+        Ok((found, cause))
+    }
+
+    async fn advice(&self) -> Result<TargetCheck, Failure> {
+        self.0.advice().await
+    }
+
+    async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {
+        let (ids, mut done) = (self.seen_ids()?, self.0.migrate(adopt).await?);
+        if let Some(ids) = ids {
+            done.extend(ids.migrate().await?);
+        }
+        Ok(done)
+    }
+
+    async fn migration_text(&self) -> Result<String, CommandError> {
+        let text = self.0.migration_text().await?;
+        let Some(ids) = self.seen_ids()? else { return Ok(text) };
+        Ok(format!("{text}\n{}", ids.migration_text().await?))
+    }
+
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
+        self.0.status(group).await
+    }
+
+    async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
+        self.0.recorded(topics).await
+    }
+
+    fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
+        self.0.controls()
+    }
+
+    fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {
+        tables::of(&self.0)
+    }
+
+    async fn change_dedupe(
+        &self,
+        monitor: &Monitor,
+        group: &str,
+        dedupe: &DedupeOptions,
+        stored: StoredIdsAction,
+        reason: &str,
+    ) -> Result<u64, CommandError> {
+        id_paths::change_paths(&self.0, monitor, group, dedupe, stored, reason).await
+    }
+
+    fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError> {
+        Ok(self.0.letters()?)
+    }
+
+    async fn skip(
+        &self,
+        place: &TopicPartition,
+        expect: i64,
+        reason: &str,
+    ) -> Result<OffsetMove, CommandError> {
+        self.0.skip(place, expect, reason).await
+    }
+
+    async fn resume(&self, place: &TopicPartition, reason: Option<&str>) -> Result<OffsetMove, CommandError> {
+        self.0.resume(place, reason).await
+    }
+
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
+        self.0.reset(reset).await
+    }
+
+    async fn take_over(
+        &self,
+        group: &str,
+        topic: &TopicIdentity,
+        cluster_id: &str,
+        reason: &str,
+    ) -> Result<Vec<OffsetMove>, CommandError> {
+        self.0.take_over(group, topic, cluster_id, reason).await
+    }
+}
