@@ -10,6 +10,7 @@ use std::fmt;
 use std::time::Duration;
 
 use oncesink::kafka::{GroupMembers, PartitionBounds, TopicState};
+use oncesink::store::StoredState;
 use oncesink::store::halts::{HaltKind, NeededReset};
 use oncesink::store::operator_rules::{LockedRow, StatusRow, waits_at_record};
 use oncesink::store::pauses::{PauseScope, Pauses};
@@ -311,7 +312,7 @@ fn needs_operator(
         (Some(HaltKind::OtherLog), _) => diagnosis.set(PartitionState::Refused, reason, start_over()),
         (_, StoredTopicStatus::Recreated) => {
             // A process that was reading the topic stops, and one that claims it later is refused.
-            let state = if row.state.as_deref() == Some("stuck") {
+            let state = if row.stored_state() == Some(StoredState::Stuck) {
                 PartitionState::Stopped
             } else {
                 PartitionState::Refused
@@ -352,15 +353,18 @@ fn needs_operator(
 
 /// Diagnoses a partition that flows if a process has it.
 fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnosis) {
-    let stored = facts.row.and_then(|row| row.state.as_deref());
+    let stored = facts.row.and_then(StatusRow::stored_state);
     // The reason of a row that waits for its claim is the operator's explanation, and not a problem.
-    let reason = facts.row.and_then(|row| row.state_reason.as_deref()).filter(|_| stored != Some("waiting"));
+    let reason = facts
+        .row
+        .and_then(|row| row.state_reason.as_deref())
+        .filter(|_| stored != Some(StoredState::Waiting));
     let run = || Some(SuggestedCommand::new("To start a process", command_hints::command("run")));
     match (facts.group, stored) {
         (Some(group), _) if group.members.is_empty() => {
             diagnosis.set(PartitionState::NoProcess, reason, run())
         }
-        (_, Some("blocked")) => {
+        (_, Some(StoredState::Blocked)) => {
             let waits = |row: &&StatusRow| {
                 waits_at_record(&LockedRow { offset: row.offset, state: row.state.clone() }, reason)
             };
@@ -376,7 +380,7 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             diagnosis.set(PartitionState::Rebalancing, Some(reason), None);
         }
         // A static member stays in its group after it has shut down.
-        (_, Some("ended")) => diagnosis.set(PartitionState::NoProcess, reason, run()),
+        (_, Some(StoredState::Ended)) => diagnosis.set(PartitionState::NoProcess, reason, run()),
         (None, _) => {
             diagnosis.set(
                 PartitionState::Unknown,
@@ -388,7 +392,7 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             let reason = "it is not assigned to any member of the consumer group";
             diagnosis.set(PartitionState::NoProcess, Some(reason), None);
         }
-        (Some(_), Some("running")) => match facts.stalled_for {
+        (Some(_), Some(StoredState::Running)) => match facts.stalled_for {
             Some(duration) => {
                 let reason = format!(
                     "records are waiting, but none was committed for {} s. Its process is slow or hangs, \

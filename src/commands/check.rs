@@ -7,6 +7,7 @@ use oncesink::entries::TargetCheck;
 use oncesink::kafka::{Monitor, MonitorError, TopicState};
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
+use oncesink::store::{StoredSinkName, StoredState};
 use oncesink::{DeliveryGuarantee, SinkError, TopicIdSupport, Topics, command_hints};
 use serde::Serialize;
 
@@ -278,7 +279,8 @@ async fn describe_halted(context: &CommandContext, sink: &SinkSection) -> Result
         HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) == Some(HaltKind::Paused)
     };
     let paused = rows.iter().filter(is_paused).count();
-    let waiting = rows.iter().filter(|row| row.is_halted() || row.state.as_deref() == Some("paused"));
+    let waiting =
+        rows.iter().filter(|row| row.is_halted() || row.stored_state() == Some(StoredState::Paused));
     let stopped = waiting.count() - paused;
     let describe = |(count, state)| match count {
         0 => String::new(),
@@ -297,7 +299,7 @@ async fn find_renamed_target(
 ) -> Option<String> {
     stored_offsets(context, sink).await.ok()?.into_iter().find_map(|row| {
         let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
-        let here = format!("{}: {target}", sink.name);
+        let here = StoredSinkName::new(&sink.name, target).to_string();
         let there = row.sink.filter(|there| *there != here)?;
         let reset =
             command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));

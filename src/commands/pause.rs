@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{Config, SinkSection};
+use oncesink::store::StoredState;
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, OffsetMove};
 use oncesink::store::pauses::PauseScope;
@@ -165,7 +166,7 @@ pub(crate) async fn still_paused(
         rows => store_result(sink, rows)?,
     };
     let places = BTreeSet::from_iter(moved.iter().map(|moved| &moved.place));
-    rows.retain(|row| places.contains(&row.place) && row.state.as_deref() == Some("paused"));
+    rows.retain(|row| places.contains(&row.place) && row.stored_state() == Some(StoredState::Paused));
     let line = |scope: PauseScope, state: Option<&str>, reason: Option<&str>| {
         let word = if HaltKind::of(state, reason) == Some(HaltKind::Paused) { "paused" } else { "stopped" };
         let reason = reason.map(|reason| format!(" ({})", escaped(reason))).unwrap_or_default();

@@ -4,11 +4,11 @@ use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Monitor, PartitionBounds};
 use oncesink::offsets::undo::ResetOutcome;
 use oncesink::position::StartPolicy;
-use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
     CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, StatusRow, other_log, reset_all,
     reset_one,
 };
+use oncesink::store::{StoredSinkName, TopicIdentity};
 use oncesink::{TopicPartition, command_hints};
 use serde_json::json;
 
@@ -305,8 +305,7 @@ async fn refuse_duplicates(
         if again == 0 || !holds_rows(context, sink, topic).await? {
             continue;
         }
-        let table =
-            planned.topic.target.strip_prefix(&format!("{}: ", sink.name)).unwrap_or(&planned.topic.target);
+        let table = StoredSinkName::without_name(&planned.topic.target, &sink.name);
         let (rows, first) = match sink.target.cluster() {
             Some(_) => ("records", ""),
             None => (
@@ -354,7 +353,7 @@ async fn identity(context: &CommandContext, sink: &SinkSection, topic: &str) -> 
             |error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())),
         )?;
     let target = targets.into_iter().next().map(|(_, target)| target);
-    Ok(format!("{}: {}", sink.name, target.unwrap_or_default()))
+    Ok(StoredSinkName::new(&sink.name, &target.unwrap_or_default()).to_string())
 }
 
 /// Returns the start policy that is stored with the topic's partition count. If `--to` is not a policy, the

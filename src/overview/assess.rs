@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use oncesink::kafka::NextRecord;
+use oncesink::store::StoredState;
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{TopicPartition, Topics};
 
@@ -271,7 +272,8 @@ fn partition(
     let has_owner = stored.is_unnamed || members.is_some_and(|members| members.owner(place).is_some());
     let limit =
         STALLED_AFTER + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
-    let running = row.filter(|row| has_records && has_owner && row.state.as_deref() == Some("running"));
+    let running =
+        row.filter(|row| has_records && has_owner && row.stored_state() == Some(StoredState::Running));
     let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
     let mut found = diagnose(&PartitionFacts {
         sink: stored.name.as_deref(),

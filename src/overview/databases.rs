@@ -8,6 +8,7 @@ use oncesink::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
+use oncesink::store::{StoredSinkName, StoredState};
 use oncesink::{Failure, TopicPartition};
 
 use super::collector::MonitorScope;
@@ -192,9 +193,8 @@ impl OffsetsSource {
             if row.place.topic.starts_with(LEDGER_PREFIX) {
                 stored.kind = GroupKind::Relay;
             }
-            // The column holds `NAME: TARGET`.
-            let name = row.sink.as_deref().and_then(|sink| sink.split_once(": "));
-            stored.name = stored.name.take().or(name.map(|(name, _)| name.to_owned()));
+            let sink = row.sink.as_deref().and_then(StoredSinkName::parse);
+            stored.name = stored.name.take().or(sink.map(|sink| sink.name.to_owned()));
             stored.rows.get_or_insert_default().push(row);
         }
         let MonitorScope::Tables { group: named, meaning, .. } = scope else { return groups };
@@ -207,7 +207,12 @@ impl OffsetsSource {
                 let stored = groups.entry(group.clone()).or_default();
                 (stored.kind, stored.is_unnamed) = (GroupKind::Consumer, named.is_none());
                 let offset = row.offset.saturating_add(meaning.shortfall()).max(0);
-                stored.rows.get_or_insert_default().push(bare_row(group, row.place, offset, "running"));
+                stored.rows.get_or_insert_default().push(bare_row(
+                    group,
+                    row.place,
+                    offset,
+                    StoredState::Running.as_str(),
+                ));
             }
         }
         groups

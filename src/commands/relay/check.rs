@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use oncesink::Class;
 use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
 use oncesink::relay::{OutboxSnapshot, promise, transactional_id};
+use oncesink::store::StoredState;
 
 use super::{OutboxBacklog, ledger_topic};
 use crate::commands::check::{CheckFinding, CheckReport};
@@ -104,7 +105,7 @@ async fn check_offsets(context: &CommandContext, sink: &SinkSection) -> Result<S
         {
             return Err(StoredTopicStatus::Recreated.advice(&sink.name, &row.place.topic));
         }
-        if row.is_halted() || row.state.as_deref() == Some("blocked") {
+        if row.is_halted() || row.stored_state() == Some(StoredState::Blocked) {
             return Err(format!("the last attempt failed: {}", row.state_reason.unwrap_or_default()));
         }
     }

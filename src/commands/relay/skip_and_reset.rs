@@ -3,6 +3,7 @@
 
 use oncesink::command_hints::command;
 use oncesink::config::SinkSection;
+use oncesink::store::StoredState;
 use serde_json::json;
 
 use crate::arguments::SkipArgs;
@@ -42,7 +43,7 @@ pub(crate) async fn refuse_skip(context: &CommandContext, sink: &SinkSection) ->
         return Ok(());
     }
     let rows = store_result(sink, context.store(sink)?.status(&sink.group).await)?;
-    if rows.iter().any(|row| row.state.as_deref() == Some("stopped")) {
+    if rows.iter().any(|row| row.stored_state() == Some(StoredState::Stopped)) {
         return Ok(());
     }
     let name = &sink.name;

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{GroupMembers, Monitor, MonitorError, PartitionBounds, TopicState};
+use oncesink::store::StoredState;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
@@ -108,7 +109,7 @@ impl SinkProblem {
             group: group.to_owned(),
             topic: None,
             partition: None,
-            state: "blocked",
+            state: StoredState::Blocked.as_str(),
             state_reason,
             effective_state: PartitionState::Blocked,
             flowing: false,
@@ -128,7 +129,13 @@ impl SinkProblem {
         let advice = found.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
         let reason = found.reason.unwrap_or_default() + &advice;
         let (topic, partition) = (Some(place.topic.to_string()), Some(place.partition));
-        Self { topic, partition, state: "stuck", effective_state: found.state, ..Self::of(sink, reason) }
+        Self {
+            topic,
+            partition,
+            state: StoredState::Stuck.as_str(),
+            effective_state: found.state,
+            ..Self::of(sink, reason)
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use oncesink_engine::store::StoredState;
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 use oncesink_engine::{Class, Failure, TopicPartition};
@@ -67,7 +68,8 @@ async fn pause_once<S: SqlStore>(
     for row in transaction.fetch(&statement, &values).await? {
         let moved = OffsetMove { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
         // A row that was paused with another reason may have been edited by hand, without a new fence.
-        if row.maybe_text(3)?.as_deref() != Some(PAUSED) || row.maybe_text(4)?.as_ref() != Some(&state_reason)
+        if row.maybe_text(3)?.as_deref().map(StoredState::parse) != Some(StoredState::Paused)
+            || row.maybe_text(4)?.as_ref() != Some(&state_reason)
         {
             changed.push(moved.clone());
         }

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink_engine::tables::{GroupTargetTable, TableOwners, target_tables};
+use oncesink_engine::store::StoredSinkName;
+use oncesink_engine::tables::{GroupTargetTable, TableOwners};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::{SqlStore, SqlTransaction};
@@ -44,8 +45,8 @@ async fn read(
     }
     let is_shared = |topic: &str| others.iter().any(|other| &*other.place.topic == topic);
     let stored_tables = |row: &'_ GroupOffset| -> Vec<(String, String, String)> {
-        let target = row.sink.as_deref().and_then(|sink| sink.split_once(": ")).map(|(_, target)| target);
-        let tables = target.into_iter().flat_map(target_tables);
+        let sink = row.sink.as_deref().and_then(StoredSinkName::parse);
+        let tables = sink.into_iter().flat_map(StoredSinkName::tables);
         tables.map(|table| (row.group.clone(), row.place.topic.to_string(), table.to_owned())).collect()
     };
     let mut written: BTreeSet<_> = others.iter().flat_map(stored_tables).collect();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink_engine::config::OnBadRecord;
-use oncesink_engine::store::Store;
+use oncesink_engine::store::{Store, StoredSinkName};
 use oncesink_engine::verify::{RangeChunk, TopicRangeReader};
 use oncesink_engine::{Failure, SinkError, SinkSettings, Topics};
 use oncesink_mapping::internal::DestinationTable;
@@ -39,7 +39,7 @@ pub async fn verify<D: VerifiableDatabase>(
     let destinations = sink.mappings().destinations();
     for source in &mut sources {
         if destinations.iter().any(|destination| destination.topics.contains(&source.name)) {
-            let identity = format!("{}: {}", request.sink.name, sink.table(&source.name));
+            let identity = StoredSinkName::new(&request.sink.name, &sink.table(&source.name)).to_string();
             source.locate(&logs, &cluster, &identity).await?;
         }
     }
@@ -429,10 +429,8 @@ impl<'r, D: VerifiableDatabase> VerificationRun<'r, D> {
 
     fn other_writers_of(&self, table: &str) -> Vec<String> {
         let writers = self.other_writers.iter().filter_map(|(topic, identity)| {
-            let (sink, tables) = identity.split_once(": ")?;
-            format!(", {tables}, ")
-                .contains(&format!(", {table}, "))
-                .then(|| format!("sink {sink} from {topic}"))
+            let sink = StoredSinkName::parse(identity)?;
+            sink.has_table(table).then(|| format!("sink {} from {topic}", sink.name))
         });
         Vec::from_iter(writers.collect::<BTreeSet<_>>())
     }

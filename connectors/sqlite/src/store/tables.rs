@@ -6,6 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
+use oncesink_engine::store::StoredState;
 use oncesink_engine::store::operator_rules::{StatusRow, StoreCheckReport, StoreCheckWithCause};
 use oncesink_sql::bookkeeping::{self, Migrations};
 use oncesink_sql::offsets::inbox::InboxSql;
@@ -139,7 +140,7 @@ impl SqlStore for Sqlite {
 
     /// Shows a running partition as blocked if the lock file says that the database is not writable.
     fn complete_status(&self, row: StatusRow) -> StatusRow {
-        let runs = matches!(row.state.as_deref(), Some("running" | "blocked"));
+        let runs = matches!(row.stored_state(), Some(StoredState::Running | StoredState::Blocked));
         let why = if runs { lock::recorded_error(&self.path) } else { None };
         row.unclaimed(why)
     }

@@ -10,6 +10,7 @@ use std::time::Duration;
 pub use self::policies::{BadRecordsMax, BatchLimits, GroupProtocol, OnBadRecord, OnExpired};
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
+use crate::model::store::StoredSinkName;
 use crate::model::topics::Topics;
 use crate::util::secret::Secret;
 
@@ -100,12 +101,12 @@ impl SinkSettings {
 
     /// Prefixes a target with the sink's name, which gives the form that offset rows store.
     pub(crate) fn with_name(&self, target: &str) -> Arc<str> {
-        format!("{}: {target}", self.name).into()
+        StoredSinkName::new(&self.name, target).to_string().into()
     }
 
     /// Removes the sink's name from a stored target, for use in messages.
     pub(crate) fn without_name<'t>(&self, identity: &'t str) -> &'t str {
-        identity.strip_prefix(&*self.name).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(identity)
+        StoredSinkName::without_name(identity, &self.name)
     }
 
     /// Returns a third of a writer's payload limit in bytes. One third is for its queue, one for its closed

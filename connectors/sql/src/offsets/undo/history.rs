@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use oncesink_engine::Failure;
 use oncesink_engine::letters::DEAD_LETTERS_DELETED;
 use oncesink_engine::position::Interval;
+use oncesink_engine::store::StoredSinkName;
 use oncesink_engine::store::halts::{HaltKind, NeededReset};
 use oncesink_engine::store::operator_rules::{OffsetMove, ResetRequest, is_other_cluster};
-use oncesink_engine::tables::{GroupTargetTable, TableOwners, target_tables};
+use oncesink_engine::tables::{GroupTargetTable, TableOwners};
 
 use super::session::Session;
 use crate::offsets::events::write_moves;
@@ -65,9 +66,9 @@ impl PartitionReads {
 
     /// Returns whether the group may have written the record at an offset into a table.
     pub(super) fn may_have_written(&self, table: &str, offset: i64) -> bool {
-        let target = self.sink.as_deref().and_then(|sink| sink.split_once(": "));
+        let sink = self.sink.as_deref().and_then(StoredSinkName::parse);
         (self.span.from..self.span.to.max(self.stored)).contains(&offset)
-            && target.is_some_and(|(_, target)| target_tables(target).any(|name| name == table))
+            && sink.is_some_and(|sink| sink.tables().any(|name| name == table))
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use oncesink_engine::store::StoredSinkName;
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::tables::target_tables;
 use oncesink_engine::{Failure, Origin};
@@ -87,7 +88,7 @@ async fn refuse_other_topics<S: SqlStore>(
     let query = "SELECT DISTINCT topic, sink FROM @offsets@ WHERE topic <> $1 AND sink IS NOT NULL";
     for row in session.fetch(query, &[topic.into()]).await? {
         let (other, sink) = (row.text(0)?, row.text(1)?);
-        let target = sink.split_once(": ").map_or("", |(_, target)| target);
+        let target = StoredSinkName::parse(&sink).map_or("", |sink| sink.target);
         for table in tables.iter().filter(|table| target_tables(target).any(|name| name == table.name)) {
             // The collation of the column may ignore case.
             if table.origin.topic.is_none() || other.eq_ignore_ascii_case(topic) {

@@ -40,7 +40,7 @@ use super::{Monitor, PropertySource, SharedGroupMembership};
 use crate::model::position::StartPolicy;
 use crate::model::settings::OnBadRecord;
 use crate::model::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, StoredState, Wanted,
 };
 use crate::{CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition, Topics};
 
@@ -298,7 +298,7 @@ impl Store for Kafka {
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure> {
         let noted = self.amend(place, fence, None, |stored| {
-            stored.set_state(state, reason);
+            stored.set_state(StoredState::parse(state), reason);
             stored.leader_epoch = leader_epoch.or(stored.leader_epoch);
         });
         noted.await.map(drop)

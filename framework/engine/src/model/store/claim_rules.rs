@@ -8,6 +8,7 @@ use std::collections::HashMap;
 
 use uuid::Uuid;
 
+use super::StoredState;
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Claim, Claimed, Fence, Identity, Refusal, Settled, Step, Wanted};
@@ -54,7 +55,7 @@ impl RowLockedForClaim {
             offset: self.offset,
             leader_epoch: self.leader_epoch,
             previous: self.fence,
-            paused: self.state.as_deref() == Some("paused"),
+            paused: self.state.as_deref().map(StoredState::parse) == Some(StoredState::Paused),
             owner: self.owner,
         }
     }

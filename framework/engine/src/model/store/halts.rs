@@ -4,7 +4,7 @@
 //! reason. The prefixes in this module are a stored format. Other processes and later versions read them, so
 //! they must not be reworded.
 
-use super::Refusal;
+use super::{Refusal, StoredState};
 
 /// The prefix of the reason for a pause that `bad_records_max` caused.
 pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
@@ -88,18 +88,20 @@ impl HaltKind {
     /// Reads the kind from a row. Returns `None` if the partition does not wait for an operator.
     pub fn of(state: Option<&str>, reason: Option<&str>) -> Option<Self> {
         let reason = reason.unwrap_or_default();
-        Some(match state? {
-            "paused" if reason.starts_with(TOO_MANY_BAD_RECORDS) => Self::TooManyBadRecords,
-            "paused" if reason.starts_with(PARTIAL_COMMIT) => Self::PartialCommit,
-            "paused" => Self::Paused,
-            "stopped" => Self::BadRecord,
-            "stuck" => NeededReset::parse(reason).map_or(Self::Other, Self::NeedsReset),
+        Some(match StoredState::parse(state?) {
+            StoredState::Paused if reason.starts_with(TOO_MANY_BAD_RECORDS) => Self::TooManyBadRecords,
+            StoredState::Paused if reason.starts_with(PARTIAL_COMMIT) => Self::PartialCommit,
+            StoredState::Paused => Self::Paused,
+            StoredState::Stopped => Self::BadRecord,
+            StoredState::Stuck => NeededReset::parse(reason).map_or(Self::Other, Self::NeedsReset),
             // The row of a refused claim cannot be written, so the refusal is usually stored as an event.
-            "blocked" if !reason.starts_with(REFUSED) => return None,
-            "blocked" | "refused" if reason.trim_start_matches(REFUSED).starts_with(Refusal::SINK) => {
+            StoredState::Blocked if !reason.starts_with(REFUSED) => return None,
+            StoredState::Blocked | StoredState::Refused
+                if reason.trim_start_matches(REFUSED).starts_with(Refusal::SINK) =>
+            {
                 Self::Renamed
             }
-            "blocked" | "refused" => Self::OtherLog,
+            StoredState::Blocked | StoredState::Refused => Self::OtherLog,
             _ => return None,
         })
     }

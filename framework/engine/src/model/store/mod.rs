@@ -31,6 +31,12 @@ pub use rows::{DeadLetterLimit, EventRow, Row, Settled, Starts, Step};
 mod cluster_id;
 #[doc(hidden)]
 pub use cluster_id::is_same_cluster;
+mod stored_sink_name;
+#[doc(hidden)]
+pub use stored_sink_name::StoredSinkName;
+mod stored_state;
+#[doc(hidden)]
+pub use stored_state::StoredState;
 mod mark;
 pub use mark::Mark;
 pub mod claim_rules;

@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use super::StoredState;
 use crate::model::error::Failure;
 use crate::model::position::{StartPolicy, after};
 use crate::model::record::TopicPartition;
@@ -67,9 +68,15 @@ pub struct StatusRow {
 }
 
 impl StatusRow {
+    /// Parses the field `state`.
+    #[doc(hidden)]
+    pub fn stored_state(&self) -> Option<StoredState<'_>> {
+        self.state.as_deref().map(StoredState::parse)
+    }
+
     /// Returns whether the partition has stopped without being paused, and needs an operator to continue.
     pub fn is_halted(&self) -> bool {
-        matches!(self.state.as_deref(), Some("stopped" | "stuck"))
+        matches!(self.stored_state(), Some(StoredState::Stopped | StoredState::Stuck))
     }
 
     /// Marks the partition as blocked if `why` is set. `why` is the reason, taken from the events, why the
@@ -77,8 +84,12 @@ impl StatusRow {
     /// successful claim would not let it continue.
     #[must_use]
     pub fn unclaimed(self, why: Option<String>) -> Self {
-        match why.filter(|_| self.state.as_deref() != Some("paused")) {
-            Some(why) => Self { state: Some("blocked".to_owned()), state_reason: Some(why), ..self },
+        match why.filter(|_| self.stored_state() != Some(StoredState::Paused)) {
+            Some(why) => Self {
+                state: Some(StoredState::Blocked.as_str().to_owned()),
+                state_reason: Some(why),
+                ..self
+            },
             None => self,
         }
     }
@@ -249,6 +260,10 @@ pub struct LockedRow {
 }
 
 impl LockedRow {
+    fn stored_state(&self) -> Option<StoredState<'_>> {
+        self.state.as_deref().map(StoredState::parse)
+    }
+
     fn state(&self) -> &str {
         self.state.as_deref().unwrap_or("never claimed")
     }
@@ -283,7 +298,7 @@ pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), 
 /// next record may then be a good one.
 pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<OffsetMove, CommandError> {
     expected(place, expect, row.offset)?;
-    if row.state() != "stopped" {
+    if row.stored_state() != Some(StoredState::Stopped) {
         return Err(CommandError::Refused(format!(
             "{place} has not stopped at a bad record: it is {}, at offset {expect}; nothing was changed",
             row.state()
@@ -301,7 +316,8 @@ pub(crate) fn waiting_at(offset: i64) -> String {
 /// Whether a blocked partition is retrying the record at its stored offset. An operator may skip that record.
 #[doc(hidden)]
 pub fn waits_at_record(row: &LockedRow, state_reason: Option<&str>) -> bool {
-    row.state() == "blocked" && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)))
+    row.stored_state() == Some(StoredState::Blocked)
+        && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)))
 }
 
 /// Like [`skipped`], but also accepts a blocked partition that [waits at a record](waits_at_record).
@@ -326,7 +342,7 @@ pub fn skipped_record(
 /// Refuses the command if the partition is in any other state.
 pub fn resumed(place: &TopicPartition, row: &LockedRow) -> Result<OffsetMove, CommandError> {
     let (state, offset) = (row.state(), row.offset);
-    if !matches!(state, "stopped" | "stuck" | "paused") {
+    if !matches!(row.stored_state(), Some(StoredState::Stopped | StoredState::Stuck | StoredState::Paused)) {
         return Err(CommandError::Refused(format!(
             "{place} is neither stopped nor paused: it is {state}, at offset {offset}"
         )));

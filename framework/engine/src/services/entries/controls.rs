@@ -14,12 +14,12 @@ use super::stored::{PartitionEntry, StoredPause};
 use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
-use crate::model::store::EventRow;
 use crate::model::store::controls::{
     DeadLetterRangeSource, EventFilter, EventIdCapacity, OperatorControls, StoredEvent,
 };
 use crate::model::store::operator_rules::{CommandError, OffsetMove};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
+use crate::model::store::{EventRow, StoredState};
 
 pub(super) fn to_pauses(stored: Vec<StoredPause>) -> Pauses {
     let mut pauses = Pauses::default();
@@ -96,9 +96,10 @@ impl GroupEntries {
                 let Some(mut entry) = change.partition(place)? else { continue };
                 let moved =
                     OffsetMove { place: place.clone(), old: Some(entry.offset), new: Some(entry.offset) };
-                if !entry.has_state(PAUSED) || entry.state_reason.as_ref() != Some(&state_reason) {
+                if !entry.has_state(StoredState::Paused) || entry.state_reason.as_ref() != Some(&state_reason)
+                {
                     entry.raise_fence();
-                    entry.set_state(PAUSED, Some(&state_reason));
+                    entry.set_state(StoredState::Paused, Some(&state_reason));
                     change.put_partition(place, &entry)?;
                     changed.push(moved.clone());
                 }

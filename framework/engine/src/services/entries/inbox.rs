@@ -16,8 +16,8 @@ use super::{EntryTarget, EntryTx, GroupEntries, PAGE, keys};
 use crate::model::error::Failure;
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
-use crate::model::store::Mark;
 use crate::model::store::pauses::PauseScope;
+use crate::model::store::{Mark, StoredState};
 
 /// The number of ids in one expiry entry.
 const IDS_PER_LIST: usize = 100;
@@ -107,7 +107,8 @@ impl GroupEntries {
         Ok(mark.is_reached(|partition| {
             let entry = entries.get(usize::try_from(partition).ok()?)?.as_ref()?;
             let is_same_log = mark.is_of(entry.topic_id.as_deref(), entry.cluster_id.as_deref());
-            (is_same_log && !entry.has_state("stuck") && !entry.has_state("refused")).then_some(entry.offset)
+            (is_same_log && !entry.has_state(StoredState::Stuck) && !entry.has_state(StoredState::Refused))
+                .then_some(entry.offset)
         }))
     }
 

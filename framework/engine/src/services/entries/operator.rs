@@ -9,14 +9,11 @@ use super::partitions::new_partition;
 use super::stored::{FORMAT_VERSION, PartitionEntry, TopicEntry, unless_empty};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
-use crate::model::store::TopicIdentity;
 use crate::model::store::controls::DEAD_LETTER_RANGE;
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::{self, CommandError, OffsetMove, ResetRequest, ResetTarget};
-use crate::model::store::pauses::{PAUSED, PauseScope, RESUMED};
-
-/// The state of a partition between an operator command and the next claim.
-const WAITING: &str = "waiting";
+use crate::model::store::pauses::{PauseScope, RESUMED};
+use crate::model::store::{StoredState, TopicIdentity};
 
 impl GroupEntries {
     /// Skips the record at offset `expect`, which must be the stored offset of the partition.
@@ -37,7 +34,7 @@ impl GroupEntries {
             }
             entry.offset = moved.new.unwrap_or(entry.offset);
             entry.raise_fence();
-            entry.set_state(WAITING, None);
+            entry.set_state(StoredState::Waiting, None);
             change.put_partition(place, &entry)?;
             change.add_events("skipped", reason, std::slice::from_ref(&moved)).await?;
             if change.commit().await? {
@@ -59,7 +56,7 @@ impl GroupEntries {
             let mut entry = change.existing_partition(place).await?;
             let moved = operator_rules::resumed(place, &entry.for_command())?;
             entry.raise_fence();
-            entry.set_state(WAITING, None);
+            entry.set_state(StoredState::Waiting, None);
             entry.dead_letter_until = dead_letter_until.or(entry.dead_letter_until);
             change.put_partition(place, &entry)?;
             change.set_pauses(&[PauseScope::Partition(place.clone())], None).await?;
@@ -150,8 +147,8 @@ impl GroupEntries {
 fn assign(entry: &mut PartitionEntry, cluster_id: &str, topic: &TopicIdentity) {
     entry.raise_fence();
     entry.set_identity(cluster_id, topic);
-    if !entry.has_state(PAUSED) {
-        entry.set_state(WAITING, None);
+    if !entry.has_state(StoredState::Paused) {
+        entry.set_state(StoredState::Waiting, None);
     }
 }
 
@@ -194,7 +191,7 @@ impl Change {
             // The reason for such a pause refers to the offset that is being replaced.
             let halt = HaltKind::of(entry.state.as_deref(), entry.state_reason.as_deref());
             if halt == Some(HaltKind::TooManyBadRecords) {
-                entry.set_state(WAITING, None);
+                entry.set_state(StoredState::Waiting, None);
             }
             (entry.offset, entry.leader_epoch, entry.record_timestamp) = (to, None, None);
             entry.dead_letter_until = None;

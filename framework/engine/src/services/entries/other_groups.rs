@@ -11,6 +11,7 @@ use async_trait::async_trait;
 use super::stored::{PartitionEntry, TopicEntry};
 use super::{GroupEntries, keys};
 use crate::model::error::Failure;
+use crate::model::store::StoredSinkName;
 use crate::model::store::other_groups::{OtherGroup, OtherGroupProgress, OtherGroups};
 use crate::model::tables::target_tables;
 
@@ -32,9 +33,9 @@ impl GroupEntries {
         target: &str,
     ) -> Result<Option<OtherGroup>, Failure> {
         let (ours, theirs) = (self.partition_entries(topic).await?, other.partition_entries(topic).await?);
-        let their_target = theirs.first().and_then(|entry| Some(entry.sink.as_deref()?.split_once(": ")?.1));
+        let their_sink = theirs.first().and_then(|entry| StoredSinkName::parse(entry.sink.as_deref()?));
         let shared = target_tables(target)
-            .find(|part| their_target.into_iter().flat_map(target_tables).any(|other| other == *part));
+            .find(|part| their_sink.into_iter().flat_map(StoredSinkName::tables).any(|other| other == *part));
         let [our_id, their_id] = [&ours, &theirs].map(|entries| entries.first()?.topic_id.as_deref());
         let is_same_log = our_id.zip(their_id).is_none_or(|(ours, theirs)| ours == theirs);
         let Some(shared) = shared.filter(|_| is_same_log) else { return Ok(None) };

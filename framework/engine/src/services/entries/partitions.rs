@@ -14,9 +14,9 @@ use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::store::operator_rules::OffsetMove;
-use crate::model::store::pauses::{PAUSED, PauseScope, Pauses};
+use crate::model::store::pauses::{PauseScope, Pauses};
 use crate::model::store::{
-    Claim, EventRow, Fence, Identity, Settled, Starts, Step, UNCLAIMED, Wanted, claim_rules,
+    Claim, EventRow, Fence, Identity, Settled, Starts, Step, StoredState, UNCLAIMED, Wanted, claim_rules,
 };
 
 /// Returns the first entry of a partition. It is paused if a pause of its topic or sink is in force.
@@ -25,7 +25,7 @@ pub(super) fn new_partition(place: &TopicPartition, offset: i64, pauses: &Pauses
     entry.offset = offset;
     entry.touch();
     if let Some(reason) = pauses.reason(&PauseScope::Partition(place.clone())) {
-        entry.set_state(PAUSED, Some(reason));
+        entry.set_state(StoredState::Paused, Some(reason));
     }
     entry
 }
@@ -106,9 +106,10 @@ impl GroupEntries {
             for (want, fence) in fences {
                 let Some(mut entry) = change.partition(&want.place)? else { continue };
                 // A blocked partition is claimed for every retry, and stays blocked until one succeeds.
-                let is_retry = entry.has_state("blocked") && entry.owner.as_deref() == Some(&*identity.owner);
-                if !is_retry && !entry.has_state(PAUSED) {
-                    entry.set_state("running", None);
+                let is_retry =
+                    entry.has_state(StoredState::Blocked) && entry.owner.as_deref() == Some(&*identity.owner);
+                if !is_retry && !entry.has_state(StoredState::Paused) {
+                    entry.set_state(StoredState::Running, None);
                 }
                 entry.set_fence(fence);
                 entry.set_identity(&identity.cluster_id, &want.topic);

@@ -16,9 +16,8 @@ use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
 use crate::model::store::operator_rules::OffsetMove;
 use crate::model::store::other_groups::OtherGroups;
-use crate::model::store::pauses::PAUSED;
 use crate::model::store::{
-    Claim, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, StoredState, Wanted,
 };
 use crate::util::command_hints;
 
@@ -220,8 +219,8 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure> {
         let note = |entry: &mut PartitionEntry| {
-            if !entry.has_state(PAUSED) {
-                entry.set_state(state, reason);
+            if !entry.has_state(StoredState::Paused) {
+                entry.set_state(StoredState::parse(state), reason);
                 entry.leader_epoch = leader_epoch.or(entry.leader_epoch);
             }
         };
@@ -248,9 +247,9 @@ impl<T: EntryTarget> Store for EntryStore<T> {
 
     async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
         let end = |entry: &mut PartitionEntry| {
-            if entry.has_state("running") || entry.has_state("blocked") {
+            if entry.has_state(StoredState::Running) || entry.has_state(StoredState::Blocked) {
                 let previous = entry.state_reason.take();
-                entry.set_state("ended", why.or(previous.as_deref()));
+                entry.set_state(StoredState::Ended, why.or(previous.as_deref()));
             }
         };
         self.entries.edit_owned(held, &end).await

@@ -11,8 +11,7 @@ use uuid::Uuid;
 use crate::model::error::Failure;
 use crate::model::store::claim_rules::RowLockedForClaim;
 use crate::model::store::operator_rules::LockedRow;
-use crate::model::store::pauses::PAUSED;
-use crate::model::store::{Fence, Step, TopicIdentity};
+use crate::model::store::{Fence, Step, StoredState, TopicIdentity};
 
 /// The version of the keys and values. A process refuses a target that has another version.
 pub(super) const FORMAT_VERSION: u32 = 1;
@@ -79,13 +78,13 @@ impl PartitionEntry {
         (self.updated_at, self.unclaimed) = (now(), None);
     }
 
-    pub(super) fn has_state(&self, state: &str) -> bool {
-        self.state.as_deref() == Some(state)
+    pub(super) fn has_state(&self, state: StoredState<'_>) -> bool {
+        self.state.as_deref() == Some(state.as_str())
     }
 
-    pub(super) fn set_state(&mut self, state: &str, reason: Option<&str>) {
+    pub(super) fn set_state(&mut self, state: StoredState<'_>, reason: Option<&str>) {
         if !self.has_state(state) {
-            (self.state, self.state_since) = (Some(state.to_owned()), Some(now()));
+            (self.state, self.state_since) = (Some(state.as_str().to_owned()), Some(now()));
             self.touch();
         }
         self.state_reason = reason.map(str::to_owned);
@@ -99,7 +98,9 @@ impl PartitionEntry {
 
     /// Returns whether a transaction may take this step.
     pub(super) fn allows(&self, step: &Step) -> bool {
-        self.fence() == step.fence && self.offset == step.interval.from && !self.has_state(PAUSED)
+        self.fence() == step.fence
+            && self.offset == step.interval.from
+            && !self.has_state(StoredState::Paused)
     }
 
     /// Returns the time for a dead letter or a reset. A replay needs to know which of the two came first, and

@@ -12,7 +12,7 @@ use super::tx::{OffsetChange, Tx};
 use super::{Kafka, Session, failures};
 use crate::clients::kafka::TopicState;
 use crate::clients::kafka::monitor::locked;
-use crate::model::store::{Claim, Fence, Identity, Starts, Wanted, claim_rules};
+use crate::model::store::{Claim, Fence, Identity, Starts, StoredState, Wanted, claim_rules};
 use crate::{Class, CommitFailure, Failure, TopicPartition};
 
 impl Kafka {
@@ -96,8 +96,8 @@ impl Kafka {
             stored.set_fence(fence);
             stored.set_identity(&identity.cluster_id, &want.topic);
             stored.owner = Some(identity.owner.to_string());
-            if stored.state.as_deref() != Some("paused") {
-                stored.set_state("running", None);
+            if stored.state.as_deref().map(StoredState::parse) != Some(StoredState::Paused) {
+                stored.set_state(StoredState::Running, None);
             }
             new.insert(want.place.clone(), stored);
         }

@@ -17,7 +17,7 @@ use crate::model::store::operator_rules::{
     self as rules, CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, StatusRow,
     StoreCheckReport,
 };
-use crate::model::store::{Fence, Store};
+use crate::model::store::{Fence, Store, StoredState};
 use crate::util::command_hints::quoted;
 use crate::{Class, Failure, TopicPartition};
 
@@ -84,9 +84,10 @@ impl Kafka {
             owner: stored.owner,
             topic_id: stored.topic_id,
             sink: stored.sink,
-            state: stored
-                .state
-                .map(|state| if has_ended && state == "running" { "ended".to_owned() } else { state }),
+            state: stored.state.map(|state| match StoredState::parse(&state) {
+                StoredState::Running if has_ended => StoredState::Ended.as_str().to_owned(),
+                _ => state,
+            }),
             state_reason: stored.reason,
             state_since: stored.since,
             record_timestamp: stored.record_timestamp,
@@ -184,7 +185,7 @@ impl Kafka {
             let (place, mut stored) = found.remove_entry(&moved.place)?;
             stored.offset = moved.new?;
             stored.set_fence(Fence { epoch: stored.fence().epoch + 1, token: Uuid::new_v4() });
-            stored.set_state("waiting", reason);
+            stored.set_state(StoredState::Waiting, reason);
             Some((place, stored))
         });
         let new = new.collect();

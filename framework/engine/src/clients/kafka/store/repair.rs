@@ -17,6 +17,7 @@ use crate::clients::kafka::monitor::locked;
 use crate::clients::kafka::receipt::{
     OPEN_WAIT, ReceiptCheckResult, RecordCommitState, TransactionReceipt, last_records,
 };
+use crate::model::store::StoredState;
 use crate::model::store::halts::PARTIAL_COMMIT;
 use crate::util::command_hints::command;
 use crate::{Failure, TopicPartition};
@@ -171,7 +172,7 @@ fn repair(
             command(reset),
             last_records(&aborted)
         );
-        stored.set_state("paused", Some(&reason));
+        stored.set_state(StoredState::Paused, Some(&reason));
         None
     } else if !open.is_empty() {
         stored.receipt = Some(written);

@@ -14,7 +14,7 @@ use crate::clients::kafka::monitor::GroupClient;
 use crate::clients::kafka::producer::{GroupOffset, ProducerError};
 use crate::clients::kafka::{ErrorCode, PropertySource, refusal};
 use crate::model::store::claim_rules::RowLockedForClaim;
-use crate::model::store::{Fence, Row, TopicIdentity};
+use crate::model::store::{Fence, Row, StoredState, TopicIdentity};
 use crate::{Class, Failure, TopicPartition};
 
 /// How long to wait for an offset that an open transaction holds.
@@ -82,9 +82,10 @@ impl StoredOffset {
         self.sink = Some(topic.target.to_string());
     }
 
-    pub(super) fn set_state(&mut self, state: &str, reason: Option<&str>) {
+    pub(super) fn set_state(&mut self, state: StoredState<'_>, reason: Option<&str>) {
         let short = |reason: &str| reason.chars().filter(|c| !c.is_control()).take(REASON_MAX).collect();
-        (self.state, self.reason, self.since) = (Some(state.to_owned()), reason.map(short), Some(now()));
+        (self.state, self.reason, self.since) =
+            (Some(state.as_str().to_owned()), reason.map(short), Some(now()));
     }
 
     pub(super) fn row(&self, place: TopicPartition) -> Row {

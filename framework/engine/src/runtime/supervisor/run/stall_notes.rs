@@ -5,7 +5,7 @@
 //! a time, so that it does not add load to a struggling database.
 
 use super::*;
-use crate::model::store::UNCLAIMED;
+use crate::model::store::{StoredState, UNCLAIMED};
 use crate::runtime::supervisor::stalls::StallNote;
 
 /// The delay before the next attempt after a write has failed.
@@ -67,8 +67,8 @@ async fn store_notes<S: Store>(
         let noting = async {
             match &target {
                 StallNoteDestination::Row(_, fence) => {
-                    let state = if reason.is_some() { "blocked" } else { "running" };
-                    store.note_state(&place, *fence, state, reason.as_deref(), None).await
+                    let state = if reason.is_some() { StoredState::Blocked } else { StoredState::Running };
+                    store.note_state(&place, *fence, state.as_str(), reason.as_deref(), None).await
                 }
                 StallNoteDestination::Event(event) => store.record(event).await,
             }

@@ -6,8 +6,8 @@ use crate::clients::kafka::{AssignmentEpoch, ClaimNumber};
 use crate::model::error::BadRecord;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
-use crate::model::store::Fence;
 use crate::model::store::halts::{HaltKind, NeededReset, TOO_MANY_BAD_RECORDS};
+use crate::model::store::{Fence, StoredState};
 use crate::runtime::writer::GiveUpReason;
 use crate::util::command_hints;
 
@@ -133,7 +133,7 @@ impl PartitionHalt {
     /// Creates a halt for a row in the state `paused`. The stored reason shows whether the sink paused the
     /// partition itself or an operator did.
     pub(crate) fn paused(reason: Option<String>) -> Self {
-        let state = match HaltKind::of(Some("paused"), reason.as_deref()) {
+        let state = match HaltKind::of(Some(StoredState::Paused.as_str()), reason.as_deref()) {
             Some(HaltKind::Paused) => HaltCategory::Paused,
             // The sink wrote these pauses itself, so they count as a fault and not as an operator's order.
             _ => HaltCategory::TooManyBadRecords,
@@ -162,10 +162,10 @@ impl PartitionHalt {
     /// each attempt would reject more records.
     pub(crate) fn noted(&self) -> Option<&'static str> {
         match self.state {
-            HaltCategory::Stopped if self.bad_record => Some("stopped"),
-            HaltCategory::Stopped => Some("stuck"),
-            HaltCategory::TooManyBadRecords => Some("paused"),
-            HaltCategory::Refused => Some("refused"),
+            HaltCategory::Stopped if self.bad_record => Some(StoredState::Stopped.as_str()),
+            HaltCategory::Stopped => Some(StoredState::Stuck.as_str()),
+            HaltCategory::TooManyBadRecords => Some(StoredState::Paused.as_str()),
+            HaltCategory::Refused => Some(StoredState::Refused.as_str()),
             HaltCategory::Paused => None,
         }
     }

@@ -1,0 +1,73 @@
+//! The values of the column `sink` of an offset row, such as `shop: public.orders, public.items`.
+
+use std::fmt;
+
+use crate::model::tables::target_tables;
+
+const SEPARATOR: &str = ": ";
+
+/// The sink and the target that a stored offset belongs to. Claims compare the printed form, so it must never
+/// change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StoredSinkName<'s> {
+    /// The name of the sink.
+    pub name: &'s str,
+    /// The [target](crate::Sink::target) of the row's topic.
+    pub target: &'s str,
+}
+
+impl<'s> StoredSinkName<'s> {
+    /// Combines the name of a sink with a target.
+    pub fn new(name: &'s str, target: &'s str) -> Self {
+        Self { name, target }
+    }
+
+    /// Reads a stored value. Returns `None` if it has another form.
+    pub fn parse(stored: &'s str) -> Option<Self> {
+        stored.split_once(SEPARATOR).map(|(name, target)| Self { name, target })
+    }
+
+    /// Shortens a stored value to its target if it belongs to the sink `name`, for use in messages.
+    pub fn without_name(stored: &'s str, name: &str) -> &'s str {
+        stored.strip_prefix(name).and_then(|rest| rest.strip_prefix(SEPARATOR)).unwrap_or(stored)
+    }
+
+    /// Splits the target into the names of its tables.
+    pub fn tables(self) -> impl Iterator<Item = &'s str> {
+        target_tables(self.target)
+    }
+
+    /// Returns whether the target lists a table, whose name may itself contain a comma.
+    pub fn has_table(self, table: &str) -> bool {
+        format!(", {}, ", self.target).contains(&format!(", {table}, "))
+    }
+}
+
+impl fmt::Display for StoredSinkName<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{SEPARATOR}{}", self.name, self.target)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_value_is_split_at_its_first_separator_and_printed_unchanged() {
+        let text = "shop: public.orders, public.a: b";
+        let stored = StoredSinkName::parse(text).unwrap();
+        assert_eq!(stored.name, "shop");
+        assert_eq!(Vec::from_iter(stored.tables()), ["public.orders", "public.a: b"]);
+        assert!(stored.has_table("public.orders") && !stored.has_table("orders"));
+        assert_eq!(stored.to_string(), text);
+        assert_eq!(StoredSinkName::parse("shop"), None);
+    }
+
+    #[test]
+    fn the_name_of_another_sink_is_not_removed() {
+        assert_eq!(StoredSinkName::without_name("shop: orders", "shop"), "orders");
+        assert_eq!(StoredSinkName::without_name("shop2: orders", "shop"), "shop2: orders");
+    }
+}
