@@ -7,7 +7,7 @@ use oncesink::entries::TargetCheck;
 use oncesink::id_paths::{self, StoredIdsAction};
 use oncesink::inbox::{self, DedupeOptions, SeenIds};
 use oncesink::kafka::Monitor;
-use oncesink::letters::{self, DeadLetterStore};
+use oncesink::letters::DeadLetterStore;
 use oncesink::store::TopicIdentity;
 use oncesink::store::controls::OperatorControls;
 use oncesink::store::operator_rules::{

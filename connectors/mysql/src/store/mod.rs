@@ -229,128 +229,119 @@ impl Mysql {
     }
 }
 
-oncesink_sql::with_shared_methods!(
-impl Store for Mysql {
-    type Session = Session;
-    type SessionId = SessionId;
-    type Tx = Tx;
+oncesink_sql::with_shared_methods! {
+    impl Store for Mysql {
+        type Session = Session;
+        type SessionId = SessionId;
+        type Tx = Tx;
 
-    async fn connect(&self) -> Result<Session, Failure> {
-        self.session().await
-    }
+        async fn connect(&self) -> Result<Session, Failure> {
+            self.session().await
+        }
 
-    async fn verify(&self) -> Result<String, Failure> {
-        let found = self.preflight().await?;
-        if found.problems.is_empty() {
-            for warning in self.advice()?.warnings {
-                tracing::warn!("{warning}");
+        async fn verify(&self) -> Result<String, Failure> {
+            let found = self.preflight().await?;
+            if found.problems.is_empty() {
+                for warning in self.advice()?.warnings {
+                    tracing::warn!("{warning}");
+                }
+                return Ok(found.offsets);
             }
-            return Ok(found.offsets);
+            Err(Failure::fatal(found.problems.join("\n")))
         }
-        Err(Failure::fatal(found.problems.join("\n")))
-    }
 
-    fn session_id(session: &Session) -> SessionId {
-        session.id()
-    }
-
-    fn tx_session_id(tx: &Tx) -> SessionId {
-        tx.session_id()
-    }
-
-    async fn end_session(&self, id: SessionId) -> Result<bool, Failure> {
-        frozen_sessions::end_session(self, &id).await
-    }
-
-
-    async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
-        self.check_same_group(&identity.group)?;
-        offsets::register(self, &identity.cluster_id, starts).await
-    }
-
-    async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
-        claim::claim(self, identity, wanted).await
-    }
-
-    async fn claim_waiting(
-        &self,
-        identity: &Identity,
-        wanted: &Wanted,
-        end_frozen: bool,
-    ) -> Result<Claim, Failure> {
-        claim::claim_waiting(self, identity, wanted, end_frozen).await
-    }
-
-    async fn rested(&self, mut session: Session) -> Option<Session> {
-        (self.is_current(&session) && session.is_alive().await).then_some(session)
-    }
-
-    async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-        if self.incomplete_rollback.load(Ordering::Relaxed) {
-            return Err(tx::incomplete_rollback());
+        fn session_id(session: &Session) -> SessionId {
+            session.id()
         }
-        tx::begin(session, Arc::clone(&self.names), &self.timeouts, statements).await
-    }
 
-    async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        advance::advance(tx, &self.group, steps).await
-    }
-
-    async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        dead_letters::store(tx, &self.group, letters).await
-    }
-
-
-
-    fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
-        Some(dead_letters::room(tx))
-    }
-
-    async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
-        tx::guard(tx).await
-    }
-
-    async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
-        let id = tx.session_id();
-        self.record_commit_sent(&tx);
-        let answer = tx::commit(tx).await;
-        if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
-            self.answered(&id);
+        fn tx_session_id(tx: &Tx) -> SessionId {
+            tx.session_id()
         }
-        answer
+
+        async fn end_session(&self, id: SessionId) -> Result<bool, Failure> {
+            frozen_sessions::end_session(self, &id).await
+        }
+
+        async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
+            self.check_same_group(&identity.group)?;
+            offsets::register(self, &identity.cluster_id, starts).await
+        }
+
+        async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
+            claim::claim(self, identity, wanted).await
+        }
+
+        async fn claim_waiting(
+            &self,
+            identity: &Identity,
+            wanted: &Wanted,
+            end_frozen: bool,
+        ) -> Result<Claim, Failure> {
+            claim::claim_waiting(self, identity, wanted, end_frozen).await
+        }
+
+        async fn rested(&self, mut session: Session) -> Option<Session> {
+            (self.is_current(&session) && session.is_alive().await).then_some(session)
+        }
+
+        async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
+            if self.incomplete_rollback.load(Ordering::Relaxed) {
+                return Err(tx::incomplete_rollback());
+            }
+            tx::begin(session, Arc::clone(&self.names), &self.timeouts, statements).await
+        }
+
+        async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+            advance::advance(tx, &self.group, steps).await
+        }
+
+        async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+            dead_letters::store(tx, &self.group, letters).await
+        }
+
+        fn letter_room(&self, tx: &Tx) -> Option<DeadLetterLimit> {
+            Some(dead_letters::room(tx))
+        }
+
+        async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
+            tx::guard(tx).await
+        }
+
+        async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
+            let id = tx.session_id();
+            self.record_commit_sent(&tx);
+            let answer = tx::commit(tx).await;
+            if !matches!(answer, Err(CommitFailure::InDoubt(_))) {
+                self.answered(&id);
+            }
+            answer
+        }
+
+        async fn rollback(&self, tx: Tx) -> Option<Session> {
+            tx::rollback(tx, &self.incomplete_rollback).await
+        }
+
+        async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
+            settle::locked(self, steps).await
+        }
+
+        async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
+            settle::settle(self, steps, token).await
+        }
+
+        async fn record(&self, event: &EventRow) -> Result<(), Failure> {
+            offsets::record(self, event).await
+        }
+
+        async fn note_state(
+            &self,
+            place: &TopicPartition,
+            fence: Fence,
+            state: &'static str,
+            reason: Option<&str>,
+            leader_epoch: Option<i32>,
+        ) -> Result<(), Failure> {
+            offsets::note_state(self, place, fence, state, reason, leader_epoch).await
+        }
     }
-
-    async fn rollback(&self, tx: Tx) -> Option<Session> {
-        tx::rollback(tx, &self.incomplete_rollback).await
-    }
-
-    async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
-        settle::locked(self, steps).await
-    }
-
-    async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
-        settle::settle(self, steps, token).await
-    }
-
-
-
-    async fn record(&self, event: &EventRow) -> Result<(), Failure> {
-        offsets::record(self, event).await
-    }
-
-    async fn note_state(
-        &self,
-        place: &TopicPartition,
-        fence: Fence,
-        state: &'static str,
-        reason: Option<&str>,
-        leader_epoch: Option<i32>,
-    ) -> Result<(), Failure> {
-        offsets::note_state(self, place, fence, state, reason, leader_epoch).await
-    }
-
-
-
-
 }
-);

@@ -13,41 +13,37 @@ use oncesink_sql::plan::capability::{self, Target};
 
 use super::{Mysql, MysqlConfig};
 
-oncesink_sql::with_shared_methods!(
-impl OperableStore for Mysql {
-    const SCHEMES: &'static [&'static str] = &["mysql", "mariadb"];
-    const EXAMPLE: &'static str = "mysql://app@localhost/shop";
-    const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Mysql).holds();
-    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(|store| Box::new(store));
+oncesink_sql::with_shared_methods! {
+    impl OperableStore for Mysql {
+        const SCHEMES: &'static [&'static str] = &["mysql", "mariadb"];
+        const EXAMPLE: &'static str = "mysql://app@localhost/shop";
+        const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Mysql).holds();
+        const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(|store| Box::new(store));
 
-    fn check_url(url: &str) -> Result<(), String> {
-        super::check_url(url)
-    }
+        fn check_url(url: &str) -> Result<(), String> {
+            super::check_url(url)
+        }
 
-    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
-        capability::option(choice).on(Target::Mysql).refusal()
-    }
+        fn refuses(choice: OptionalFeature) -> Option<&'static str> {
+            capability::option(choice).on(Target::Mysql).refusal()
+        }
 
-    fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
-        let mut config = MysqlConfig::new(sink.target.url.clone()).with_offsets(&sink.target.offsets);
-        config.password.clone_from(&sink.target.password);
-        config.timeouts.statement = sink.timeout;
-        Ok(Self::new(config, group)?.acting_as(who))
-    }
+        fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
+            let mut config = MysqlConfig::new(sink.target.url.clone()).with_offsets(&sink.target.offsets);
+            config.password.clone_from(&sink.target.password);
+            config.timeouts.statement = sink.timeout;
+            Ok(Self::new(config, group)?.acting_as(who))
+        }
 
+        async fn advice(&self) -> Result<TargetCheck, Failure> {
+            Self::advice(self)
+        }
 
-    async fn advice(&self) -> Result<TargetCheck, Failure> {
-        Self::advice(self)
-    }
-
-
-
-
-    async fn migration_text(&self) -> Result<String, CommandError> {
-        Ok(self.print_with_grants().await?)
+        async fn migration_text(&self) -> Result<String, CommandError> {
+            Ok(self.print_with_grants().await?)
+        }
     }
 }
-);
 
 #[async_trait]
 impl StoreObserver for Mysql {

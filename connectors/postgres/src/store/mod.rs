@@ -260,122 +260,113 @@ impl Postgres {
     }
 }
 
-oncesink_sql::with_shared_methods!(
-impl Store for Postgres {
-    type Session = Session;
-    type SessionId = SessionId;
-    type Tx = Tx;
+oncesink_sql::with_shared_methods! {
+    impl Store for Postgres {
+        type Session = Session;
+        type SessionId = SessionId;
+        type Tx = Tx;
 
-    async fn connect(&self) -> Result<Session, Failure> {
-        self.session().await
-    }
-
-    async fn verify(&self) -> Result<String, Failure> {
-        let found = self.preflight().await?;
-        if found.problems.is_empty() {
-            if self.is_pooled() && !self.config.pooler {
-                tracing::info!("detected a pooler in front of the database; working in pooled mode");
-            }
-            for warning in self.advice().await?.warnings {
-                tracing::warn!("{warning}");
-            }
-            return Ok(found.offsets);
+        async fn connect(&self) -> Result<Session, Failure> {
+            self.session().await
         }
-        Err(Failure::fatal(found.problems.join("\n")))
+
+        async fn verify(&self) -> Result<String, Failure> {
+            let found = self.preflight().await?;
+            if found.problems.is_empty() {
+                if self.is_pooled() && !self.config.pooler {
+                    tracing::info!("detected a pooler in front of the database; working in pooled mode");
+                }
+                for warning in self.advice().await?.warnings {
+                    tracing::warn!("{warning}");
+                }
+                return Ok(found.offsets);
+            }
+            Err(Failure::fatal(found.problems.join("\n")))
+        }
+
+        fn session_id(session: &Session) -> SessionId {
+            session.id()
+        }
+
+        fn tx_session_id(tx: &Tx) -> SessionId {
+            tx.session_id()
+        }
+
+        async fn end_session(&self, id: SessionId) -> Result<bool, Failure> {
+            frozen_sessions::end_session(self, id).await
+        }
+
+        async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
+            self.check_same_group(&identity.group)?;
+            offsets::register(self, &identity.cluster_id, starts).await
+        }
+
+        async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
+            claim::claim(self, identity, wanted).await
+        }
+
+        async fn claim_waiting(
+            &self,
+            identity: &Identity,
+            wanted: &Wanted,
+            end_frozen: bool,
+        ) -> Result<Claim, Failure> {
+            claim::claim_waiting(self, identity, wanted, end_frozen).await
+        }
+
+        async fn rested(&self, session: Session) -> Option<Session> {
+            Some(session).filter(|session| self.is_current(session))
+        }
+
+        async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
+            self.begin_on(session, SessionSettings::begin_rows, tx::begin).await
+        }
+
+        async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+            tx::advance(tx, &self.group, steps).await
+        }
+
+        async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+            dead_letters::store(tx, &self.group, letters).await
+        }
+
+        fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
+            Some(dead_letters::ROOM)
+        }
+
+        async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
+            tx::guard(tx).await
+        }
+
+        async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
+            tx::commit(tx).await
+        }
+
+        async fn rollback(&self, tx: Tx) -> Option<Session> {
+            tx::rollback(tx).await
+        }
+
+        async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
+            settle::locked(self, steps).await
+        }
+
+        async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
+            settle::settle(self, steps, token).await
+        }
+
+        async fn record(&self, event: &EventRow) -> Result<(), Failure> {
+            offsets::record(self, event).await
+        }
+
+        async fn note_state(
+            &self,
+            place: &TopicPartition,
+            fence: Fence,
+            state: &'static str,
+            reason: Option<&str>,
+            leader_epoch: Option<i32>,
+        ) -> Result<(), Failure> {
+            offsets::note_state(self, place, fence, state, reason, leader_epoch).await
+        }
     }
-
-    fn session_id(session: &Session) -> SessionId {
-        session.id()
-    }
-
-    fn tx_session_id(tx: &Tx) -> SessionId {
-        tx.session_id()
-    }
-
-    async fn end_session(&self, id: SessionId) -> Result<bool, Failure> {
-        frozen_sessions::end_session(self, id).await
-    }
-
-
-    async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
-        self.check_same_group(&identity.group)?;
-        offsets::register(self, &identity.cluster_id, starts).await
-    }
-
-    async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
-        claim::claim(self, identity, wanted).await
-    }
-
-    async fn claim_waiting(
-        &self,
-        identity: &Identity,
-        wanted: &Wanted,
-        end_frozen: bool,
-    ) -> Result<Claim, Failure> {
-        claim::claim_waiting(self, identity, wanted, end_frozen).await
-    }
-
-    async fn rested(&self, session: Session) -> Option<Session> {
-        Some(session).filter(|session| self.is_current(session))
-    }
-
-    async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
-        self.begin_on(session, SessionSettings::begin_rows, tx::begin).await
-    }
-
-    async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        tx::advance(tx, &self.group, steps).await
-    }
-
-    async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        dead_letters::store(tx, &self.group, letters).await
-    }
-
-
-
-    fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
-        Some(dead_letters::ROOM)
-    }
-
-    async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
-        tx::guard(tx).await
-    }
-
-    async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
-        tx::commit(tx).await
-    }
-
-    async fn rollback(&self, tx: Tx) -> Option<Session> {
-        tx::rollback(tx).await
-    }
-
-    async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
-        settle::locked(self, steps).await
-    }
-
-    async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
-        settle::settle(self, steps, token).await
-    }
-
-
-
-    async fn record(&self, event: &EventRow) -> Result<(), Failure> {
-        offsets::record(self, event).await
-    }
-
-    async fn note_state(
-        &self,
-        place: &TopicPartition,
-        fence: Fence,
-        state: &'static str,
-        reason: Option<&str>,
-        leader_epoch: Option<i32>,
-    ) -> Result<(), Failure> {
-        offsets::note_state(self, place, fence, state, reason, leader_epoch).await
-    }
-
-
-
-
 }
-);

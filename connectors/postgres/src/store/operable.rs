@@ -13,47 +13,44 @@ use oncesink_sql::plan::capability::{self, Target};
 
 use super::{Postgres, PostgresConfig};
 
-oncesink_sql::with_shared_methods!(
-impl OperableStore for Postgres {
-    const SCHEMES: &'static [&'static str] = &["postgres", "postgresql"];
-    const EXAMPLE: &'static str = "postgres://app@localhost/shop";
-    const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Postgres).holds();
-    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(|store| Box::new(store.read_only()));
+oncesink_sql::with_shared_methods! {
+    impl OperableStore for Postgres {
+        const SCHEMES: &'static [&'static str] = &["postgres", "postgresql"];
+        const EXAMPLE: &'static str = "postgres://app@localhost/shop";
+        const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Postgres).holds();
+        const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> =
+            Some(|store| Box::new(store.read_only()));
 
-    fn check_url(url: &str) -> Result<(), String> {
-        super::check_url(url)
-    }
+        fn check_url(url: &str) -> Result<(), String> {
+            super::check_url(url)
+        }
 
-    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
-        capability::option(choice).on(Target::Postgres).refusal()
-    }
+        fn refuses(choice: OptionalFeature) -> Option<&'static str> {
+            capability::option(choice).on(Target::Postgres).refusal()
+        }
 
-    fn left_open(url: &str, environment: &Environment) -> Option<String> {
-        super::left_open(url, environment)
-    }
+        fn left_open(url: &str, environment: &Environment) -> Option<String> {
+            super::left_open(url, environment)
+        }
 
-    fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
-        let mut config = PostgresConfig::new(sink.target.url.clone()).with_offsets(&sink.target.offsets);
-        config.password.clone_from(&sink.target.password);
-        config.timeouts.statement = sink.timeout;
-        config.durability = sink.target.durability;
-        config.pooler = sink.target.pooler;
-        Ok(Self::new(config, group)?.acting_as(who))
-    }
+        fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
+            let mut config = PostgresConfig::new(sink.target.url.clone()).with_offsets(&sink.target.offsets);
+            config.password.clone_from(&sink.target.password);
+            config.timeouts.statement = sink.timeout;
+            config.durability = sink.target.durability;
+            config.pooler = sink.target.pooler;
+            Ok(Self::new(config, group)?.acting_as(who))
+        }
 
+        async fn advice(&self) -> Result<TargetCheck, Failure> {
+            Self::advice(self).await
+        }
 
-    async fn advice(&self) -> Result<TargetCheck, Failure> {
-        Self::advice(self).await
-    }
-
-
-
-
-    async fn migration_text(&self) -> Result<String, CommandError> {
-        Ok(self.print().await?)
+        async fn migration_text(&self) -> Result<String, CommandError> {
+            Ok(self.print().await?)
+        }
     }
 }
-);
 
 #[async_trait]
 impl StoreObserver for Postgres {

@@ -97,9 +97,9 @@ pub trait SqlTransaction: Sized + Send {
     /// The SQL dialect of the database.
     const DIALECT: Dialect;
 
-    /// A query for the foreign keys through which a DELETE from the table `$1` changes other rows. The name has
-    /// the form that messages use. For each column of such a key, the query returns the schema and the name of
-    /// the referencing table, the name of the key, the referencing column and the referenced column.
+    /// A query for the foreign keys through which a DELETE from the table `$1` changes other rows. The name
+    /// has the form that messages use. For each column of such a key, the query returns the schema and the
+    /// name of the referencing table, the name of the key, the referencing column and the referenced column.
     const CASCADING_KEYS: Option<&'static str> = None;
 
     /// Returns the names of oncesink's tables.

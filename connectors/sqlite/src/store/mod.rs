@@ -237,132 +237,125 @@ impl Sqlite {
     }
 }
 
-oncesink_sql::with_shared_methods!(
-impl Store for Sqlite {
-    type Session = Session;
-    type SessionId = SessionId;
-    type Tx = Tx;
+oncesink_sql::with_shared_methods! {
+    impl Store for Sqlite {
+        type Session = Session;
+        type SessionId = SessionId;
+        type Tx = Tx;
 
-    async fn connect(&self) -> Result<Session, Failure> {
-        let (path, durability) = (&*self.path, self.durability);
-        let (lock, timeout) = (write_queue::ATTEMPT, self.timeout);
-        session::open(&SessionOptions {
-            path,
-            lock,
-            timeout,
-            create: false,
-            read_only: self.read_only,
-            durability,
-        })
-        .await
-    }
-
-    async fn verify(&self) -> Result<String, Failure> {
-        let found = self.preflight().await?;
-        if found.problems.is_empty() {
-            return Ok(found.offsets);
+        async fn connect(&self) -> Result<Session, Failure> {
+            let (path, durability) = (&*self.path, self.durability);
+            let (lock, timeout) = (write_queue::ATTEMPT, self.timeout);
+            session::open(&SessionOptions {
+                path,
+                lock,
+                timeout,
+                create: false,
+                read_only: self.read_only,
+                durability,
+            })
+            .await
         }
-        Err(Failure::fatal(found.problems.join("\n")))
-    }
 
-    async fn take_possession(&self) -> Result<(), Failure> {
-        self.take_process_lock(&self.group)
-    }
-
-    fn session_id(session: &Session) -> SessionId {
-        session.id()
-    }
-
-    fn tx_session_id(tx: &Tx) -> SessionId {
-        tx.session_id()
-    }
-
-    async fn end_session(&self, id: SessionId) -> Result<bool, Failure> {
-        Ok(id.end())
-    }
-
-
-    async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
-        self.take_process_lock(&identity.group)?;
-        offsets::register(self, &identity.cluster_id, starts).await
-    }
-
-    async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
-        claim::claim(self, identity, wanted).await
-    }
-
-    async fn claim_waiting(
-        &self,
-        identity: &Identity,
-        wanted: &Wanted,
-        end_frozen: bool,
-    ) -> Result<Claim, Failure> {
-        claim::claim_waiting(self, identity, wanted, end_frozen).await
-    }
-
-    async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
-        let turn = write_queue::wait(self.queue(), None).await?;
-        let begun = tx::begin(session, Arc::clone(&self.names), turn, self.timeout).await;
-        begun.map_err(|failure| self.with_lock_holder(failure))
-    }
-
-    async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        tx::advance(tx, &self.group, steps).await
-    }
-
-    async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-        dead_letters::store(tx, &self.group, letters).await
-    }
-
-
-
-    fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
-        Some(dead_letters::ROOM)
-    }
-
-    async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
-        tx::guard(tx).await
-    }
-
-    async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
-        let committed = tx::commit(tx).await;
-        if let (Ok(_), Some(process)) = (&committed, self.process.get()) {
-            process.clear_error();
+        async fn verify(&self) -> Result<String, Failure> {
+            let found = self.preflight().await?;
+            if found.problems.is_empty() {
+                return Ok(found.offsets);
+            }
+            Err(Failure::fatal(found.problems.join("\n")))
         }
-        committed
+
+        async fn take_possession(&self) -> Result<(), Failure> {
+            self.take_process_lock(&self.group)
+        }
+
+        fn session_id(session: &Session) -> SessionId {
+            session.id()
+        }
+
+        fn tx_session_id(tx: &Tx) -> SessionId {
+            tx.session_id()
+        }
+
+        async fn end_session(&self, id: SessionId) -> Result<bool, Failure> {
+            Ok(id.end())
+        }
+
+        async fn register(&self, identity: &Identity, starts: &Starts) -> Result<(), Failure> {
+            self.take_process_lock(&identity.group)?;
+            offsets::register(self, &identity.cluster_id, starts).await
+        }
+
+        async fn claim(&self, identity: &Identity, wanted: &[Wanted]) -> Result<Vec<Claim>, Failure> {
+            claim::claim(self, identity, wanted).await
+        }
+
+        async fn claim_waiting(
+            &self,
+            identity: &Identity,
+            wanted: &Wanted,
+            end_frozen: bool,
+        ) -> Result<Claim, Failure> {
+            claim::claim_waiting(self, identity, wanted, end_frozen).await
+        }
+
+        async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
+            let turn = write_queue::wait(self.queue(), None).await?;
+            let begun = tx::begin(session, Arc::clone(&self.names), turn, self.timeout).await;
+            begun.map_err(|failure| self.with_lock_holder(failure))
+        }
+
+        async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+            tx::advance(tx, &self.group, steps).await
+        }
+
+        async fn dead_letters(&self, tx: &mut Tx, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+            dead_letters::store(tx, &self.group, letters).await
+        }
+
+        fn letter_room(&self, _: &Tx) -> Option<DeadLetterLimit> {
+            Some(dead_letters::ROOM)
+        }
+
+        async fn guard(&self, tx: &mut Tx) -> Result<(), Failure> {
+            tx::guard(tx).await
+        }
+
+        async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
+            let committed = tx::commit(tx).await;
+            if let (Ok(_), Some(process)) = (&committed, self.process.get()) {
+                process.clear_error();
+            }
+            committed
+        }
+
+        async fn rollback(&self, tx: Tx) -> Option<Session> {
+            tx::rollback(tx).await
+        }
+
+        async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
+            settle::locked(self, steps).await
+        }
+
+        async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
+            settle::settle(self, steps, token).await
+        }
+
+        async fn record(&self, event: &EventRow) -> Result<(), Failure> {
+            self.record_write_result(offsets::record(self, event).await)
+        }
+
+        async fn note_state(
+            &self,
+            place: &TopicPartition,
+            fence: Fence,
+            state: &'static str,
+            reason: Option<&str>,
+            leader_epoch: Option<i32>,
+        ) -> Result<(), Failure> {
+            self.record_write_result(
+                offsets::note_state(self, place, fence, state, reason, leader_epoch).await,
+            )
+        }
     }
-
-    async fn rollback(&self, tx: Tx) -> Option<Session> {
-        tx::rollback(tx).await
-    }
-
-    async fn locked(&self, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
-        settle::locked(self, steps).await
-    }
-
-    async fn settle(&self, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
-        settle::settle(self, steps, token).await
-    }
-
-
-
-    async fn record(&self, event: &EventRow) -> Result<(), Failure> {
-        self.record_write_result(offsets::record(self, event).await)
-    }
-
-    async fn note_state(
-        &self,
-        place: &TopicPartition,
-        fence: Fence,
-        state: &'static str,
-        reason: Option<&str>,
-        leader_epoch: Option<i32>,
-    ) -> Result<(), Failure> {
-        self.record_write_result(offsets::note_state(self, place, fence, state, reason, leader_epoch).await)
-    }
-
-
-
-
 }
-);

@@ -10,41 +10,38 @@ use oncesink_sql::plan::capability::{self, Target};
 
 use super::{Sqlite, SqliteConfig};
 
-oncesink_sql::with_shared_methods!(
-impl OperableStore for Sqlite {
-    const SCHEMES: &'static [&'static str] = &["sqlite"];
-    const EXAMPLE: &'static str = "sqlite:shop.db";
-    const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Sqlite).holds();
-    const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> = Some(|store| Box::new(store.read_only()));
+oncesink_sql::with_shared_methods! {
+    impl OperableStore for Sqlite {
+        const SCHEMES: &'static [&'static str] = &["sqlite"];
+        const EXAMPLE: &'static str = "sqlite:shop.db";
+        const ONE_WRITER: bool = !capability::option(OptionalFeature::Writers).on(Target::Sqlite).holds();
+        const OBSERVER: Option<fn(Self) -> Box<dyn StoreObserver>> =
+            Some(|store| Box::new(store.read_only()));
 
-    fn check_url(url: &str) -> Result<(), String> {
-        super::check_url(url)
-    }
-
-    fn refuses(choice: OptionalFeature) -> Option<&'static str> {
-        capability::option(choice).on(Target::Sqlite).refusal()
-    }
-
-    fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
-        let refused = Self::refuses(OptionalFeature::Password);
-        if let Some(why) = refused.filter(|_| sink.target.password.is_some()) {
-            return Err(Failure::fatal(why));
+        fn check_url(url: &str) -> Result<(), String> {
+            super::check_url(url)
         }
-        let url = sink.target.url.current().map_err(Failure::fatal)?;
-        let mut config = SqliteConfig::new(url).with_offsets(&sink.target.offsets);
-        config.durability = sink.target.durability;
-        Ok(Self::new(config, group)?.acting_as(who))
-    }
 
+        fn refuses(choice: OptionalFeature) -> Option<&'static str> {
+            capability::option(choice).on(Target::Sqlite).refusal()
+        }
 
+        fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
+            let refused = Self::refuses(OptionalFeature::Password);
+            if let Some(why) = refused.filter(|_| sink.target.password.is_some()) {
+                return Err(Failure::fatal(why));
+            }
+            let url = sink.target.url.current().map_err(Failure::fatal)?;
+            let mut config = SqliteConfig::new(url).with_offsets(&sink.target.offsets);
+            config.durability = sink.target.durability;
+            Ok(Self::new(config, group)?.acting_as(who))
+        }
 
-
-
-    async fn migration_text(&self) -> Result<String, CommandError> {
-        Ok(self.print())
+        async fn migration_text(&self) -> Result<String, CommandError> {
+            Ok(self.print())
+        }
     }
 }
-);
 
 #[async_trait]
 impl StoreObserver for Sqlite {
