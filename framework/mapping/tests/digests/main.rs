@@ -13,6 +13,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "this is test code")]
 
 mod corpus;
+mod ddl;
 mod generated;
 mod mutate;
 mod payloads;

@@ -83,7 +83,11 @@ impl<'t> TestSink<'t> {
     }
 }
 
-fn batch<'r>(topic: &str, schemas: &Schemas, records: impl Iterator<Item = (i64, &'r TestRecord)>) -> Batch {
+pub(crate) fn batch<'r>(
+    topic: &str,
+    schemas: &Schemas,
+    records: impl Iterator<Item = (i64, &'r TestRecord)>,
+) -> Batch {
     let mut slice = SliceBuilder::new(TopicPartition::new(topic, 3), 0);
     for (offset, record) in records {
         let headers = record.headers.iter().map(|(name, value)| (&name[..], value.as_deref()));
@@ -162,14 +166,14 @@ fn write_rows(action: &str, rows: SelectedRows<'_>, out: &mut String) {
 /// A third party's table. It has only the required methods, and encodes the `Cell` and `ColumnReadOptions`
 /// that it receives.
 #[derive(Debug)]
-struct EchoTable {
+pub(crate) struct EchoTable {
     name: String,
     columns: Vec<Column>,
     primary_key: Vec<String>,
 }
 
 impl EchoTable {
-    fn new(declared: &DeclaredTable) -> Self {
+    pub(crate) fn new(declared: &DeclaredTable) -> Self {
         let takes = |name: &str| match name {
             "bytea" => AcceptedValueKind::Bytes,
             "json" | "jsonb" => AcceptedValueKind::Json,
@@ -185,7 +189,7 @@ impl EchoTable {
         }
     }
 
-    fn extended(&self, added: Self) -> Self {
+    pub(crate) fn extended(&self, added: Self) -> Self {
         let columns = [self.columns.clone(), added.columns].concat();
         Self { name: self.name.clone(), columns, primary_key: self.primary_key.clone() }
     }
