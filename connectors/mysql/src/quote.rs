@@ -2,9 +2,11 @@
 //!
 //! Invariant: every identifier that this connector puts into a statement goes through [`identifier`].
 
+use oncesink_sql::plan::dialect::MYSQL;
+
 /// Quotes an identifier, which may contain any characters.
 pub(crate) fn identifier(name: &str) -> String {
-    format!("`{}`", name.replace('`', "``"))
+    MYSQL.identifier(name)
 }
 
 /// Returns a comma-separated list of quoted identifiers.

@@ -2,7 +2,6 @@
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::TableFactory;
 use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
@@ -28,7 +27,6 @@ pub enum Mysql {}
 
 #[async_trait]
 impl Database for Mysql {
-    const TARGET: Target = Target::Mysql;
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;

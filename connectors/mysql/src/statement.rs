@@ -7,7 +7,8 @@
 
 use std::fmt::Write;
 
-use oncesink_sql::plan::text_version::{self, Dialect};
+use oncesink_sql::plan::dialect::MYSQL_TEXT_FUNCTIONS;
+use oncesink_sql::plan::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row};
@@ -196,7 +197,7 @@ fn key_and_version(table: &Table, key: &[usize], version: Option<usize>) -> Stri
 fn not_older(table: &Table, column: usize, new: &str) -> String {
     let stored = name(table, column);
     let is_older = if is_text(table, column) {
-        text_version::greater_in_sql(Dialect::Mysql, &format!("{}.{stored}", table.sql()), new)
+        text_version::greater_in_sql(MYSQL_TEXT_FUNCTIONS, &format!("{}.{stored}", table.sql()), new)
     } else {
         format!("{stored} > {new}")
     };

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Failure, FailureCause};
 use oncesink_sql::plan::AcceptedValueKind;
+use oncesink_sql::plan::dialect::MYSQL;
 use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase, definition};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
@@ -48,7 +49,7 @@ impl VerifiableDatabase for Mysql {
         let columns = ask(tx, COLUMNS, &table).await?;
         let foreign_keys = ask(tx, FOREIGN_KEYS, &table).await?;
         let triggers = ask(tx, TRIGGERS, &table).await?;
-        let real = definition::items(&table.definition, true);
+        let real = definition::items(&table.definition, &MYSQL);
         let checks = definition::checks(&real);
 
         let mut facts = RealTableBehaviour::default();
@@ -83,7 +84,7 @@ impl VerifiableDatabase for Mysql {
             item.push_str(" NULL");
             let default = definition::word_after(words, "DEFAULT");
             let is_generated = ["AUTO_INCREMENT", "UPDATE"].iter().any(|word| words.contains(word));
-            if is_generated || default.is_some_and(|default| !definition::is_literal(default, true)) {
+            if is_generated || default.is_some_and(|default| !definition::is_literal(default, &MYSQL)) {
                 facts.generated_defaults.push(index);
             } else if let (Some(default), false) = (default, options.is_partial) {
                 item = format!("{item} DEFAULT {default}");

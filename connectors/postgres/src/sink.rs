@@ -2,7 +2,6 @@
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::TableFactory;
 use oncesink_sql::plan::{Config, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
@@ -25,7 +24,6 @@ pub enum Postgres {}
 
 #[async_trait]
 impl Database for Postgres {
-    const TARGET: Target = Target::Postgres;
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;

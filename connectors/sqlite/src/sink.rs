@@ -2,7 +2,6 @@
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_sql::plan::capability::Target;
 use oncesink_sql::plan::dry::TableFactory;
 use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
@@ -27,7 +26,6 @@ pub enum Sqlite {}
 
 #[async_trait]
 impl Database for Sqlite {
-    const TARGET: Target = Target::Sqlite;
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;

@@ -5,6 +5,7 @@
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::Failure;
+use oncesink_sql::plan::dialect::SQLITE;
 use oncesink_sql::plan::{AcceptedValueKind, quote};
 use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase, definition};
 use sqlx::{Executor, Row};
@@ -49,7 +50,7 @@ impl VerifiableDatabase for Sqlite {
             sqlx::query_as(RULES).bind(&table.name).fetch_one(tx.sql()).await?;
         let types: Vec<(String, String)> =
             sqlx::query_as(TYPES).bind(&table.name).fetch_all(tx.sql()).await?;
-        let checks = definition::checks(&definition::items(&statement, false));
+        let checks = definition::checks(&definition::items(&statement, &SQLITE));
         let mut facts = RealTableBehaviour::default();
         facts.cascades_from = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;
         facts.has_other_constraints = has_others
@@ -66,7 +67,7 @@ impl VerifiableDatabase for Sqlite {
                 item = format!("{item} {}", quote::identifier(declared));
             }
             match table.defaults.get(index).and_then(Option::as_deref) {
-                Some(default) if !definition::is_literal(default, false) => {
+                Some(default) if !definition::is_literal(default, &SQLITE) => {
                     facts.generated_defaults.push(index)
                 }
                 Some(default) if !options.is_partial => item = format!("{item} DEFAULT {default}"),

@@ -14,13 +14,13 @@ use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, no_n
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
+use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::route::records::RecordReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TableRoute;
-use crate::table::capability::Class;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
 use crate::value::{self, ColumnReadOptions, ConversionError, Value, ValueInterpretation};
 

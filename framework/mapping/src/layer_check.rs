@@ -5,7 +5,7 @@ fn imports_point_only_downwards() {
     oncesink_test_support::layers::assert_imports_point_downwards(
         env!("CARGO_MANIFEST_DIR"),
         &[
-            &["table", "value"],
+            &["dialect", "table", "value"],
             &["convert", "decode"],
             &["batch", "config", "declared", "expression", "map", "route", "statement"],
             &["ddl", "extract", "offline", "origin", "preview", "read_tables", "scratch", "sink"],

@@ -6,6 +6,7 @@
 // The modules form layers, from the lowest to the highest. A module imports only from its own layer and from
 // lower ones, which `layer_check` checks.
 
+mod dialect;
 mod table;
 pub mod value;
 

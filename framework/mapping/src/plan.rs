@@ -28,6 +28,7 @@ pub use crate::config::table_config::{
 pub use crate::config::template::{TableName, expand};
 pub use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
 pub use crate::decode::schema_file::check_schema_files;
+pub use crate::dialect::capability;
 #[doc(hidden)]
 pub use crate::expression::ColumnExpression;
 pub use crate::map::mapping::Mapping;
@@ -37,8 +38,21 @@ pub use crate::table::column::{AcceptedValueKind, Cell, Column, ColumnTypeDetail
 #[doc(hidden)]
 pub use crate::table::index_advice::Partitioning;
 pub use crate::table::mode::Mode;
+pub use crate::table::quote;
 pub use crate::table::typed::TypedValue;
-pub use crate::table::{capability, quote};
+
+/// The description of a database's SQL. It may change in any version.
+#[doc(hidden)]
+pub mod dialect {
+    pub use crate::dialect::ddl::{ColumnChange, DdlForms, PlainIndex};
+    pub use crate::dialect::mysql::{MYSQL, MYSQL_TEXT_FUNCTIONS};
+    pub use crate::dialect::names::NameRules;
+    pub use crate::dialect::postgres::{POSTGRES, POSTGRES_TEXT_FUNCTIONS};
+    pub use crate::dialect::sqlite::SQLITE;
+    pub use crate::dialect::tokens::{LexicalRules, SqlToken, SqlTokenKind};
+    pub use crate::dialect::types::{ColumnType, TypeRules, decimal_size};
+    pub use crate::dialect::{Capabilities, SqlDialect, TextFunctions};
+}
 
 // These names were released, and must keep working.
 #[doc(hidden)]

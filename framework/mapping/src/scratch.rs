@@ -13,10 +13,10 @@ use crate::batch::usage::{ColumnUsage, ColumnUsageByTable};
 use crate::config::template::TableName;
 use crate::config::{ColumnOptions, FieldPath};
 use crate::declared::{DeclaredColumn, DeclaredTable, TableFactory};
+use crate::dialect::types::ColumnType;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::source::ColumnSource;
 use crate::route::topic::TableRoute;
-use crate::table::capability::Target;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 use oncesink_engine::path::Path;
@@ -72,7 +72,7 @@ impl<T: Table> DestinationTable<T> {
             (0..table.columns().len())
                 .find(|column| each().all(|mapping| mapping.sources[*column].as_ref() == Some(&source)))
         };
-        let is_mysql = table.target() == Some(Target::Mysql);
+        let ignores_any_conflict = table.dialect().is_some_and(|dialect| dialect.ignores_any_conflict);
         Self {
             topics: mappings.iter().map(|(topic, _)| (*topic).to_owned()).collect(),
             keys: keys(false),
@@ -83,7 +83,7 @@ impl<T: Table> DestinationTable<T> {
             only_updates: each().all(|mapping| mapping.mode == Mode::Update),
             ignores_conflicts: each().any(|mapping| mapping.mode == Mode::InsertIgnore),
             uses_other_unique_indexes: each().any(|mapping| {
-                (mapping.mode == Mode::InsertIgnore && (mapping.key.is_empty() || is_mysql))
+                (mapping.mode == Mode::InsertIgnore && (mapping.key.is_empty() || ignores_any_conflict))
                     || !mapping.section.config.accept_unique_indexes.is_empty()
             }),
             has_version: each().any(|mapping| mapping.merge.version.is_some()),
@@ -118,7 +118,8 @@ impl<T: Table> TableFactory<T> {
     /// Returns a table with the [`RECORD_COLUMNS`] appended.
     #[doc(hidden)]
     pub fn with_record_columns(self, table: &T) -> T {
-        let columns = RECORD_COLUMNS.map(|name| DeclaredColumn::new(name, "bigint", self.target));
+        let integer = ColumnType::Integer.name(self.dialect);
+        let columns = RECORD_COLUMNS.map(|name| DeclaredColumn::new(name, &integer, self.dialect));
         let mut declared = DeclaredTable::named(&TableName { schema: None, table: String::new() });
         declared.columns = columns.into();
         (self.extended)(table, (self.table)(&declared))

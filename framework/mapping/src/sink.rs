@@ -23,12 +23,13 @@ use crate::config::table_config::Config;
 use crate::config::template::TableName;
 use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
 use crate::declared::TableFactory;
+use crate::dialect::SqlDialect;
+use crate::dialect::capability::Target;
 use crate::expression::ParsedExpression;
 use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 use crate::read_tables::TableCache;
 use crate::route::topic::TableRoute;
 use crate::statement::Statement;
-use crate::table::capability::Target;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
@@ -49,8 +50,12 @@ fn feeds((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
 /// Database errors are classified as usual.
 #[async_trait]
 pub trait Database: Send + Sync + 'static {
-    /// Identifies the database.
-    const TARGET: Target;
+    /// Identifies a bundled database. Any other database omits this, and code that reads it for such a
+    /// database does not compile.
+    const TARGET: Target = Self::DIALECT.target().expect("only a bundled database has a TARGET");
+    /// The database's SQL, which is that of its table factory.
+    #[doc(hidden)]
+    const DIALECT: &'static SqlDialect = Self::TABLE_FACTORY.dialect;
     /// Builds the descriptions of tables that have not been created yet.
     const TABLE_FACTORY: TableFactory<Self::Table>;
     /// The transaction that covers both rows and offsets.
@@ -319,7 +324,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                 } else if let Some(sql) = &section.sql {
                     sink.statements = Statements::Foreign;
                     let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
-                    let statement = Statement::of(&sql.value, &section, D::TARGET).map_err(wrong)?;
+                    let statement = Statement::of(&sql.value, &section, D::DIALECT).map_err(wrong)?;
                     Arc::new(
                         Self::prepare(tx, statement, |failure| {
                             wrong(format!("the database rejects the statement: {failure}"))
@@ -339,7 +344,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
                 };
                 let mut expressions = Vec::new();
-                for expression in ParsedExpression::all(&section, &*table, D::TARGET).map_err(wrong)? {
+                for expression in ParsedExpression::all(&section, &*table, D::DIALECT).map_err(wrong)? {
                     sink.statements = Statements::Foreign;
                     let rejected = |failure: Failure| {
                         wrong(expression.mistake(&format!(
@@ -401,7 +406,7 @@ impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
 
 #[async_trait]
 impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
-    const KIND: &'static str = D::TARGET.kind();
+    const KIND: &'static str = D::DIALECT.kind;
     const STATEMENTS: Statements = Statements::Known;
     type Config = C;
 

@@ -8,7 +8,9 @@ use oncesink_engine::names;
 
 use crate::config::TableMappingSection;
 use crate::convert::options::ValueConversion;
-use crate::table::capability::{Class, Target};
+use crate::dialect::SqlDialect;
+use crate::dialect::capability::Class;
+use crate::dialect::tokens::{SqlToken, SqlTokenKind, is_name_char};
 use crate::table::column::{AcceptedValueKind, Column};
 use crate::value::{EpochUnit, ValueInterpretation};
 
@@ -63,8 +65,12 @@ impl Parameter {
 
 impl Statement {
     /// Parses and validates the statement of a section. The error is a message for the user.
-    pub(crate) fn of(text: &str, section: &TableMappingSection, target: Target) -> Result<Self, String> {
-        let mut statement = Self::parse(text, target)?;
+    pub(crate) fn of(
+        text: &str,
+        section: &TableMappingSection,
+        dialect: &SqlDialect,
+    ) -> Result<Self, String> {
+        let mut statement = Self::parse(text, dialect)?;
         statement.needs_row = statement.verb == "UPDATE" && !section.ignores_missing_row;
         let known = || statement.parameters.iter().map(|parameter| parameter.name.as_str());
         if let Some(name) = section.columns.keys().find(|name| !known().any(|known| known == *name)) {
@@ -102,17 +108,15 @@ impl Statement {
         Ok(statement)
     }
 
-    pub(crate) fn parse(text: &str, target: Target) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str, dialect: &SqlDialect) -> Result<Self, String> {
         let mut statement =
             Self { pieces: Vec::new(), parameters: Vec::new(), verb: String::new(), needs_row: false };
-        let (mut rest, mut piece, mut has_ended) = (text, String::new(), false);
-        while !rest.is_empty() {
-            let (kind, length) = token(rest, target).ok_or("a quote or a comment is not closed")?;
-            let (token, after) = rest.split_at(length);
-            rest = after;
+        let (mut piece, mut has_ended) = (String::new(), false);
+        for SqlToken { kind, text: token, is_unclosed } in dialect.tokens(text) {
             match kind {
-                SqlTokenKind::Blank => piece.push_str(token),
-                SqlTokenKind::End => has_ended = true,
+                _ if is_unclosed => return Err("a quote or a comment is not closed".to_owned()),
+                SqlTokenKind::Blank | SqlTokenKind::ExecutableComment => piece.push_str(token),
+                _ if token == ";" => has_ended = true,
                 _ if has_ended => {
                     return Err(
                         "there is more than one statement; write a table mapping for each, or call a \
@@ -120,18 +124,18 @@ impl Statement {
                             .to_owned(),
                     );
                 }
-                SqlTokenKind::Unnamed => {
+                SqlTokenKind::Placeholder => {
                     return Err(format!(
                         "parameter {token} is not supported; write a colon and a name, such as :amount"
                     ));
                 }
-                // In Postgres, a colon directly after a name or number belongs to an array slice, as in
-                // `a[1:n]`.
-                SqlTokenKind::Parameter if target != Target::Postgres || !piece.ends_with(is_name_char) => {
+                SqlTokenKind::Parameter
+                    if !dialect.lexical.has_array_slices || !piece.ends_with(is_name_char) =>
+                {
                     let index = statement.parameter(&token[1..]);
                     statement.pieces.push((std::mem::take(&mut piece), Some(index)));
                 }
-                SqlTokenKind::Parameter | SqlTokenKind::Other => {
+                _ => {
                     if statement.verb.is_empty() {
                         statement.verb = token.to_uppercase();
                     }
@@ -168,110 +172,48 @@ impl Statement {
     }
 }
 
-pub(crate) enum SqlTokenKind {
-    /// Whitespace or a comment.
-    Blank,
-    Parameter,
-    /// A parameter in the database's own notation.
-    Unnamed,
-    End,
-    Other,
-}
-
-fn is_name_char(c: char) -> bool {
-    c.is_alphanumeric() || c == '_' || c == '$'
-}
-
-/// Returns the first token and its length, or `None` if a quote or comment is not closed.
-pub(crate) fn token(text: &str, target: Target) -> Option<(SqlTokenKind, usize)> {
-    use Target::{Mysql, Postgres, Sqlite};
-    let mut characters = text.chars();
-    let (first, second) = (characters.next()?, characters.next().unwrap_or(' '));
-    let name = |from: usize| text[from..].find(|c| !is_name_char(c)).map_or(text.len(), |end| from + end);
-    let until = |from: usize, end: &str| Some(from + text[from..].find(end)? + end.len());
-    Some(match (first, second, target) {
-        ('-', '-', Mysql) if characters.next().is_some_and(|third| !third.is_whitespace()) => {
-            (SqlTokenKind::Other, 1)
-        }
-        ('-', '-', _) | ('#', _, Mysql) => (SqlTokenKind::Blank, until(1, "\n").unwrap_or(text.len())),
-        ('/', '*', _) => (SqlTokenKind::Blank, until(2, "*/")?),
-        ('\'' | '"' | '`', _, _) => (SqlTokenKind::Other, quoted(text, target == Mysql && first != '`')?),
-        ('E' | 'e', '\'', Postgres) => (SqlTokenKind::Other, 1 + quoted(&text[1..], true)?),
-        ('[', _, Sqlite) => (SqlTokenKind::Other, until(1, "]")?),
-        ('$', '0'..='9', Postgres)
-        | ('?', _, Mysql | Sqlite)
-        | ('$' | '@', _, Sqlite)
-        | (':', '0'..='9', Sqlite) => (SqlTokenKind::Unnamed, name(1)),
-        ('$', _, Postgres) => {
-            let tag = until(1, "$")?;
-            (SqlTokenKind::Other, until(tag, &text[..tag])?)
-        }
-        (':', ':', _) => (SqlTokenKind::Other, 2),
-        (':', _, _) if second.is_alphabetic() || second == '_' => (SqlTokenKind::Parameter, name(1)),
-        (';', _, _) => (SqlTokenKind::End, 1),
-        _ if is_name_char(first) => (SqlTokenKind::Other, name(0)),
-        _ if first.is_whitespace() => (SqlTokenKind::Blank, first.len_utf8()),
-        _ => (SqlTokenKind::Other, first.len_utf8()),
-    })
-}
-
-/// Returns the length of the quoted string at the start of the text, including its quotes.
-fn quoted(text: &str, has_escapes: bool) -> Option<usize> {
-    let bytes = text.as_bytes();
-    let mut at = 1;
-    loop {
-        at += match *bytes.get(at)? {
-            b'\\' if has_escapes => 2,
-            quote if quote == bytes[0] && bytes.get(at + 1) == Some(&quote) => 2,
-            quote if quote == bytes[0] => return Some(at + 1),
-            _ => 1,
-        };
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dialect::mysql::MYSQL;
+    use crate::dialect::postgres::POSTGRES;
+    use crate::dialect::sqlite::SQLITE;
 
-    fn numbered(text: &str, target: Target) -> Result<String, String> {
-        Ok(Statement::parse(text, target)?.text(|index| format!("<{index}>")))
+    fn numbered(text: &str, dialect: &SqlDialect) -> Result<String, String> {
+        Ok(Statement::parse(text, dialect)?.text(|index| format!("<{index}>")))
     }
 
     #[test]
     fn parameters_are_found_outside_of_quotes_comments_and_casts() {
-        for (target, text, expected) in [
+        for (dialect, text, expected) in [
             (
-                Target::Postgres,
+                &POSTGRES,
                 "select :a::int, :b, :a, x[1:n], j ? 'k'; -- :c",
                 "select <0>::int, <1>, <0>, x[1:n], j ? 'k' -- :c",
             ),
+            (&POSTGRES, r"CALL p('\', :a, E'\':b', $x$ :c; $x$)", r"CALL p('\', <0>, E'\':b', $x$ :c; $x$)"),
             (
-                Target::Postgres,
-                r"CALL p('\', :a, E'\':b', $x$ :c; $x$)",
-                r"CALL p('\', <0>, E'\':b', $x$ :c; $x$)",
-            ),
-            (
-                Target::Mysql,
+                &MYSQL,
                 r"/* :x */ UPDATE `:t` SET a = '\':b''', b = 1--:c # :d",
                 r"/* :x */ UPDATE `:t` SET a = '\':b''', b = 1--<0> # :d",
             ),
-            (Target::Sqlite, "DELETE FROM [ :t] WHERE ä=:größe", "DELETE FROM [ :t] WHERE ä=<0>"),
+            (&SQLITE, "DELETE FROM [ :t] WHERE ä=:größe", "DELETE FROM [ :t] WHERE ä=<0>"),
         ] {
-            assert_eq!(numbered(text, target).as_deref(), Ok(expected));
+            assert_eq!(numbered(text, dialect).as_deref(), Ok(expected));
         }
     }
 
     #[test]
     fn what_is_not_one_statement_with_named_parameters_is_refused() {
-        for (target, text, expected) in [
-            (Target::Postgres, "UPDATE t SET a = :a; COMMIT", "more than one"),
-            (Target::Mysql, "TRUNCATE t", "must begin with"),
-            (Target::Sqlite, " ", "must begin with"),
-            (Target::Postgres, "SELECT $1", "$1 is not supported"),
-            (Target::Sqlite, "SELECT @a", "@a is not supported"),
-            (Target::Mysql, "SELECT 'a", "not closed"),
+        for (dialect, text, expected) in [
+            (&POSTGRES, "UPDATE t SET a = :a; COMMIT", "more than one"),
+            (&MYSQL, "TRUNCATE t", "must begin with"),
+            (&SQLITE, " ", "must begin with"),
+            (&POSTGRES, "SELECT $1", "$1 is not supported"),
+            (&SQLITE, "SELECT @a", "@a is not supported"),
+            (&MYSQL, "SELECT 'a", "not closed"),
         ] {
-            assert!(numbered(text, target).is_err_and(|error| error.contains(expected)), "{text}");
+            assert!(numbered(text, dialect).is_err_and(|error| error.contains(expected)), "{text}");
         }
     }
 }

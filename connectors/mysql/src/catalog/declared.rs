@@ -2,7 +2,7 @@
 //! assumes MySQL and the character set utf8mb4.
 
 use oncesink_sql::plan::AcceptedValueKind;
-use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dialect::MYSQL;
 use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::{ColumnType, Table, UniqueIndex};
@@ -11,7 +11,7 @@ use crate::value::WireType;
 /// The MySQL type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { target: Target::Mysql, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &MYSQL, table, extended };
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();

@@ -9,6 +9,7 @@ use std::collections::HashSet;
 
 use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan;
+use oncesink_sql::plan::dialect::{MYSQL, SqlToken, SqlTokenKind};
 use sqlx::Row;
 
 use super::Table;
@@ -155,27 +156,15 @@ async fn bodies(
     Ok(bodies)
 }
 
-/// A token of a trigger or procedure body: a quoted or unquoted word, or a punctuation character.
-#[derive(Debug, PartialEq, Eq)]
-enum SqlToken {
-    Word { text: String, plain: bool },
-    Mark(char),
-}
-
 /// The keywords that can appear between a statement's first keyword and its table.
 const BETWEEN: [&str; 7] = ["INTO", "FROM", "IGNORE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK"];
 
 /// Returns the writes and calls in a body. For a multi-table statement, only the first table counts.
 fn actions(body: &str) -> Vec<TriggerAction> {
     let tokens = tokens(body);
-    let plain = |at: usize| match tokens.get(at) {
-        Some(SqlToken::Word { text, plain: true }) => Some(text.as_str()),
-        _ => None,
-    };
-    let word = |at: usize| match tokens.get(at) {
-        Some(SqlToken::Word { text, .. }) => Some(text.clone()),
-        _ => None,
-    };
+    let plain =
+        |at: usize| tokens.get(at).filter(|token| token.kind == SqlTokenKind::Word).map(|token| token.text);
+    let word = |at: usize| tokens.get(at).and_then(name_of);
     let found = (0..tokens.len()).filter_map(|at| {
         let operation = SqlOperation::from_keyword(plain(at)?)?;
         // ON DUPLICATE KEY UPDATE is followed by a column, not a table.
@@ -187,7 +176,7 @@ fn actions(body: &str) -> Vec<TriggerAction> {
         };
         let at = (at + 1..).find(|at| !between(at))?;
         let first = word(at)?;
-        let second = word(at + 2).filter(|_| tokens.get(at + 1) == Some(&SqlToken::Mark('.')));
+        let second = word(at + 2).filter(|_| tokens.get(at + 1).is_some_and(|token| token.text == "."));
         Some(match second {
             Some(name) => TriggerAction { operation, schema: Some(first), name },
             None => TriggerAction { operation, schema: None, name: first },
@@ -197,61 +186,38 @@ fn actions(body: &str) -> Vec<TriggerAction> {
 }
 
 /// Splits a body into tokens, and drops comments, whitespace and single-quoted strings.
-fn tokens(body: &str) -> Vec<SqlToken> {
-    let mut tokens = Vec::new();
-    let mut rest = body;
-    while let Some(first) = rest.chars().next() {
-        let line = first == '#' || rest.starts_with("-- ") || rest.starts_with("--\n");
-        rest = if first.is_whitespace() {
-            rest.trim_start()
-        } else if line {
-            rest.split_once('\n').map_or("", |(_, rest)| rest)
-        } else if let Some(run) = rest.strip_prefix("/*!") {
-            // The server executes a versioned comment, so keep its content.
-            run.trim_start_matches(|c: char| c == 'M' || c.is_ascii_digit())
-        } else if rest.starts_with("/*") {
-            rest.split_once("*/").map_or("", |(_, rest)| rest)
-        } else if matches!(first, '\'' | '"' | '`') {
-            let (text, after) = quoted(rest, first);
-            if first != '\'' {
-                tokens.push(SqlToken::Word { text, plain: false });
+fn tokens(body: &str) -> Vec<SqlToken<'_>> {
+    let (mut tokens, mut rest) = (Vec::new(), body);
+    while let Some(token) = MYSQL.first_token(rest) {
+        if !token.is_space_or_comment() && !token.text.starts_with('\'') {
+            tokens.push(token);
+        }
+        rest = match token.kind {
+            // The server executes a versioned comment, so continue with its content.
+            SqlTokenKind::ExecutableComment => {
+                rest["/*!".len()..].trim_start_matches(|c: char| c == 'M' || c.is_ascii_digit())
             }
-            after
-        } else if is_of_a_word(first) {
-            let end = rest.find(|c| !is_of_a_word(c)).unwrap_or(rest.len());
-            let (text, after) = rest.split_at(end);
-            tokens.push(SqlToken::Word { text: text.to_owned(), plain: true });
-            after
-        } else {
-            tokens.push(SqlToken::Mark(first));
-            rest.strip_prefix(first).unwrap_or_default()
+            // A body has no parameters. This colon ends a label, and a keyword follows it.
+            SqlTokenKind::Parameter => &rest[1..],
+            _ => &rest[token.text.len()..],
         };
     }
     tokens
 }
 
-fn is_of_a_word(c: char) -> bool {
-    c.is_alphanumeric() || matches!(c, '_' | '$')
-}
-
-/// Returns the content of the quoted text at the start, and the rest of the input. A doubled quote stands for
-/// one. A backslash escapes the next character, except within backticks.
-fn quoted(text: &str, quote: char) -> (String, &str) {
-    let mut inside = String::new();
-    let mut chars = text.char_indices().skip(1).peekable();
-    while let Some((_, c)) = chars.next() {
-        if c == '\\' && quote != '`' {
-            inside.extend(chars.next().map(|(_, c)| c));
-        } else if c != quote {
-            inside.push(c);
-        } else if chars.next_if(|(_, next)| *next == quote).is_some() {
-            inside.push(quote);
-        } else {
-            let end = chars.peek().map_or(text.len(), |(at, _)| *at);
-            return (inside, text.get(end..).unwrap_or_default());
-        }
+/// Returns the name that a quoted or unquoted word stands for. A doubled quote stands for one. A backslash
+/// escapes the next character, except within backticks.
+fn name_of(token: &SqlToken<'_>) -> Option<String> {
+    if token.kind != SqlTokenKind::Quoted {
+        return (token.kind == SqlTokenKind::Word).then(|| token.text.to_owned());
     }
-    (inside, "")
+    let (mut name, mut characters) = (String::new(), token.text.chars());
+    let quote = characters.next()?;
+    while let Some(next) = characters.next() {
+        let is_escape = next == quote || (next == '\\' && quote != '`');
+        name.extend(if is_escape { characters.next() } else { Some(next) });
+    }
+    Some(name)
 }
 
 #[cfg(test)]

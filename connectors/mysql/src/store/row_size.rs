@@ -71,7 +71,7 @@ impl RowSizeRules {
 
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::plan::capability::Target;
+    use oncesink_sql::plan::dialect::MYSQL;
     use oncesink_sql::plan::dry;
 
     use super::*;
@@ -92,7 +92,7 @@ mod tests {
             let is_refused = |count: usize| {
                 let columns: Vec<String> = (0..count).map(|nth| format!("c{nth} {of}")).collect();
                 let sql = format!("CREATE TABLE t ({})", columns.join(", "));
-                let table = &dry::tables(&sql, "", Target::Mysql).unwrap()[0];
+                let table = &dry::tables(&sql, "", &MYSQL).unwrap()[0];
                 RowSizeRules { is_mariadb, page_size: 16_384 }.excess(table, is_new).is_some()
             };
             assert!(!is_refused(most) && is_refused(most + 1), "{of} {is_mariadb} {is_new}");

@@ -1,6 +1,6 @@
 //! Builds the description of a table from its declaration, without reading the catalog of a server.
 
-use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dialect::POSTGRES;
 use oncesink_sql::plan::dry::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
 use super::kind::BUILT_IN;
@@ -10,8 +10,7 @@ use crate::value;
 /// The Postgres type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const TABLE_FACTORY: TableFactory<Table> =
-    TableFactory { target: Target::Postgres, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &POSTGRES, table, extended };
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();

@@ -3,7 +3,8 @@
 //! Upserts use ON CONFLICT, which always probes the index. MERGE can choose another plan for a source without
 //! statistics, and is not safe against concurrent inserts.
 
-use oncesink_sql::plan::text_version::{self, Dialect};
+use oncesink_sql::plan::dialect::POSTGRES_TEXT_FUNCTIONS;
+use oncesink_sql::plan::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode, SelectedRows, WriteTarget};
 
 use super::{BoundStatement, WriteStatement, array, expression, stage};
@@ -226,7 +227,7 @@ fn unless_older(table: &Table, merge: &MergeRules, columns: &[usize], word: &str
     let name = quote::identifier(&column.name);
     let (stored, new) = (format!("t.{name}"), format!("{from}.{name}"));
     let is_older = match column.takes {
-        AcceptedValueKind::Text => text_version::greater_in_sql(Dialect::Postgres, &stored, &new),
+        AcceptedValueKind::Text => text_version::greater_in_sql(POSTGRES_TEXT_FUNCTIONS, &stored, &new),
         _ => format!("{stored} > {new}"),
     };
     format!(" {word} ({is_older}) IS NOT TRUE")

@@ -4,70 +4,18 @@
 //! A conflict clause in our own statement would override them, but it would also override those in triggers.
 //! Such tables are therefore rejected.
 
+use oncesink_sql::plan::dialect::SQLITE;
+
 /// Returns `IGNORE`, `REPLACE` or `ROLLBACK` if a table definition resolves conflicts in one of these ways.
 pub(super) fn silent_conflict(definition: &str) -> Option<&'static str> {
-    let words: Vec<String> = words(definition);
+    let tokens = SQLITE.tokens(definition).filter(|token| !token.is_space_or_comment());
+    let words: Vec<String> = tokens.map(|token| token.text.to_ascii_uppercase()).collect();
     words.windows(3).find_map(|three| match three {
         [on, conflict, what] if on == "ON" && conflict == "CONFLICT" => {
             ["IGNORE", "REPLACE", "ROLLBACK"].into_iter().find(|silent| what == silent)
         }
         _ => None,
     })
-}
-
-/// Returns the unquoted words of a statement in upper case. Every other token becomes a dot, so that the
-/// words around it do not look adjacent.
-fn words(sql: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut rest = sql;
-    while let Some(first) = rest.chars().next() {
-        let length = match first {
-            '\'' | '"' | '`' => quoted(rest, first),
-            '[' => rest.find(']').map_or(rest.len(), |end| end + 1),
-            '-' if rest.starts_with("--") => {
-                rest = rest.split_once('\n').map_or("", |(_, after)| after);
-                continue;
-            }
-            '/' if rest.starts_with("/*") => {
-                rest =
-                    rest.get(2..).and_then(|inside| inside.split_once("*/")).map_or("", |(_, after)| after);
-                continue;
-            }
-            first if first.is_whitespace() => {
-                rest = rest.trim_start();
-                continue;
-            }
-            first if is_word(first) => {
-                let end = rest.find(|next| !is_word(next)).unwrap_or(rest.len());
-                let (word, after) = rest.split_at(end);
-                words.push(word.to_ascii_uppercase());
-                rest = after;
-                continue;
-            }
-            other => other.len_utf8(),
-        };
-        words.push(".".to_owned());
-        rest = rest.get(length..).unwrap_or_default();
-    }
-    words
-}
-
-/// Returns the length in bytes of the quoted text at the start. A doubled quote does not end it.
-fn quoted(text: &str, quote: char) -> usize {
-    let mut inside = text.char_indices().skip(1).peekable();
-    while let Some((at, next)) = inside.next() {
-        if next != quote {
-            continue;
-        }
-        if inside.next_if(|(_, doubled)| *doubled == quote).is_none() {
-            return at + 1;
-        }
-    }
-    text.len()
-}
-
-fn is_word(character: char) -> bool {
-    character.is_alphanumeric() || matches!(character, '_' | '$')
 }
 
 #[cfg(test)]

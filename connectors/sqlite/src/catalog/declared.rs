@@ -1,7 +1,7 @@
 //! Builds the description of a table from its declaration, without opening a database.
 
 use oncesink_sql::plan::AcceptedValueKind;
-use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dialect::SQLITE;
 use oncesink_sql::plan::dry::{DeclaredTable, OfflineConnector, TableFactory};
 
 use super::{ColumnType, Table, UniqueIndex};
@@ -9,8 +9,7 @@ use super::{ColumnType, Table, UniqueIndex};
 /// The SQLite type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const TABLE_FACTORY: TableFactory<Table> =
-    TableFactory { target: Target::Sqlite, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &SQLITE, table, extended };
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();

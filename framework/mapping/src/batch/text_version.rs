@@ -13,6 +13,8 @@ use std::sync::LazyLock;
 use jiff::civil::Date;
 use regex::RegexSet;
 
+use crate::dialect::TextFunctions;
+
 const NUMBER: &str = "^-?[0-9]{1,35}([.][0-9]{1,30})?$";
 /// A time without an offset counts as UTC.
 const TIME: &str = "^[1-9][0-9]{3}-(0[1-9]|1[0-2])-[0-9]{2}[Tt ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.][0-9]{1,12})?)?\
@@ -103,20 +105,10 @@ fn padded(text: &str) -> Vec<u8> {
     padded
 }
 
-/// The databases that compare versions in SQL. SQLite calls [`compare`] as a collation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Dialect {
-    /// Postgres.
-    Postgres,
-    /// MySQL and MariaDB.
-    Mysql,
-}
-
 /// Returns an SQL condition that is true if the text expression `one` is a greater version than `other`. It
 /// is NULL if either of them is. Both expressions are repeated many times, so they must not be placeholders.
-pub fn greater_in_sql(dialect: Dialect, one: &str, other: &str) -> String {
-    let texts = [one, other].map(|expression| dialect.text(expression));
+pub fn greater_in_sql(dialect: TextFunctions, one: &str, other: &str) -> String {
+    let texts = [one, other].map(dialect.text);
     let both =
         |condition: &dyn Fn(&str) -> String| format!("{} AND {}", condition(&texts[0]), condition(&texts[1]));
     let greater = |key: &dyn Fn(&str) -> String| format!("{} > {}", key(&texts[0]), key(&texts[1]));
@@ -131,37 +123,21 @@ pub fn greater_in_sql(dialect: Dialect, one: &str, other: &str) -> String {
         matches(TIME),
         greater(&|text| dialect.seconds(text)),
         matches(POSTGRES_LSN),
-        greater(&|text| dialect.bytes(&dialect.lsn(text))),
+        greater(&|text| (dialect.bytes)(&dialect.lsn(text))),
         both(&has_whole_numbers),
-        greater(&|text| dialect.bytes(&dialect.padded(text))),
-        greater(&|text| dialect.bytes(text)),
+        greater(&|text| (dialect.bytes)(&dialect.padded(text))),
+        greater(&|text| (dialect.bytes)(text)),
     )
 }
 
-impl Dialect {
-    /// Makes an expression independent of the character set and collation of its column.
-    fn text(self, expression: &str) -> String {
-        match self {
-            Self::Postgres => format!("(CAST({expression} AS text) COLLATE \"C\")"),
-            Self::Mysql => format!("(CONVERT({expression} USING utf8mb4) COLLATE utf8mb4_bin)"),
-        }
-    }
-
-    /// MySQL's binary collation ignores trailing spaces.
-    fn bytes(self, text: &str) -> String {
-        match self {
-            Self::Postgres => text.to_owned(),
-            Self::Mysql => format!("CAST({text} AS BINARY)"),
-        }
-    }
-
+impl TextFunctions {
     fn matches(self, text: &str, pattern: &str) -> String {
-        format!("({text} {} '{pattern}')", if self == Self::Postgres { "~" } else { "REGEXP" })
+        format!("({text} {} '{pattern}')", self.match_operator)
     }
 
     /// Replaces all matches. The pattern must not match an empty text, at which MariaDB would stop.
     fn replace(self, text: &str, pattern: &str, replacement: &str) -> String {
-        let flags = if self == Self::Postgres { ", 'g'" } else { "" };
+        let flags = self.replace_flags;
         format!("REGEXP_REPLACE({text}, '{pattern}', {replacement}{flags})")
     }
 
@@ -169,10 +145,7 @@ impl Dialect {
         let number = |digits: &str| format!("CAST({digits} AS DECIMAL(24,12))");
         let digits = |position: usize| number(&format!("SUBSTR({time}, {position}, 2)"));
         let month = format!("CONCAT(LEFT({time}, 8), '01')");
-        let days = match self {
-            Self::Postgres => format!("(CAST({month} AS date) - DATE '2000-01-01')"),
-            Self::Mysql => format!("TO_DAYS({month})"),
-        };
+        let days = (self.days)(&month);
         // This begins with the last digit of the minutes, so it is never empty.
         let rest = format!("SUBSTR({time}, 16)");
         let seconds = number(&format!("CONCAT('0', {})", self.replace(&rest, "^[0-9]:?|[^:0-9.].*$", "''")));
@@ -194,11 +167,7 @@ impl Dialect {
     }
 
     fn padded(self, text: &str) -> String {
-        let group = match self {
-            Self::Postgres => "CHR(92), '1'",
-            // Each of the two servers executes only one of these comments.
-            Self::Mysql => "/*!80000 '$', */ /*M! CHAR(92 USING utf8mb4), */ '1'",
-        };
+        let group = self.first_group;
         let widened = self.replace(text, "([0-9]+)", &format!("CONCAT('{}', {group})", "0".repeat(WIDTH)));
         self.replace(&widened, &format!("0*([0-9]{{{WIDTH}}})"), &format!("CONCAT({group})"))
     }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde::de::{self, Deserializer, Visitor};
 
 use super::{ColumnOptions, TableMappingSection};
-use crate::table::capability::{self, OptionRule};
+use crate::dialect::capability::{self, OptionRule};
 use crate::table::mode::Mode;
 use crate::value::ValueInterpretation;
 use oncesink_engine::path::Path;

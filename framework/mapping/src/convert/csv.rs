@@ -6,7 +6,7 @@ use super::{ColumnConverter, ConversionContext};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
 
 impl ColumnConverter {

@@ -4,7 +4,7 @@ use oncesink_engine::Reason;
 
 use super::{ColumnConverter, ConversionContext, ConversionResult, unchanged, variable_decimal};
 use crate::decode::schema::{Encoding, LogicalType, Schema};
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::value::{self, ConversionError, Decimal, Value};
 
 /// A string of this many lowercase hexadecimal digits is base64 of random bytes with a probability of 2^-64.

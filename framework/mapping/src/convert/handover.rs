@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use super::{ColumnConverter, no_non_finite};
 use crate::decode::arena::RecordArena;
 use crate::decode::markers;
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::table::column::{Cell, Table};
 use crate::table::typed::TypedValue;
 use crate::value::{

@@ -26,7 +26,7 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
-use crate::table::capability::{Class, Target};
+use crate::dialect::capability::Class;
 use crate::table::column::{AcceptedValueKind, ColumnTypeDetail, NonFinite, Table};
 use crate::value::{
     self, ColumnReadOptions, ConversionError, TimeKind, Value, ValueInterpretation, unscaled,
@@ -43,7 +43,7 @@ pub(crate) struct ColumnConverter {
     pub(crate) times: Option<EpochUnitOption>,
     /// The option `non_finite = "null"`.
     pub(crate) nulls_non_finite: bool,
-    /// The suffix of an instant that is written as text. MySQL rejects `Z`, and our sessions there use UTC.
+    /// The suffix of an instant that is written as text.
     utc_suffix: &'static str,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
     has_long_times: bool,
@@ -104,21 +104,22 @@ impl ColumnConverter {
         times: Option<EpochUnitOption>,
     ) -> Self {
         let (detail, takes) = (table.detail(column), table.columns()[column].takes);
-        let class = detail.element.or(table.target().and_then(|_| table.class(column)));
+        let class = detail.element.or(table.dialect().and_then(|_| table.class(column)));
         let class = class.unwrap_or(match takes {
             AcceptedValueKind::Json => Class::Json,
             AcceptedValueKind::Bytes => Class::Bytes,
             _ => Class::Untyped,
         });
-        let is_mysql = table.target() == Some(Target::Mysql);
+        let types = table.dialect().map(|dialect| &dialect.types);
+        let is_unzoned = types.is_some_and(|types| types.has_unzoned_instants);
         let without_offset = (class == Class::TimeWithOffset).then(|| {
             let name = table.quoted(&table.columns()[column].name);
             let brackets = if detail.element.is_some() { "[]" } else { "" };
             format!("ALTER TABLE {} ALTER COLUMN {name} TYPE time{brackets}", table.sql())
         });
         Self {
-            utc_suffix: if class == Class::Untyped && is_mysql { "" } else { "Z" },
-            has_long_times: is_mysql,
+            utc_suffix: if class == Class::Untyped && is_unzoned { "" } else { "Z" },
+            has_long_times: types.is_some_and(|types| types.has_long_times),
             is_idle: times.is_none() && without_offset.is_none(),
             takes_typed: takes != AcceptedValueKind::Unsupported
                 && detail.element.is_none()

@@ -8,7 +8,7 @@ use oncesink_engine::Reason;
 use super::options::ValueConversion;
 use super::{ColumnConverter, ConversionContext, ConversionResult, convert_for_document};
 use crate::decode::schema::{Encoding, Schema};
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::value::{self, ColumnReadOptions, ConversionError, Value, ValueInterpretation, unscaled};
 
 impl ColumnConverter {

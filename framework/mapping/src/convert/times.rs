@@ -12,7 +12,7 @@ use crate::decode::debezium::SourceDatabase;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::decode::structured::{self, StructuredTime};
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::table::column::NonFinite;
 use crate::value::{
     self, ColumnReadOptions, ConversionError, DAY, EpochUnit, TimeKind, Value, ValueInterpretation, iso,

@@ -9,7 +9,6 @@ use std::collections::{HashMap, HashSet};
 use oncesink_engine::names;
 
 use super::sql::{NewColumn, TableLayout};
-use super::types::ColumnType;
 use crate::config::TableMappingSection;
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::UnknownFields;
@@ -18,6 +17,7 @@ use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
+use crate::dialect::types::ColumnType;
 use crate::map::projection::Projection;
 use crate::table::column::Column;
 use crate::table::mode::Mode;

@@ -9,7 +9,7 @@ use oncesink_engine::names;
 
 use super::sql::TableLayout;
 use crate::config::template::TableName;
-use crate::table::capability::Target;
+use crate::dialect::SqlDialect;
 
 /// The fix for a table that is too wide.
 pub const FEWER_COLUMNS: &str = "create the table yourself with fewer columns and a JSON column for the other \
@@ -21,12 +21,12 @@ pub(super) fn refusal(
     layout: &TableLayout,
     table: Option<&TableName>,
     existing: &[&str],
-    target: Target,
+    dialect: &SqlDialect,
 ) -> Option<String> {
-    if let Some(why) = table.and_then(|name| table_name_error(name, target)) {
+    if let Some(why) = table.and_then(|name| table_name_error(name, dialect)) {
         return Some(why + "; choose another name with table = \"...\"");
     }
-    if let Some((name, why)) = column_name_error(layout, existing, target) {
+    if let Some((name, why)) = column_name_error(layout, existing, dialect) {
         // The field's name is inserted only where it needs no quotes.
         let is_plain = name.len() < 64 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         let field = if is_plain { name } else { "<field>" };
@@ -34,94 +34,64 @@ pub(super) fn refusal(
             "{why}; choose another column name, and map it with columns.<column> = \"row.{field}\""
         ));
     }
-    let (columns, most) = (existing.len() + layout.columns.len(), columns_max(target));
+    let (columns, most) = (existing.len() + layout.columns.len(), dialect.ddl.columns_max);
     if columns > most {
         return Some(format!(
             "it would have {columns} columns, and the database allows {most}; {FEWER_COLUMNS}"
         ));
     }
-    let why = key_error(layout, target)?;
+    let why = key_error(layout, dialect)?;
     Some(why + "; list other key columns with key = [\"...\"], or create the table yourself")
 }
 
-/// Returns the column names that the database keeps for itself, in lower case.
-pub(crate) const fn system_columns(target: Target) -> &'static [&'static str] {
-    match target {
-        Target::Postgres => &["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"],
-        Target::Mysql => &["db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"],
-        Target::Sqlite => &[],
-    }
-}
-
-const fn columns_max(target: Target) -> usize {
-    match target {
-        Target::Postgres => 1600,
-        Target::Mysql => 1017,
-        Target::Sqlite => 2000,
-    }
-}
-
-/// Returns the form in which the database compares quoted names.
-fn comparison_form(name: &str, target: Target) -> String {
-    match target {
-        Target::Postgres => name.to_owned(),
-        Target::Mysql => name.to_lowercase(),
-        Target::Sqlite => name.to_ascii_lowercase(),
-    }
-}
-
-/// Checks the rules for all names. Postgres would truncate a long name instead of refusing it.
-fn name_error(name: &str, target: Target) -> Option<String> {
-    let why = match target {
-        Target::Postgres if name.len() > 63 => "is longer than 63 bytes",
-        Target::Mysql if name.chars().count() > 64 => "is longer than 64 characters",
-        Target::Mysql if name.ends_with(' ') => "ends with a space",
-        Target::Mysql if name.contains(|c| c > '\u{ffff}') => "contains a character beyond U+FFFF",
-        _ => return None,
-    };
+/// Checks the rules for all names.
+fn name_error(name: &str, dialect: &SqlDialect) -> Option<String> {
+    let why = (dialect.names.error)(name)?;
     Some(format!("the name {} {why}", names::field(name)))
 }
 
-fn table_name_error(name: &TableName, target: Target) -> Option<String> {
-    if target == Target::Sqlite && comparison_form(&name.table, target).starts_with("sqlite_") {
-        return Some("SQLite reserves the names that begin with sqlite_".to_owned());
+fn table_name_error(name: &TableName, dialect: &SqlDialect) -> Option<String> {
+    if let Some(prefix) = dialect.names.system_prefix
+        && dialect.names.reserves_system_prefix
+        && name.table.to_ascii_lowercase().starts_with(prefix)
+    {
+        return Some(format!("{} reserves the names that begin with {prefix}", dialect.name));
     }
-    name.schema.iter().chain([&name.table]).find_map(|name| name_error(name, target))
+    name.schema.iter().chain([&name.table]).find_map(|name| name_error(name, dialect))
 }
 
 /// Returns the first new column whose name is refused, and why.
 fn column_name_error<'l>(
     layout: &'l TableLayout,
     existing: &[&str],
-    target: Target,
+    dialect: &SqlDialect,
 ) -> Option<(&'l str, String)> {
     let mut taken: HashMap<String, String> =
-        existing.iter().map(|name| (comparison_form(name, target), (*name).to_owned())).collect();
+        existing.iter().map(|name| (dialect.comparison_form(name), (*name).to_owned())).collect();
     layout.columns.iter().find_map(|column| {
-        let (name, form) = (column.name.as_str(), comparison_form(&column.name, target));
-        let why = if system_columns(target).contains(&form.as_str()) {
+        let (name, form) = (column.name.as_str(), dialect.comparison_form(&column.name));
+        let why = if dialect.names.system_columns.contains(&form.as_str()) {
             format!("the name {} belongs to a system column", names::field(name))
         } else if let Some(other) = taken.insert(form, name.to_owned()) {
             format!("the names {} and {} differ only in case", names::field(name), names::field(&other))
         } else {
-            name_error(name, target)?
+            name_error(name, dialect)?
         };
         Some((name, why))
     })
 }
 
-fn key_error(layout: &TableLayout, target: Target) -> Option<String> {
-    let most = match target {
-        Target::Postgres => 32,
-        Target::Mysql => 16,
-        Target::Sqlite => return None,
-    };
+fn key_error(layout: &TableLayout, dialect: &SqlDialect) -> Option<String> {
+    let most = dialect.ddl.key_columns_max;
     if layout.key > most {
         return Some(format!("its key would have {} columns, and the database allows {most}", layout.key));
     }
-    (0..layout.key).filter(|_| target == Target::Mysql).find_map(|nth| {
-        let (name, of) = (names::field(&layout.columns[nth].name), layout.type_name(nth, target));
-        matches!(of.as_str(), "longtext" | "longblob" | "json")
+    (0..layout.key).find_map(|nth| {
+        let (name, of) = (names::field(&layout.columns[nth].name), layout.type_name(nth, dialect));
+        dialect
+            .types
+            .unindexable
+            .contains(&of.as_str())
             .then(|| format!("the key column {name} would be {of}, which cannot be indexed"))
     })
 }
@@ -130,7 +100,7 @@ fn key_error(layout: &TableLayout, target: Target) -> Option<String> {
 mod tests {
     use super::*;
     use crate::ddl::sql::NewColumn;
-    use crate::ddl::types::ColumnType;
+    use crate::dialect::types::ColumnType;
 
     fn layout(names: &[&str], of: ColumnType, key: usize) -> TableLayout {
         let column = |name: &&str| NewColumn { name: (*name).to_owned(), of, is_array: false };
@@ -139,9 +109,10 @@ mod tests {
 
     /// Returns the initials of the databases that refuse the layout.
     fn refusing(layout: &TableLayout, existing: &[&str]) -> String {
-        let refusing =
-            Target::ALL.iter().filter(|target| refusal(layout, None, existing, **target).is_some());
-        refusing.map(|target| &target.kind()[..1]).collect()
+        let refusing = crate::dialect::BUNDLED
+            .iter()
+            .filter(|dialect| refusal(layout, None, existing, dialect).is_some());
+        refusing.map(|dialect| &dialect.kind[..1]).collect()
     }
 
     #[test]

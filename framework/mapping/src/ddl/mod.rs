@@ -10,7 +10,7 @@ pub(crate) mod generated_key;
 pub(crate) mod limits;
 mod sample;
 pub(crate) mod sql;
-pub(crate) mod types;
+mod types;
 mod widen;
 
 use std::sync::Arc;
@@ -108,7 +108,7 @@ impl<T: Table> TopicMappings<T> {
         table_factory: TableFactory<T>,
         record: &Record<'_>,
     ) -> Result<(TableAlteration, Self), Failure> {
-        let (table, quoted, target) = (mapping.table.display(), mapping.table.sql(), table_factory.target);
+        let (table, quoted, dialect) = (mapping.table.display(), mapping.table.sql(), table_factory.dialect);
         let layout = layout.map_err(|why| {
             let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
             Failure::new(
@@ -118,23 +118,23 @@ impl<T: Table> TopicMappings<T> {
         })?;
         let (sql, result) = match &mapping.absent {
             Some(name) => {
-                let mut sql = layout.create(name, target);
+                let mut sql = layout.create(name, dialect);
                 if mapping.section.requires_primary_key {
-                    sql = generated_key::with_primary_key(&sql);
+                    sql = generated_key::with_primary_key(&sql, dialect);
                 }
-                (sql, (table_factory.table)(&layout.declared(name, target)))
+                (sql, (table_factory.table)(&layout.declared(name, dialect)))
             }
             None => {
-                let more = layout.declared(&TableName { schema: None, table: table.clone() }, target);
+                let more = layout.declared(&TableName { schema: None, table: table.clone() }, dialect);
                 (
-                    layout.add(&quoted, target),
+                    layout.add(&quoted, dialect),
                     (table_factory.extended)(&mapping.table, (table_factory.table)(&more)),
                 )
             }
         };
         let alteration = TableAlteration { table, quoted, creates: mapping.absent.is_some(), sql };
         let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
-        if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, target) {
+        if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, dialect) {
             return Err(alteration.refused(why));
         }
         let next =

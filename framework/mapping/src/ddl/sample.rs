@@ -83,10 +83,10 @@ impl<T: Table> TableFactory<T> {
             ));
         }
         let layout = inputs.table()?;
-        let refusal = limits::refusal(&layout, Some(name), &[], self.target);
+        let refusal = limits::refusal(&layout, Some(name), &[], self.dialect);
         let mut text: String =
             refusal.iter().map(|why| format!("-- This statement will not work: {why}.\n")).collect();
         text.extend(inputs.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
-        Ok(Some(text + &layout.create(name, self.target)))
+        Ok(Some(text + &layout.create(name, self.dialect)))
     }
 }

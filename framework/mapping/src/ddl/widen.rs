@@ -6,12 +6,12 @@
 
 use oncesink_engine::BadRecord;
 
-use super::types::{ColumnType, KEY_CHARACTERS};
 use crate::declared::DeclaredColumn;
-use crate::map::mapping::Mapping;
+use crate::dialect::capability::Class;
+use crate::dialect::ddl::ColumnChange;
+use crate::dialect::types::ColumnType;
 use crate::map::row::RowBuilder;
 use crate::route::step::RowStep;
-use crate::table::capability::{Class, Target};
 use crate::table::column::{Cell, Table};
 
 impl<T: Table> RowStep<'_, '_, T> {
@@ -26,22 +26,31 @@ impl<T: Table> RowStep<'_, '_, T> {
 
     fn widening_hint(&self, row: &RowBuilder<'_>, index: usize) -> Option<String> {
         let (mapping, table_factory, cell) = (self.mapping, self.mapping.table_factory?, row.cells[index]?);
-        let (column, converter, target) =
-            (&mapping.table.columns()[index], &mapping.converters[index], table_factory.target);
+        let (column, converter, dialect) =
+            (&mapping.table.columns()[index], &mapping.converters[index], table_factory.dialect);
         row.encoded(self, index).err()?;
         let (raw, form) = converter.json_and_form(cell, row.arena)?;
-        let scale = DeclaredColumn::new("", &column.type_name, target).of.number(1).unwrap_or(0);
+        let scale = DeclaredColumn::new("", &column.type_name, dialect).of.number(1).unwrap_or(0);
         let key = mapping.table.primary_key();
         let name = |of: ColumnType| match converter.detail.element {
-            Some(_) => of.name(target) + "[]",
-            None if key.contains(&column.name) => of.name_in_key(target, KEY_CHARACTERS / key.len()),
-            None => of.name(target),
+            Some(_) => of.column_name(true, dialect),
+            None if key.contains(&column.name) => {
+                of.name_in_key(dialect, dialect.types.key_characters / key.len())
+            }
+            None => of.name(dialect),
         };
         let takes = |name: &String| {
             table_factory.table_with_column(name).encode(0, Cell::Json(raw), &form, &mut Vec::new()).is_ok()
         };
         let name = wider(converter.class, scale).into_iter().map(name).find(takes)?;
-        Some(statement(mapping, index, &name, target))
+        let advice = (dialect.ddl.widening_advice)(&ColumnChange {
+            table: &mapping.table.sql(),
+            column: &mapping.table.quoted(&column.name),
+            old_column: &mapping.table.quoted(&format!("{}_old", column.name)),
+            new_type: &name,
+            not_null: column.not_null,
+        });
+        Some(format!(". {advice}"))
     }
 }
 
@@ -58,30 +67,5 @@ fn wider(class: Class, scale: i32) -> Vec<ColumnType> {
         Class::Date | Class::WallTime => vec![ColumnType::LocalTimestamp],
         Class::Instant => vec![ColumnType::Instant],
         _ => Vec::new(),
-    }
-}
-
-fn statement<T: Table>(mapping: &Mapping<T>, index: usize, of: &str, target: Target) -> String {
-    let column = &mapping.table.columns()[index];
-    let (alter, name) = (format!("ALTER TABLE {}", mapping.table.sql()), mapping.table.quoted(&column.name));
-    match target {
-        Target::Postgres => format!(". To widen the column: {alter} ALTER COLUMN {name} TYPE {of}"),
-        Target::Mysql => {
-            let null = if column.not_null { " NOT NULL" } else { "" };
-            format!(
-                ". To widen the column (add its default and other attributes, or they are lost): {alter} \
-                 MODIFY COLUMN {name} {of}{null}"
-            )
-        }
-        Target::Sqlite if column.not_null => {
-            format!(". SQLite cannot change a column's type; copy the table into one with {name} {of}")
-        }
-        Target::Sqlite => {
-            let (table, old) = (mapping.table.sql(), mapping.table.quoted(&format!("{}_old", column.name)));
-            format!(
-                ". To widen the column: BEGIN; {alter} RENAME COLUMN {name} TO {old}; {alter} ADD COLUMN \
-                 {name} {of}; UPDATE {table} SET {name} = {old}; {alter} DROP COLUMN {old}; COMMIT"
-            )
-        }
     }
 }

@@ -4,8 +4,10 @@ pub(crate) mod parse;
 
 use crate::config::TableMappingSection;
 use crate::config::template::TableName;
+use crate::dialect::SqlDialect;
+use crate::dialect::capability::Class;
+use crate::dialect::types::ColumnType;
 use crate::statement::{NAME, Parameter, Statement};
-use crate::table::capability::{Class, Target};
 use crate::table::column::{AcceptedValueKind, Column};
 use crate::value::ValueInterpretation;
 
@@ -65,8 +67,8 @@ impl DeclaredType {
 
 impl DeclaredColumn {
     /// Creates a column from its name and the SQL text of its type.
-    pub(crate) fn new(name: &str, of: &str, target: Target) -> Self {
-        Self { name: name.to_owned(), of: parse::type_of(of, target), ..Self::default() }
+    pub(crate) fn new(name: &str, of: &str, dialect: &SqlDialect) -> Self {
+        Self { name: name.to_owned(), of: parse::type_of(of, dialect), ..Self::default() }
     }
 }
 
@@ -113,28 +115,23 @@ impl DeclaredTable {
     pub(crate) fn from_statement(
         statement: &Statement,
         section: &TableMappingSection,
-        target: Target,
+        dialect: &SqlDialect,
     ) -> Self {
         let column = |parameter: &Parameter| {
             let keys = section.columns.get(&parameter.name).map(|keys| &keys.value);
             let is_text = section.is_debezium
                 || keys.is_some_and(|keys| keys.reading == Some(ValueInterpretation::JsonText));
-            let name = match (parameter.class, target) {
-                (Class::Date, _) => "date",
-                (Class::Instant, Target::Mysql) => "datetime(6)",
-                (Class::Instant, _) => "timestamptz",
-                (Class::Bytes, Target::Postgres) => "bytea",
-                (Class::Bytes, Target::Mysql) => "longblob",
-                (Class::Bytes, Target::Sqlite) => "blob",
-                // Only the server knows the real type of the parameter. The following types accept any value
-                // unchanged.
-                (_, Target::Postgres) if is_text => "text",
-                (_, Target::Postgres) => "json",
-                _ => "any",
+            let usual = match parameter.class {
+                Class::Date => ColumnType::Date,
+                Class::Instant => ColumnType::Instant,
+                Class::Bytes => ColumnType::Bytes,
+                _ => ColumnType::JsonText,
             };
+            let name = (dialect.types.parameter)(parameter.class, is_text)
+                .map_or_else(|| usual.name(dialect), str::to_owned);
             DeclaredColumn {
                 name: parameter.name.clone(),
-                of: parse::type_of(name, target),
+                of: parse::type_of(&name, dialect),
                 not_null: !keys.is_some_and(|keys| keys.optional),
                 ..DeclaredColumn::default()
             }
@@ -151,8 +148,8 @@ impl DeclaredTable {
 /// [`OfflineConnector`](crate::offline::OfflineConnector).
 #[derive(Debug)]
 pub struct TableFactory<T> {
-    /// The connector's database.
-    pub target: Target,
+    /// The dialect of the connector's database.
+    pub dialect: &'static SqlDialect,
     /// Builds a table as the connector would read it from the catalog.
     pub table: fn(&DeclaredTable) -> T,
     /// Returns the first table with the columns of the second one appended.

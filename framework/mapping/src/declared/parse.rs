@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{DeclaredColumn, DeclaredTable, DeclaredType};
 use crate::config::template::TableName;
-use crate::statement::{SqlTokenKind, token};
-use crate::table::capability::Target;
+use crate::dialect::SqlDialect;
 
 /// The keywords that end the type in a column definition.
 const KEYWORDS_AFTER_TYPE: [&str; 19] = [
@@ -37,13 +36,13 @@ const KEYWORDS_AFTER_TYPE: [&str; 19] = [
 ///
 /// # Errors
 /// Returns a message if a quote, a comment or a parenthesis is not closed.
-pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<DeclaredTable>, String> {
+pub fn tables(text: &str, file: &str, dialect: &SqlDialect) -> Result<Vec<DeclaredTable>, String> {
     let place = |word: &str| {
         format!("{file}:{}", 1 + text[..word.as_ptr().addr() - text.as_ptr().addr()].matches('\n').count())
     };
-    let all = tokenize(text, target)
+    let all = tokenize(text, dialect)
         .map_err(|open| format!("{}: a quote, a comment or a parenthesis is not closed", place(open)))?;
-    let mut reader = DdlParser { target, tables: Vec::new(), types: BTreeMap::new() };
+    let mut reader = DdlParser { dialect, tables: Vec::new(), types: BTreeMap::new() };
     for statement in all.split(|word| *word == ";") {
         if let Some(table) = reader.statement(TokenCursor(statement)) {
             table.unread.get_or_insert(format!(
@@ -58,21 +57,22 @@ pub fn tables(text: &str, file: &str, target: Target) -> Result<Vec<DeclaredTabl
 }
 
 /// Parses a text that consists only of a type.
-pub(crate) fn type_of(text: &str, target: Target) -> DeclaredType {
-    TokenCursor(&tokenize(text, target).unwrap_or_default()).type_name(target)
+pub(crate) fn type_of(text: &str, dialect: &SqlDialect) -> DeclaredType {
+    TokenCursor(&tokenize(text, dialect).unwrap_or_default()).type_name(dialect)
 }
 
 /// Splits a text into tokens, without whitespace and comments. A parenthesized group is one token. The error
 /// is the rest of the text, starting at the quote, comment or parenthesis that is not closed.
-fn tokenize(text: &str, target: Target) -> Result<Vec<&str>, &str> {
+fn tokenize<'t>(text: &'t str, dialect: &SqlDialect) -> Result<Vec<&'t str>, &'t str> {
     let (mut tokens, mut at, mut start, mut depth) = (Vec::new(), 0, 0, 0_usize);
     while at < text.len() {
         let rest = &text[at..];
         // A psql meta-command, as found in the output of pg_dump, extends to the end of its line.
-        let (kind, length) = if rest.starts_with('\\') {
-            (SqlTokenKind::Blank, rest.find('\n').unwrap_or(rest.len()))
+        let (is_blank, length) = if rest.starts_with('\\') {
+            (true, rest.find('\n').unwrap_or(rest.len()))
         } else {
-            token(rest, target).ok_or(rest)?
+            let token = dialect.first_token(rest).filter(|token| !token.is_unclosed).ok_or(rest)?;
+            (token.is_space_or_comment(), token.text.len())
         };
         if depth == 0 {
             start = at;
@@ -80,7 +80,7 @@ fn tokenize(text: &str, target: Target) -> Result<Vec<&str>, &str> {
         depth =
             (depth + usize::from(rest.starts_with('('))).saturating_sub(usize::from(rest.starts_with(')')));
         at += length;
-        if depth == 0 && !matches!(kind, SqlTokenKind::Blank) {
+        if depth == 0 && !is_blank {
             tokens.push(&text[start..at]);
         }
     }
@@ -88,8 +88,8 @@ fn tokenize(text: &str, target: Target) -> Result<Vec<&str>, &str> {
 }
 
 /// Splits a parenthesized token at its commas, and returns the tokens of each part.
-fn list(word: &str, target: Target) -> Option<Vec<Vec<&str>>> {
-    let inner = tokenize(word.strip_prefix('(')?.strip_suffix(')')?, target).ok()?;
+fn list<'t>(word: &'t str, dialect: &SqlDialect) -> Option<Vec<Vec<&'t str>>> {
+    let inner = tokenize(word.strip_prefix('(')?.strip_suffix(')')?, dialect).ok()?;
     Some(inner.split(|word| *word == ",").map(<[_]>::to_vec).collect())
 }
 
@@ -121,33 +121,32 @@ impl<'w> TokenCursor<'w> {
         (0..self.0.len()).any(|at| Self(&self.0[at..]).take(phrase))
     }
 
-    fn name(&mut self, target: Target) -> Option<String> {
+    fn name(&mut self, dialect: &SqlDialect) -> Option<String> {
         let word = self.next()?;
         Some(match word.chars().next()? {
             '"' | '`' | '\'' => word[1..word.len() - 1].replace(&word[..1].repeat(2), &word[..1]),
             '[' => word.get(1..word.len() - 1)?.to_owned(),
             '(' => return None,
-            _ if target == Target::Postgres => word.to_ascii_lowercase(),
-            _ => word.to_owned(),
+            _ => (dialect.names.unquoted)(word),
         })
     }
 
-    fn table_name(&mut self, target: Target) -> Option<TableName> {
+    fn table_name(&mut self, dialect: &SqlDialect) -> Option<TableName> {
         while self.take("if not exists") || self.take("if exists") || self.take("only") {}
-        let first = self.name(target)?;
+        let first = self.name(dialect)?;
         Some(if self.take(".") {
-            TableName { schema: Some(first), table: self.name(target)? }
+            TableName { schema: Some(first), table: self.name(dialect)? }
         } else {
             TableName { schema: None, table: first }
         })
     }
 
-    fn type_name(&mut self, target: Target) -> DeclaredType {
+    fn type_name(&mut self, dialect: &SqlDialect) -> DeclaredType {
         let (mut of, mut names) = (DeclaredType::default(), Vec::new());
         while !self.begins(&KEYWORDS_AFTER_TYPE)
             && let Some(word) = self.next()
         {
-            match list(word, target) {
+            match list(word, dialect) {
                 Some(parts) => of.arguments = parts.iter().map(|part| part.concat()).collect(),
                 None if of.is_array || word == "[" || word.eq_ignore_ascii_case("array") => {
                     of.is_array = true
@@ -160,13 +159,14 @@ impl<'w> TokenCursor<'w> {
     }
 
     /// Returns the columns of an index, or `None` for an expression index, a prefix index or a partial index.
-    fn key(self, table: &DeclaredTable, target: Target) -> Option<Vec<String>> {
-        let parts = self.0.iter().find_map(|word| list(word, target)).filter(|_| !self.has("where"))?;
+    fn key(self, table: &DeclaredTable, dialect: &SqlDialect) -> Option<Vec<String>> {
+        let parts = self.0.iter().find_map(|word| list(word, dialect)).filter(|_| !self.has("where"))?;
         let column = |part: &Vec<&str>| {
             let name =
-                TokenCursor(part).name(target).filter(|_| !part.iter().any(|word| word.starts_with('(')))?;
+                TokenCursor(part).name(dialect).filter(|_| !part.iter().any(|word| word.starts_with('(')))?;
             let is_meant = |own: &&String| {
-                **own == name || (target != Target::Postgres && own.eq_ignore_ascii_case(&name))
+                own.eq_ignore_ascii_case(&name)
+                    && dialect.comparison_form(own) == dialect.comparison_form(&name)
             };
             Some(table.columns.iter().map(|column| &column.name).find(is_meant).unwrap_or(&name).clone())
         };
@@ -174,26 +174,26 @@ impl<'w> TokenCursor<'w> {
     }
 }
 
-struct DdlParser {
-    target: Target,
+struct DdlParser<'d> {
+    dialect: &'d SqlDialect,
     tables: Vec<DeclaredTable>,
     /// The declared enums and domains, by name.
     types: BTreeMap<String, DeclaredType>,
 }
 
-impl DdlParser {
+impl DdlParser<'_> {
     /// Applies one statement. Returns the affected table if the statement's effect on it is not understood.
     fn statement(&mut self, mut tokens: TokenCursor<'_>) -> Option<&mut DeclaredTable> {
-        let target = self.target;
+        let dialect = self.dialect;
         if tokens.take("create table")
             || tokens.take("create unlogged table")
             || tokens.take("create or replace table")
         {
-            let TableName { schema, table: name } = tokens.table_name(target)?;
+            let TableName { schema, table: name } = tokens.table_name(dialect)?;
             let mut table = DeclaredTable { schema, name, ..DeclaredTable::default() };
             let parts = tokens
                 .next()
-                .and_then(|word| list(word, target))
+                .and_then(|word| list(word, dialect))
                 .filter(|_| !tokens.has("inherits") && !tokens.has("select"));
             let read = parts.and_then(|parts| {
                 parts.iter().try_for_each(|part| self.element(&mut table, TokenCursor(part)))
@@ -216,23 +216,23 @@ impl DdlParser {
             return self.position(&mut tokens).map(|at| &mut self.tables[at]);
         } else if tokens.take("drop table") {
             for name in
-                tokens.0.split(|word| *word == ",").filter_map(|name| TokenCursor(name).table_name(target))
+                tokens.0.split(|word| *word == ",").filter_map(|name| TokenCursor(name).table_name(dialect))
             {
                 self.tables.retain(|table| !table.is(&name));
             }
         } else if tokens.take("create unique index") {
             self.index(tokens);
         } else if tokens.take("create type") || tokens.take("create domain") {
-            let name = tokens.type_name(target).name;
+            let name = tokens.type_name(dialect).name;
             tokens.take("as");
-            let of = self.resolved(tokens.type_name(target));
+            let of = self.resolved(tokens.type_name(dialect));
             self.types.insert(name, of);
         }
         None
     }
 
     fn position(&self, tokens: &mut TokenCursor<'_>) -> Option<usize> {
-        let name = tokens.table_name(self.target)?;
+        let name = tokens.table_name(self.dialect)?;
         self.tables.iter().position(|table| table.is(&name))
     }
 
@@ -246,10 +246,10 @@ impl DdlParser {
     fn index(&mut self, mut tokens: TokenCursor<'_>) -> Option<()> {
         let mut name = String::new();
         while !tokens.take("on") {
-            name = tokens.name(self.target)?;
+            name = tokens.name(self.dialect)?;
         }
         let at = self.position(&mut tokens)?;
-        let columns = tokens.key(&self.tables[at], self.target)?;
+        let columns = tokens.key(&self.tables[at], self.dialect)?;
         self.tables[at].unique.push((name, columns));
         Some(())
     }
@@ -260,7 +260,7 @@ impl DdlParser {
             return self.element(table, tokens);
         }
         if tokens.take("alter column") {
-            let name = tokens.name(self.target)?;
+            let name = tokens.name(self.dialect)?;
             let column = table.columns.iter_mut().find(|column| column.name == name)?;
             column.is_filled |= tokens.begins(&["set default", "add generated"]);
             return tokens
@@ -272,16 +272,16 @@ impl DdlParser {
 
     /// Parses one column or constraint of a table definition.
     fn element(&self, table: &mut DeclaredTable, mut tokens: TokenCursor<'_>) -> Option<()> {
-        let target = self.target;
-        let constraint = if tokens.take("constraint") { tokens.name(target) } else { None };
-        let is_index = target == Target::Mysql && tokens.begins(&["key", "index", "fulltext", "spatial"]);
+        let dialect = self.dialect;
+        let constraint = if tokens.take("constraint") { tokens.name(dialect) } else { None };
+        let is_index = tokens.begins(dialect.ddl.index_keywords);
         if tokens.take("primary key") {
-            table.primary = tokens.key(table, target).unwrap_or_default();
+            table.primary = tokens.key(table, dialect).unwrap_or_default();
         } else if tokens.take("unique key") || tokens.take("unique index") || tokens.take("unique") {
-            if let Some(columns) = tokens.key(table, target) {
+            if let Some(columns) = tokens.key(table, dialect) {
                 table
                     .unique
-                    .push((tokens.name(target).or(constraint).or(columns.first().cloned())?, columns));
+                    .push((tokens.name(dialect).or(constraint).or(columns.first().cloned())?, columns));
             }
         } else if tokens.take("like") {
             return None;
@@ -296,9 +296,9 @@ impl DdlParser {
 
     fn column(&self, table: &mut DeclaredTable, mut tokens: TokenCursor<'_>) -> Option<()> {
         let name = tokens
-            .name(self.target)
+            .name(self.dialect)
             .filter(|name| table.columns.iter().all(|column| column.name != *name))?;
-        let mut of = self.resolved(tokens.type_name(self.target));
+        let mut of = self.resolved(tokens.type_name(self.dialect));
         // This is how MariaDB prints a column that was declared as json.
         if of.name == "longtext" && tokens.0.iter().any(|word| word.starts_with("(json_valid(")) {
             of.name = "json".to_owned();

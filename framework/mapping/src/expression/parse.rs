@@ -3,9 +3,9 @@
 use oncesink_engine::config::Located;
 
 use crate::config::{ColumnOptions, TableMappingSection};
+use crate::dialect::SqlDialect;
 use crate::map::mapping::column_of;
-use crate::statement::{SqlTokenKind, Statement, token};
-use crate::table::capability::Target;
+use crate::statement::Statement;
 use crate::table::column::{AcceptedValueKind, Table};
 
 /// The error for a connector that cannot place expressions in its statements.
@@ -30,13 +30,13 @@ impl ParsedExpression {
     pub(crate) fn all<T: Table>(
         section: &TableMappingSection,
         table: &T,
-        target: Target,
+        dialect: &SqlDialect,
     ) -> Result<Vec<Self>, String> {
         let mut all: Vec<Self> = Vec::new();
         for (name, keys) in &section.columns {
             let Some(sql) = &keys.value.sql else { continue };
             let option = Located { value: name.clone(), at: keys.at.clone() };
-            let parsed = Self::parse(option, sql, section, table, target).and_then(|parsed| {
+            let parsed = Self::parse(option, sql, section, table, dialect).and_then(|parsed| {
                 match all.iter().any(|other| other.column == parsed.column) {
                     true => Err("this column already has an expression; remove one".to_owned()),
                     false => Ok(parsed),
@@ -52,7 +52,7 @@ impl ParsedExpression {
         sql: &str,
         section: &TableMappingSection,
         table: &T,
-        target: Target,
+        dialect: &SqlDialect,
     ) -> Result<Self, String> {
         let resolve = |name: &str| {
             let names = table.columns().iter().map(|column| column.name.as_str());
@@ -63,8 +63,8 @@ impl ParsedExpression {
         if table.columns()[column].takes == AcceptedValueKind::Generated {
             return Err("the column is computed by the database; remove this option".to_owned());
         }
-        let sql = single_expression(sql, target)?;
-        let Statement { mut pieces, parameters, .. } = Statement::parse(&format!("SELECT {sql}"), target)?;
+        let sql = single_expression(sql, dialect)?;
+        let Statement { mut pieces, parameters, .. } = Statement::parse(&format!("SELECT {sql}"), dialect)?;
         pieces[0].0.drain(.."SELECT ".len());
 
         let own = section.columns.get(&option.value).map(|keys| &keys.value);
@@ -88,18 +88,8 @@ impl ParsedExpression {
             let at = written.map_or(&option.at, |keys| &keys.at).clone();
             probe_section.columns.insert(parameter.name, Located { value, at });
         }
-        // In these positions the databases reject column names, aggregates and functions that return sets.
-        // Postgres also checks that the result can be assigned to the column.
-        let probe = match target {
-            Target::Postgres => format!(
-                "INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE VALUES (({sql})), (DEFAULT)",
-                table.sql(),
-                table.quoted(&name)
-            ),
-            Target::Mysql => format!("SELECT 1 FROM DUAL WHERE ({sql}) IS NULL"),
-            Target::Sqlite => format!("SELECT 1 WHERE ({sql}) IS NULL"),
-        };
-        let probe = Statement::of(&probe, &probe_section, target)?;
+        let probe = (dialect.expression_probe)(&table.sql(), &table.quoted(&name), &sql);
+        let probe = Statement::of(&probe, &probe_section, dialect)?;
         Ok(Self { option, column, pieces, probe, probe_section })
     }
 
@@ -110,13 +100,14 @@ impl ParsedExpression {
 }
 
 /// Returns the text without comments, if it stays a single value when it is put in parentheses.
-fn single_expression(text: &str, target: Target) -> Result<String, String> {
+fn single_expression(text: &str, dialect: &SqlDialect) -> Result<String, String> {
     const UNBALANCED: &str = "the parentheses in sql are not balanced";
-    let (mut rest, mut expression, mut depth) = (text, String::new(), 0_usize);
-    while !rest.is_empty() {
-        let (kind, length) = token(rest, target).ok_or("a quote or a comment in sql is not closed")?;
-        let (word, after) = rest.split_at(length);
-        rest = after;
+    let (mut expression, mut depth) = (String::new(), 0_usize);
+    for token in dialect.tokens(text) {
+        if token.is_unclosed {
+            return Err("a quote or a comment in sql is not closed".to_owned());
+        }
+        let word = token.text;
         match word {
             "(" | "[" => depth += 1,
             ")" | "]" => depth = depth.checked_sub(1).ok_or(UNBALANCED)?,
@@ -124,10 +115,9 @@ fn single_expression(text: &str, target: Target) -> Result<String, String> {
             "," | ";" => return Err(format!("sql must be a single expression; remove the {word:?}")),
             _ => {}
         }
-        let is_comment = matches!(kind, SqlTokenKind::Blank) && !word.trim().is_empty();
+        let is_comment = token.is_space_or_comment() && !word.trim().is_empty();
         match word.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
-            // SQLite takes an unknown name in double quotes as a string, but rejects one in backticks.
-            Some(name) if target == Target::Sqlite => {
+            Some(name) if dialect.lexical.reads_unknown_names_as_strings => {
                 expression += &format!("`{}`", name.replace("\"\"", "\"").replace('`', "``"));
             }
             _ => expression.push_str(if is_comment { " " } else { word }),
@@ -143,10 +133,11 @@ fn single_expression(text: &str, target: Target) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dialect::postgres::POSTGRES;
 
     #[test]
     fn only_a_single_expression_is_accepted() {
-        let single = |text| single_expression(text, Target::Postgres);
+        let single = |text| single_expression(text, &POSTGRES);
         assert_eq!(single("f(:a, ARRAY[1, 2], ');') -- why").as_deref(), Ok("f(:a, ARRAY[1, 2], ');')"));
         for (text, expected) in [
             (":a), (:b", "not balanced"),

@@ -17,7 +17,8 @@ use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
 use crate::config::{FieldPath, TableMappingSection, WriteMode};
 use crate::convert::ColumnConverter;
 use crate::decode::error::RecordError;
-use crate::table::capability::{self, OptionalFeature, Target};
+use crate::dialect::SqlDialect;
+use crate::dialect::capability::{self, OptionalFeature};
 use crate::table::column::{AcceptedValueKind, Column, Table};
 use crate::table::mode::Mode;
 use crate::value::{ColumnReadOptions, ConversionError, Zone};
@@ -132,9 +133,9 @@ impl<T: Table> Mapping<T> {
         {
             return Err(format!("key lists column {:?} twice", double.1));
         }
-        if let Some(target) = table.target() {
-            capability::check(target, config.mode, &required_capabilities(config))?;
-            key.iter().try_for_each(|index| check_key_column(&*table, target, *index))?;
+        if let Some(dialect) = table.dialect() {
+            capability::check(dialect, config.mode, &required_capabilities(config))?;
+            key.iter().try_for_each(|index| check_key_column(&*table, dialect, *index))?;
         }
         if !key.is_empty() && section.write_mode != WriteMode::Replace {
             table.check_key(&key)?;
@@ -384,14 +385,14 @@ fn required_capabilities(config: &TableConfig) -> Vec<OptionalFeature> {
 }
 
 /// Fails unless it can be decided for any two values of a key column whether they are the same key.
-fn check_key_column<T: Table>(table: &T, target: Target, index: usize) -> Result<(), String> {
+fn check_key_column<T: Table>(table: &T, dialect: &SqlDialect, index: usize) -> Result<(), String> {
     let Some(column) = table.columns().get(index) else { return Ok(()) };
     let why = match table.class(index) {
-        Some(class) => capability::as_key(class).on(target).refusal().map(ToOwned::to_owned),
+        Some(class) => (dialect.capabilities.as_key)(class).refusal().map(ToOwned::to_owned),
         None if table.detail(index).is_parsed => {
             (!table.knows_equal_keys(index)).then(|| capability::UNKNOWN_EQUALITY.to_owned())
         }
-        None => Some(capability::unwritten(Some(target), &column.type_name)),
+        None => Some(capability::unwritten(Some(dialect), &column.type_name)),
     };
     match why {
         None => Ok(()),

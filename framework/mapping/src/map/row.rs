@@ -26,8 +26,8 @@ use crate::decode::json;
 use crate::decode::object::{FieldValue, ObjectReader};
 use crate::decode::schema::Schema;
 use crate::decode::text::TextFormat;
+use crate::dialect::capability;
 use crate::route::step::{RecordResult, RowAction, RowStep};
-use crate::table::capability;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::Value;
 
@@ -423,7 +423,7 @@ fn check_is_writable<T: Table>(
 ) -> RecordResult {
     let column = &mapping.table.columns()[index];
     if column.takes == AcceptedValueKind::Unsupported && !value.is_null() {
-        let why = capability::unwritten(mapping.table.target(), &column.type_name);
+        let why = capability::unwritten(mapping.table.dialect(), &column.type_name);
         return Err(Box::new(mapping.column_error(record, index, Reason::WrongType, &format!("is {why}"))));
     }
     // The sum would never be finite again.

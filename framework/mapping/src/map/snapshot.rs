@@ -8,8 +8,8 @@
 
 use super::mapping::Mapping;
 use super::source::ColumnSource;
+use crate::dialect::capability::Class;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::capability::Class;
 use crate::table::column::Table;
 use crate::value::Value;
 

@@ -11,7 +11,7 @@ use crate::config::table_config::KeyFrom;
 use crate::config::{ColumnOptions, FieldPath, TableMappingSection};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::table::column::{AcceptedValueKind, Column, Table};
 use crate::table::mode::Mode;
 use crate::value::{EpochUnit, ValueInterpretation};

@@ -23,16 +23,16 @@ pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
 pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
+use crate::dialect::SqlDialect;
 use crate::expression::ParsedExpression;
 use crate::route::topic::TableRoute;
 use crate::statement::Statement;
-use crate::table::capability::Target;
 use crate::table::column::Table;
 
 /// The operations of a connector that need no database. The errors are messages for the user.
 pub trait OfflineConnector {
-    /// Returns the database that the connector writes to.
-    fn target(&self) -> Target;
+    /// Returns the dialect of the database that the connector writes to.
+    fn dialect(&self) -> &'static SqlDialect;
 
     /// Returns what the records of one topic would do to these tables.
     fn trial(
@@ -80,8 +80,8 @@ pub struct DryRun {
 }
 
 impl<T: Table> OfflineConnector for TableFactory<T> {
-    fn target(&self) -> Target {
-        self.target
+    fn dialect(&self) -> &'static SqlDialect {
+        self.dialect
     }
 
     fn trial(
@@ -138,7 +138,7 @@ impl<T: Table> TableFactory<T> {
     /// Builds a table with one column of the given type, to test which values the type accepts.
     pub(crate) fn table_with_column(&self, of: &str) -> T {
         (self.table)(&DeclaredTable {
-            columns: vec![DeclaredColumn::new("", of, self.target)],
+            columns: vec![DeclaredColumn::new("", of, self.dialect)],
             ..DeclaredTable::default()
         })
     }
@@ -170,9 +170,9 @@ impl<T: Table> TableFactory<T> {
         }
         let declared = match &section.sql {
             Some(sql) => {
-                let statement = Statement::of(&sql.value, &section, self.target)
+                let statement = Statement::of(&sql.value, &section, self.dialect)
                     .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
-                &DeclaredTable::from_statement(&statement, &section, self.target)
+                &DeclaredTable::from_statement(&statement, &section, self.dialect)
             }
             None => match section.table(topic)? {
                 name if section.creates && !tables.iter().any(|table| table.is(&name)) => {
@@ -184,10 +184,10 @@ impl<T: Table> TableFactory<T> {
         let table = Arc::new((self.table)(declared));
         let with_parameters = |expression: ParsedExpression| {
             let declared =
-                DeclaredTable::from_statement(&expression.probe, &expression.probe_section, self.target);
+                DeclaredTable::from_statement(&expression.probe, &expression.probe_section, self.dialect);
             (expression, (self.table)(&declared))
         };
-        let expressions = ParsedExpression::all(&section, &*table, self.target)?;
+        let expressions = ParsedExpression::all(&section, &*table, self.dialect)?;
         self.with_expressions(section, table, expressions.into_iter().map(with_parameters).collect())
     }
 }

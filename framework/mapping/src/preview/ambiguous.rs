@@ -15,10 +15,10 @@ use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::decode::schema::{Encoding, LogicalType};
+use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::capability::Class;
 use crate::table::column::Table;
 use crate::value::{self, DAY, EpochUnit, ValueInterpretation, Zone};
 

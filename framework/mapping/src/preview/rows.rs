@@ -5,10 +5,10 @@ use oncesink_engine::{Preview, Record, SinkError, Touches};
 use crate::batch::encode::TopicMappings;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
+use crate::dialect::capability::Class;
 use crate::map::mapping::TombstonePolicy;
 use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
-use crate::table::capability::Class;
 use crate::table::column::Table;
 use crate::value::{self, Value, iso};
 

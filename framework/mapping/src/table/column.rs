@@ -5,10 +5,11 @@ use std::fmt;
 
 use oncesink_engine::Reason;
 
-use super::capability::{Class, Target};
 use super::mode::Mode;
 use super::quote;
 use super::typed::TypedValue;
+use crate::dialect::SqlDialect;
+use crate::dialect::capability::{Class, Target};
 use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
 
 /// The properties of a column that a mapping needs.
@@ -152,10 +153,17 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         None
     }
 
-    /// Returns the bundled database that the table is in, whose entries in [`super::capability`] then apply.
-    /// Returns `None` for any other database.
+    /// Returns the bundled database that the table is in, whose entries in [`crate::plan::capability`] then
+    /// apply. Returns `None` for any other database.
     fn target(&self) -> Option<Target> {
         None
+    }
+
+    /// Returns the dialect of the table's database. A table that has one is checked like a table of a bundled
+    /// database, so it must implement [`Table::class`].
+    #[doc(hidden)]
+    fn dialect(&self) -> Option<&'static SqlDialect> {
+        self.target().map(Target::dialect)
     }
 
     /// Returns the class of a column's type. An unsupported type has no class, and a type that the database

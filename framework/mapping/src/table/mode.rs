@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::capability;
+use crate::dialect::capability;
 
 /// How rows are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Deserialize)]

@@ -19,7 +19,11 @@ pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [
     ("sqlite", oncesink_sqlite::DRY),
     (
         "postgres",
-        &TableFactory { target: Target::Postgres, table: EchoTable::new, extended: EchoTable::extended },
+        &TableFactory {
+            dialect: Target::Postgres.dialect(),
+            table: EchoTable::new,
+            extended: EchoTable::extended,
+        },
     ),
 ];
 
@@ -56,7 +60,7 @@ impl<'t> TestSink<'t> {
         schemas: &'t Schemas,
     ) -> Self {
         let keys = serde_json::from_value(options.clone()).ok();
-        let tables = dry::tables(ddl, "ddl", connector.target()).unwrap();
+        let tables = dry::tables(ddl, "ddl", connector.dialect()).unwrap();
         Self { connector, keys, tables, topic, schemas }
     }
 

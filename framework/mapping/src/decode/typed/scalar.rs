@@ -11,7 +11,7 @@ use oncesink_engine::Reason;
 use crate::convert::{ColumnConverter, ConversionContext};
 use crate::decode::object::FieldValue;
 use crate::decode::schema::LogicalType;
-use crate::table::capability::Class;
+use crate::dialect::capability::Class;
 use crate::table::column::NonFinite;
 use crate::value::{self, ColumnReadOptions, ConversionError, Decimal, Value};
 

@@ -10,10 +10,10 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::object::FieldValue;
+use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::capability::Class;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::{self, Decimal, EpochUnit, Value, ValueInterpretation, unscaled};
 

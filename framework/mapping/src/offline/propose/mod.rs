@@ -18,12 +18,12 @@ use crate::config::naming::snake_case;
 use crate::config::template::TableName;
 use crate::convert::ValueProducerKind;
 use crate::ddl::sql::{NewColumn, TableLayout};
-use crate::ddl::types::ColumnType;
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Encoding;
+use crate::dialect::types::ColumnType;
 use crate::table::column::Table;
 
 /// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
@@ -119,7 +119,7 @@ pub(super) fn propose<T: Table>(
         draft.add_extra_column("kafka_offset", ColumnType::Integer, Some("offset"), false);
     }
     let stem = request.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(request.topic);
-    let table = names::table(stem, request.taken);
+    let table = names::table(stem, request.taken, table_factory.dialect);
     let mut names = draft.columns.iter().map(|column| &column.name);
     Ok(TableProposal {
         camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
@@ -134,7 +134,7 @@ pub(super) fn propose<T: Table>(
 
 impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     fn new(table_factory: &'d TableFactory<T>, sample: &'d RecordSample<'b>, is_snake_case: bool) -> Self {
-        let names = NameAllocator::for_columns(table_factory.target);
+        let names = NameAllocator::for_columns(table_factory.dialect);
         Self {
             table_factory,
             sample,
@@ -256,7 +256,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                     "column {} stores numbers that look like times. To store them as times, change its type \
                      to {} and set as = \"{unit}\" for it in columns",
                     names::toml_key(&name),
-                    ColumnType::Instant.name(self.table_factory.target)
+                    ColumnType::Instant.name(self.table_factory.dialect)
                 ));
             }
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
@@ -387,7 +387,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         };
         let comments: Vec<_> = columns.iter().map(|column| column.remark.as_deref()).collect();
         let name = TableName { schema: None, table: table.to_owned() };
-        layout.create_with_comments(&name, self.table_factory.target, &comments)
+        layout.create_with_comments(&name, self.table_factory.dialect, &comments)
     }
 }
 

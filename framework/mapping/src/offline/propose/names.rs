@@ -5,9 +5,8 @@
 
 use std::collections::HashSet;
 
-use crate::ddl::limits::system_columns;
 use crate::decode::json;
-use crate::table::capability::Target;
+use crate::dialect::{BUNDLED, SqlDialect};
 use oncesink_engine::path::Path;
 
 /// The maximum length of a name in Postgres, which has the lowest limit.
@@ -18,9 +17,8 @@ pub(super) struct NameAllocator(HashSet<String>);
 
 impl NameAllocator {
     /// Starts with the names of the database's system columns.
-    pub(super) fn for_columns(target: Target) -> Self {
-        // SQLite allows a column named rowid, but it would hide the row's own id.
-        Self::without(if target == Target::Sqlite { &["rowid"] } else { system_columns(target) })
+    pub(super) fn for_columns(dialect: &SqlDialect) -> Self {
+        Self::without(&[dialect.names.system_columns, dialect.names.avoided_columns].concat())
     }
 
     fn without(taken: &[impl AsRef<str>]) -> Self {
@@ -52,10 +50,10 @@ impl NameAllocator {
 
 /// Returns a table name for a topic. It is also valid as a sink name, and is not reserved by oncesink or the
 /// database.
-pub(super) fn table(topic: &str, taken: &[String]) -> String {
+pub(super) fn table(topic: &str, taken: &[String], dialect: &SqlDialect) -> String {
     let name = topic.to_lowercase().replace(['.', '-'], "_");
-    let is_reserved =
-        ["pg_", "sqlite_", "oncesink_", "kafka_offsets"].iter().any(|prefix| name.starts_with(prefix));
+    let system = BUNDLED.into_iter().chain([dialect]).filter_map(|dialect| dialect.names.system_prefix);
+    let is_reserved = system.chain(["oncesink_", "kafka_offsets"]).any(|prefix| name.starts_with(prefix));
     let prefix = if is_reserved || !name.starts_with(char::is_alphabetic) { "topic_" } else { "" };
     NameAllocator::without(taken).reserve_similar(&format!("{prefix}{name}"))
 }

@@ -6,12 +6,12 @@
 
 use super::sample::SampledField;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
-use crate::ddl::types::ColumnType;
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::schema::Encoding;
-use crate::table::capability::Target;
+use crate::dialect::SqlDialect;
+use crate::dialect::types::ColumnType;
 use crate::table::column::Table;
 use crate::value::{self, ColumnReadOptions, EpochUnit};
 
@@ -40,13 +40,12 @@ impl<T: Table> TableFactory<T> {
 
 impl ColumnType {
     /// Returns the types to try, in order, for values that suggest this type.
-    fn wider(self, target: Target) -> &'static [Self] {
+    fn wider(self, dialect: &SqlDialect) -> &'static [Self] {
         match self {
             Self::Integer => &[Self::Integer, Self::Decimal, Self::WideDecimal, Self::Text],
             Self::Decimal => &[Self::Decimal, Self::WideDecimal, Self::Text],
             Self::WideDecimal => &[Self::WideDecimal, Self::Text],
-            // MySQL's json may change the last digit of a number.
-            Self::Json | Self::JsonText if target == Target::Mysql => &[],
+            Self::Json | Self::JsonText if !dialect.types.has_exact_json => &[],
             Self::Json | Self::JsonText => &[Self::Json],
             Self::Double => &[Self::Double, Self::Text],
             Self::Boolean => &[Self::Boolean],
@@ -74,12 +73,12 @@ pub(super) fn choose<T: Table>(
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> ProposedType {
-    let target = table_factory.target;
+    let dialect = table_factory.dialect;
     let Some((of, is_array)) = declared(field, writer) else {
         let (of, remark) = widen(table_factory, field, writer);
         return ProposedType { of, is_array: false, remark };
     };
-    let name = of.column_name(is_array, target);
+    let name = of.column_name(is_array, dialect);
     if !takes_all(table_factory, &name, field, writer) {
         let remark = Some(format!("{name} cannot hold every sampled value"));
         return ProposedType { of: widen(table_factory, field, writer).0, is_array: false, remark };
@@ -87,7 +86,7 @@ pub(super) fn choose<T: Table>(
     let remark = if field.values.iter().any(counts_nanoseconds) {
         Some("nanoseconds are truncated to microseconds".to_owned())
     } else {
-        (of == ColumnType::Instant && target == Target::Mysql).then(|| "UTC".to_owned())
+        (of == ColumnType::Instant && dialect.types.has_unzoned_instants).then(|| "UTC".to_owned())
     };
     ProposedType { of, is_array, remark }
 }
@@ -110,19 +109,19 @@ fn widen<T: Table>(
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> (ColumnType, Option<String>) {
-    let target = table_factory.target;
+    let dialect = table_factory.dialect;
     let told = field.values.iter().filter_map(|node| by_schema(node, writer));
     let seen =
         field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
     let Some(wanted) = told.chain(seen).reduce(common_type) else {
         return (ColumnType::Text, Some("null in every record that was read".to_owned()));
     };
-    let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(target), field, writer);
-    let chosen = wanted.wider(target).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);
+    let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(dialect), field, writer);
+    let chosen = wanted.wider(dialect).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);
     let remark = match chosen {
         ColumnType::JsonText => Some("JSON, stored unchanged".to_owned()),
-        _ if chosen != wanted => Some(format!("{} cannot hold every sampled value", wanted.name(target))),
-        ColumnType::Instant if target == Target::Mysql => Some("UTC".to_owned()),
+        _ if chosen != wanted => Some(format!("{} cannot hold every sampled value", wanted.name(dialect))),
+        ColumnType::Instant if dialect.types.has_unzoned_instants => Some("UTC".to_owned()),
         _ => None,
     };
     (chosen, remark)

@@ -4,7 +4,6 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_mapping::plan::capability::Target;
 use oncesink_mapping::plan::dry::{self, DeclaredTable, TableFactory};
 use oncesink_mapping::plan::{RecordPosition, Table, TableMappingSection, TableName, TopicMappings};
 use oncesink_mapping::sink::StoredOffsetRow;
@@ -23,7 +22,6 @@ pub(super) struct Serverless<S>(PhantomData<S>);
 
 #[async_trait]
 impl<S: Speaks> Database for Serverless<S> {
-    const TARGET: Target = S::FACTORY.target;
     const TABLE_FACTORY: TableFactory<EchoTable> = S::FACTORY;
     /// The only table of the database, if it exists.
     type Tx = Option<DeclaredTable>;
@@ -84,7 +82,7 @@ impl<S: Speaks> Database for Serverless<S> {
 
 /// Opens a sink on the table that `sql` declares, and returns the statement that it wants to run for a batch.
 pub(super) async fn needed<S: Speaks>(sql: &str, options: &str, batch: &Batch) -> String {
-    let mut table = dry::tables(sql, "", S::FACTORY.target).unwrap().pop();
+    let mut table = dry::tables(sql, "", S::FACTORY.dialect).unwrap().pop();
     let sink =
         TableSink::<Serverless<S>, _>::open(&super::mappings(options), &["t".to_owned()], &mut table).await;
     super::message(sink.and_then(|sink| sink.encode(batch)).map(drop))

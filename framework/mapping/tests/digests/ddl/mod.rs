@@ -2,6 +2,7 @@
 //! run the tests with `ONCESINK_WRITE_DIGESTS=1` and review the difference.
 
 mod database;
+mod invented;
 
 use std::path::Path;
 
@@ -133,7 +134,7 @@ fn widened_columns(connector: &dyn OfflineConnector, out: &mut Vec<String>) {
         ("boolean", "\"perhaps\""),
         ("date", "\"2026-01-02T03:04:05\""),
     ] {
-        let tables = dry::tables(&format!("CREATE TABLE t (c {of})"), "", connector.target()).unwrap();
+        let tables = dry::tables(&format!("CREATE TABLE t (c {of})"), "", connector.dialect()).unwrap();
         let result = connector.encode(&mappings(ADD), &tables, "t", &batch(&format!(r#"{{"c":{value}}}"#)));
         out.push(format!("{of}: {}", result.map_or_else(|error| error, |result| message(result.map(drop)))));
     }
@@ -155,8 +156,11 @@ struct Bundled<const NTH: usize>;
 
 impl<const NTH: usize> Speaks for Bundled<NTH> {
     const REQUIRES_PRIMARY_KEY: bool = matches!(Target::ALL[NTH], Target::Mysql);
-    const FACTORY: TableFactory<EchoTable> =
-        TableFactory { target: Target::ALL[NTH], table: EchoTable::new, extended: EchoTable::extended };
+    const FACTORY: TableFactory<EchoTable> = TableFactory {
+        dialect: Target::ALL[NTH].dialect(),
+        table: EchoTable::new,
+        extended: EchoTable::extended,
+    };
 }
 
 async fn compare<const NTH: usize>() {

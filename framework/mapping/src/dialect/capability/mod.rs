@@ -11,7 +11,8 @@ pub use table::{as_key, mode, option, rules, written};
 
 pub use oncesink_engine::config::{ONE_WRITER, OptionalFeature};
 
-use super::mode::Mode;
+use super::{Capabilities, SqlDialect};
+use crate::table::mode::Mode;
 
 // These names were released, and must keep working.
 #[doc(hidden)]
@@ -49,20 +50,12 @@ listed! {
 impl Target {
     /// Returns the value of the option `kind` that selects this database.
     pub const fn kind(self) -> &'static str {
-        match self {
-            Self::Postgres => "postgres",
-            Self::Mysql => "mysql",
-            Self::Sqlite => "sqlite",
-        }
+        self.dialect().kind
     }
 
     /// Returns the name of the database, for use in messages.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Postgres => "Postgres",
-            Self::Mysql => "MySQL, MariaDB",
-            Self::Sqlite => "SQLite",
-        }
+        self.dialect().name
     }
 }
 
@@ -219,14 +212,19 @@ impl Class {
     /// Returns the names of the types in this class on a database. User-defined types are described instead,
     /// as in `an enum`.
     pub fn types(self, target: Target) -> &'static [&'static str] {
-        table::types(self, target)
+        (target.dialect().capabilities.types)(self)
     }
 
     /// Returns the unsupported class that a type belongs to, given its name in the catalog.
     pub fn refused(target: Target, type_name: &str) -> Option<Self> {
+        Self::refused_by(target.dialect(), type_name)
+    }
+
+    fn refused_by(dialect: &SqlDialect, type_name: &str) -> Option<Self> {
+        let Capabilities { types, written, .. } = dialect.capabilities;
         let name = type_name.split('(').next().unwrap_or(type_name).trim();
-        let is = |class: &&Self| class.types(target).iter().any(|known| known.eq_ignore_ascii_case(name));
-        Self::ALL.iter().filter(|class| !written(**class).on(target).holds()).find(is).copied()
+        let is = |class: &&Self| types(**class).iter().any(|known| known.eq_ignore_ascii_case(name));
+        Self::ALL.iter().filter(|class| !written(**class).holds()).find(is).copied()
     }
 }
 
@@ -257,25 +255,25 @@ pub struct WriteModeRules {
 }
 
 /// Returns the part of an error message that says why a column of an unsupported type cannot be written.
-pub(crate) fn unwritten(target: Option<Target>, type_name: &str) -> String {
+pub(crate) fn unwritten(dialect: Option<&SqlDialect>, type_name: &str) -> String {
     const WHY: &str = "of a type that this version does not write";
-    let refusal = target.and_then(|target| {
-        let class = Class::refused(target, type_name)?;
-        written(class).on(target).refusal()
+    let refusal = dialect.and_then(|dialect| {
+        let class = Class::refused_by(dialect, type_name)?;
+        (dialect.capabilities.written)(class).refusal()
     });
     refusal.map_or_else(|| WHY.to_owned(), |why| format!("{WHY}: {why}"))
 }
 
 /// Checks that a database supports a write mode and options. The error names the option, the database and the
 /// reason.
-pub(crate) fn check(target: Target, asked: Mode, choices: &[OptionalFeature]) -> Result<(), String> {
-    if let Some(why) = mode(asked).on(target).refusal() {
-        return Err(format!("mode = {:?} is not supported on {}: {why}", asked.name(), target.name()));
+pub(crate) fn check(dialect: &SqlDialect, asked: Mode, choices: &[OptionalFeature]) -> Result<(), String> {
+    if let Some(why) = (dialect.capabilities.mode)(asked).refusal() {
+        return Err(format!("mode = {:?} is not supported on {}: {why}", asked.name(), dialect.name));
     }
     for choice in choices {
-        if let Some(why) = option(*choice).on(target).refusal() {
+        if let Some(why) = (dialect.capabilities.option)(*choice).refusal() {
             let name = choice.name().replace('`', "");
-            return Err(format!("{name} is not supported on {}: {why}", target.name()));
+            return Err(format!("{name} is not supported on {}: {why}", dialect.name));
         }
     }
     Ok(())

@@ -1,0 +1,72 @@
+//! The forms and limits of the statements that create and alter tables.
+
+/// How a database creates and alters tables.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct DdlForms {
+    /// Whether the name of a new table includes its schema.
+    pub has_schemas: bool,
+    /// The text after the closing parenthesis of `CREATE TABLE`, with a leading space.
+    pub table_options: &'static str,
+    /// How an index that is not unique is created.
+    pub plain_index: PlainIndex,
+    /// The keywords that begin such an index within `CREATE TABLE`.
+    pub index_keywords: &'static [&'static str],
+    /// The type and constraints of a primary key column that the database fills.
+    pub generated_key: &'static str,
+    /// Whether one `ALTER TABLE` can add several columns.
+    pub adds_several_columns: bool,
+    /// Returns the text after the type of an added column, with a leading space.
+    pub added_column_options: fn(type_name: &str) -> &'static str,
+    /// Returns the sentence that tells the user how to widen a column, without a full stop.
+    pub widening_advice: fn(&ColumnChange<'_>) -> String,
+    /// The maximum number of columns in a table.
+    pub columns_max: usize,
+    /// The maximum number of columns in a key.
+    pub key_columns_max: usize,
+}
+
+impl DdlForms {
+    pub(super) const STANDARD: Self = Self {
+        has_schemas: true,
+        table_options: "",
+        plain_index: PlainIndex::Named,
+        index_keywords: &[],
+        generated_key: "bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY",
+        adds_several_columns: false,
+        added_column_options: |_| "",
+        widening_advice: |ColumnChange { table, column, new_type, .. }| {
+            format!("To widen the column: ALTER TABLE {table} ALTER COLUMN {column} SET DATA TYPE {new_type}")
+        },
+        columns_max: usize::MAX,
+        key_columns_max: usize::MAX,
+    };
+}
+
+/// The ways to create an index that is not unique.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum PlainIndex {
+    /// `KEY (...)` within `CREATE TABLE`.
+    Inline,
+    /// `CREATE INDEX ON ...`, for which the database chooses a name.
+    Unnamed,
+    /// `CREATE INDEX <table>_by_key ON ...`.
+    Named,
+}
+
+/// A column that needs another type. All names are quoted.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ColumnChange<'c> {
+    /// The name of the table.
+    pub table: &'c str,
+    /// The name of the column.
+    pub column: &'c str,
+    /// A name for the old column, if its values have to be copied.
+    pub old_column: &'c str,
+    /// The type that the column needs.
+    pub new_type: &'c str,
+    /// Whether the column is NOT NULL.
+    pub not_null: bool,
+}
