@@ -9,6 +9,7 @@ mod events;
 mod field_path;
 mod format;
 pub(crate) mod naming;
+mod raw_section;
 pub(crate) mod router;
 mod section;
 pub(crate) mod table_config;

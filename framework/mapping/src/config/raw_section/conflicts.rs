@@ -1,0 +1,142 @@
+//! The combinations of options that one table mapping must not have.
+
+use super::{DeleteOption, RawSection, UnknownFieldsOption};
+use crate::config::FieldPath;
+use crate::config::format::ValueFormat;
+use crate::config::table_config::TombstoneAction;
+use crate::config::{TruncateAction, WriteMode};
+use crate::convert::options::EpochUnitOption;
+use oncesink_engine::path::Path;
+
+impl RawSection {
+    /// Returns the error message for the first combination of options that is not allowed.
+    pub(super) fn conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let (debezium, newer, sql, adds) =
+            (self.is_debezium(), self.newer.is_some(), self.sql.is_some(), self.adds());
+        let by_key = matches!(write_mode, WriteMode::Upsert | WriteMode::Update);
+        let delete = self.delete.as_ref().map(|delete| &delete.value);
+        let (deletes, soft) = (
+            matches!(delete, Some(DeleteOption(TombstoneAction::Tombstone, _))),
+            matches!(delete, Some(DeleteOption(_, Some(_)))),
+        );
+        let truncates = self.truncate == Some(TruncateAction::Apply);
+        let of_table = self.table.is_some() || !self.key.is_empty() || newer || adds || deletes || truncates;
+        let begins = |place: &FieldPath, words: &[&str]| match place {
+            FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) => {
+                names.first().is_some_and(|name| words.contains(&name.as_str()))
+            }
+            FieldPath::Record(Path::Header(name)) => words.contains(&name.as_str()),
+            _ => false,
+        };
+        let chooses_by_row = self.when.places().any(|place| begins(place, &["before", "after"]));
+        let mut places =
+            self.when.places().chain(self.columns.values().flat_map(|column| &column.value.from));
+        let reads_op = places.any(|place| begins(place, &["op", "__op", "__deleted"]));
+        let adds_columns = self.unknown_fields == Some(UnknownFieldsOption::Add);
+        let computes = self.columns.values().any(|column| column.value.sql.is_some());
+        let conflicts = [
+            (
+                computes && sql,
+                "a parameter of a statement cannot have an expression; write the expression into the statement",
+            ),
+            (
+                computes && (self.create || adds_columns),
+                "create and unknown_fields = \"add\" cannot be used with sql in columns, because no schema \
+                 gives the type of an expression; create and alter the table yourself",
+            ),
+            (
+                (self.create || adds_columns) && (sql || write_mode == WriteMode::Skip),
+                "create and unknown_fields = \"add\" need a table, so they cannot be used with sql or mode \
+                 = \"skip\"; remove them",
+            ),
+            (
+                (self.create || adds_columns)
+                    && matches!(self.format, Some(ValueFormat::Text | ValueFormat::Csv)),
+                "create and unknown_fields = \"add\" need a schema, which text and CSV do not have; remove \
+                 them, and use oncesink preview --ddl to print a CREATE TABLE statement",
+            ),
+            (
+                adds_columns && self.by_name == Some(false),
+                "unknown_fields = \"add\" names new columns after fields, and by_name = false would leave \
+                 them empty; remove one of the two options",
+            ),
+            (
+                debezium && by_key && chooses_by_row && (deletes || delete.is_none()),
+                "when on a field of before or after would miss events that lack that field, including \
+                 deletes; filter on the key or on value.source, or set delete = \"none\"",
+            ),
+            (
+                debezium && sql && !reads_op,
+                "sql would also run for delete events; set when = { \"value.op\" = [\"c\", \"r\", \"u\"] } \
+                 and add a table mapping for \"d\", or pass columns.op = \"value.op\"",
+            ),
+            (
+                sql && (of_table || self.mode.is_some()),
+                "sql cannot be combined with table, mode, key, newer or add; delete can only be \"none\", \
+                 and truncate only \"skip\"",
+            ),
+            (!sql && self.missing_row.is_some(), "missing_row requires sql; remove it"),
+            (
+                write_mode == WriteMode::Skip
+                    && (of_table || self.rows.is_some() || !self.columns.is_empty()),
+                "mode = \"skip\" writes nothing; remove every option except when",
+            ),
+            (
+                write_mode == WriteMode::Replace && self.key.is_empty(),
+                "mode = \"replace\" needs the columns that the rows of one record share; write for instance key = [\"order_id\"]",
+            ),
+            (
+                write_mode == WriteMode::Replace && self.rows.is_none(),
+                "mode = \"replace\" needs the field path of the rows; write for instance rows = \
+                 \"value.lines\"",
+            ),
+            (
+                write_mode == WriteMode::Replace && !self.accept_unique_indexes.is_empty(),
+                "mode = \"replace\" only deletes and inserts; remove accept_unique_indexes",
+            ),
+            (debezium && self.rows.is_some(), "format = \"debezium\" finds the row by itself; remove rows"),
+            (
+                debezium && write_mode == WriteMode::InsertIgnore,
+                "format = \"debezium\" requires mode = \"upsert\" (a copy), \"update\" or \"insert\" (a \
+                 history)",
+            ),
+            (
+                debezium && adds,
+                "a change event contains the whole row and may be delivered twice, so add would count it \
+                 each time. Replicate the table and compute the sum in a view",
+            ),
+            (
+                !debezium && self.truncate.is_some(),
+                "truncate requires format = \"debezium\"; set that, or remove truncate",
+            ),
+            (
+                !debezium && (self.flattened.is_some() || self.delete_events.is_some()),
+                "flattened and delete_events require format = \"debezium\"; set that, or remove them",
+            ),
+            (
+                !debezium && self.times == Some(EpochUnitOption::Adaptive),
+                "times = \"adaptive\" requires format = \"debezium\"; otherwise use a unit such as \
+                 \"epoch-ms\"",
+            ),
+            (
+                self.flatten.as_deref() == Some(""),
+                "flatten needs the separator that joins nested field names; write for instance flatten = \
+                 \"_\"",
+            ),
+            (adds && !by_key, "add requires mode = \"upsert\" or \"update\""),
+            (newer && !by_key, "newer requires mode = \"upsert\" or \"update\""),
+            (soft && !by_key, "delete = \"soft:...\" requires mode = \"upsert\" or \"update\""),
+            (
+                adds && newer,
+                "add and newer cannot be used together, because the amount of an older record would be \
+                 lost. Use two table mappings, one for each",
+            ),
+            (
+                truncates && (soft || newer),
+                "truncate = \"apply\" deletes all rows, which defeats newer and delete = \"soft:...\"; set \
+                 truncate = \"skip\"",
+            ),
+        ];
+        conflicts.into_iter().find_map(|(is, message)| is.then_some(message))
+    }
+}

@@ -1,0 +1,270 @@
+//! Parses the options of one table mapping, and fills in the defaults that they imply.
+
+mod conflicts;
+
+use std::collections::BTreeMap;
+
+use oncesink_engine::config::Located;
+use serde::Deserialize;
+use serde::de::value::{Error, StrDeserializer};
+
+use super::events::{ChangeEventOptions, DeleteEventAction, FlattenedRecordOption};
+use super::format::ValueFormat;
+use super::table_config::{KeyFrom, TableConfig, TombstoneAction, UnknownFields, rules};
+use super::{ColumnOptions, FieldPath, RecordFilter};
+use super::{TableMappingSection, TruncateAction, WriteMode};
+use crate::config::naming::FieldNaming;
+use crate::config::router::RegexRouter;
+use crate::convert::options::EpochUnitOption;
+use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
+use crate::decode::text::TextFormat;
+use crate::table::mode::Mode;
+use oncesink_engine::path::Path;
+
+/// The values of `non_finite`.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum NonFiniteOption {
+    Keep,
+    Null,
+}
+
+#[derive(PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum MissingRowOption {
+    Error,
+    Ignore,
+}
+
+/// The value of the option `delete`, with the column name if it is `soft:<column>`.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct DeleteOption(TombstoneAction, Option<String>);
+
+impl TryFrom<String> for DeleteOption {
+    type Error = String;
+
+    fn try_from(word: String) -> Result<Self, String> {
+        match (word.as_str(), word.strip_prefix("soft:")) {
+            ("none", _) => Ok(Self(TombstoneAction::None, None)),
+            ("tombstone", _) => Ok(Self(TombstoneAction::Tombstone, None)),
+            (_, Some(column)) => Ok(Self(TombstoneAction::Tombstone, Some(column.to_owned()))),
+            _ => Err(format!(
+                "unknown delete {word:?}; expected one of: \"none\", \"tombstone\", \"soft:<column>\""
+            )),
+        }
+    }
+}
+
+/// The value of the option `unknown_fields`, including `"add"`, which [`UnknownFields`] lacks.
+#[derive(PartialEq, Deserialize)]
+#[serde(try_from = "String")]
+enum UnknownFieldsOption {
+    Add,
+    Other(UnknownFields),
+}
+
+impl TryFrom<String> for UnknownFieldsOption {
+    type Error = String;
+
+    fn try_from(word: String) -> Result<Self, String> {
+        match UnknownFields::deserialize(StrDeserializer::<Error>::new(&word)) {
+            Ok(other) => Ok(Self::Other(other)),
+            Err(_) if word == "add" => Ok(Self::Add),
+            Err(_) => Err(format!(
+                "unknown value {word:?}; expected one of: \"error\", \"ignore\", \"add\", \"column:<json \
+                 column>\""
+            )),
+        }
+    }
+}
+
+/// The options of one table mapping exactly as they are written, before validation.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename = "TableConfig")]
+pub(super) struct RawSection {
+    table: Option<String>,
+    mode: Option<WriteMode>,
+    #[serde(default)]
+    key: Vec<String>,
+    #[serde(default)]
+    accept_unique_indexes: Vec<String>,
+    key_from: Option<KeyFrom>,
+    #[serde(default)]
+    ignore_key_fields: Vec<String>,
+    delete: Option<Located<DeleteOption>>,
+    unknown_fields: Option<UnknownFieldsOption>,
+    #[serde(default)]
+    create: bool,
+    zone: Option<String>,
+    by_name: Option<bool>,
+    #[serde(default)]
+    names: FieldNaming,
+    #[serde(default)]
+    exclude: Vec<String>,
+    #[serde(default)]
+    rename_topic: Vec<RegexRouter>,
+    #[serde(default)]
+    columns: BTreeMap<String, Located<ColumnOptions>>,
+    format: Option<ValueFormat>,
+    fields: Option<Vec<String>>,
+    delimiter: Option<String>,
+    header: Option<CsvHeaderPolicy>,
+    null: Option<String>,
+    flatten: Option<String>,
+    rows: Option<FieldPath>,
+    #[serde(default)]
+    when: RecordFilter,
+    truncate: Option<TruncateAction>,
+    flattened: Option<FlattenedRecordOption>,
+    delete_events: Option<DeleteEventAction>,
+    times: Option<EpochUnitOption>,
+    non_finite: Option<NonFiniteOption>,
+    newer: Option<Located<String>>,
+    sql: Option<Located<String>>,
+    missing_row: Option<MissingRowOption>,
+}
+
+impl RawSection {
+    fn is_debezium(&self) -> bool {
+        self.format == Some(ValueFormat::Debezium)
+    }
+
+    /// Returns how to decode values if the format is text or CSV, neither of which can be detected.
+    fn text(&self) -> Result<Option<TextFormat>, String> {
+        let is_whole = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) if names.is_empty());
+        let takes_whole = self.columns.values().flat_map(|column| &column.value.from).any(is_whole);
+        let mistake = match self.format {
+            Some(ValueFormat::Text | ValueFormat::Csv) if self.rows.is_some() || self.flatten.is_some() => {
+                "text and CSV have no nested objects; remove rows and flatten"
+            }
+            Some(ValueFormat::Csv) => {
+                let fields = self.fields.clone().unwrap_or_default();
+                let mut csv = CsvFormat::new(fields, self.delimiter.as_deref())?;
+                (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
+                return Ok(Some(TextFormat::Csv(csv)));
+            }
+            _ if self.fields.is_some() || self.delimiter.is_some() => {
+                "fields and delimiter require format = \"csv\"; set that, or remove them"
+            }
+            _ if self.header.is_some() || self.null.is_some() => {
+                "header and null require format = \"csv\"; set that, or remove them"
+            }
+            Some(ValueFormat::Text) if takes_whole || self.mode == Some(WriteMode::Skip) => {
+                return Ok(Some(TextFormat::Whole));
+            }
+            Some(ValueFormat::Text) => {
+                "format = \"text\" needs a column for the text; write for instance columns.line = \"value\""
+            }
+            Some(ValueFormat::Debezium) | None => return Ok(None),
+        };
+        Err(mistake.to_owned())
+    }
+
+    fn adds(&self) -> bool {
+        self.columns.values().any(|column| column.value.add)
+    }
+
+    /// Returns whether the options make sense only for writes by key, so that `mode` and `delete` can be
+    /// omitted.
+    fn implies_upsert(&self) -> bool {
+        self.sql.is_none() && (self.is_debezium() || self.newer.is_some() || self.adds())
+    }
+}
+
+impl TryFrom<RawSection> for TableMappingSection {
+    type Error = String;
+
+    fn try_from(written: RawSection) -> Result<Self, String> {
+        let implied = written.implies_upsert();
+        let write_mode = written.mode.unwrap_or(if implied { WriteMode::Upsert } else { WriteMode::Insert });
+        if let Some(conflict) = written.conflict(write_mode) {
+            return Err(conflict.to_owned());
+        }
+        let mode = match write_mode {
+            WriteMode::Upsert => Mode::Upsert,
+            WriteMode::Update => Mode::Update,
+            WriteMode::InsertIgnore => Mode::InsertIgnore,
+            WriteMode::Insert | WriteMode::Replace | WriteMode::Skip => Mode::Insert,
+        };
+        let (is_debezium, text) = (written.is_debezium(), written.text()?);
+        let (delete, soft) = match written.delete {
+            Some(Located { value: DeleteOption(delete, soft), at }) => {
+                (Some(delete), soft.map(|value| Located { value, at }))
+            }
+            None => (
+                is_debezium.then_some(if mode.folds() {
+                    TombstoneAction::Tombstone
+                } else {
+                    TombstoneAction::None
+                }),
+                None,
+            ),
+        };
+        let rows = match written.rows {
+            None => None,
+            Some(FieldPath::Record(Path::Value(names))) => Some(names),
+            Some(place) => {
+                return Err(format!(
+                    "rows = \"{place}\": the path must be in the record's value; write for instance \
+                     \"value.lines\""
+                ));
+            }
+        };
+        let key_field = |field: &String| match Path::parse(&format!("key.{field}")) {
+            Ok(Path::Key(path)) => Ok(path),
+            _ => Err(format!(
+                "ignore_key_fields: {field:?} is not the name of a field; write for instance [\"tenant\"]"
+            )),
+        };
+        let ignored_key_fields = written.ignore_key_fields.iter().map(key_field).collect::<Result<_, _>>()?;
+        let (unknown_fields, unknown_fields_is_set, adds_columns) = match written.unknown_fields {
+            Some(UnknownFieldsOption::Other(word)) => (word, true, false),
+            add => (UnknownFields::Error, false, add.is_some()),
+        };
+        let config = TableConfig {
+            table: written.table,
+            mode,
+            key: written.key,
+            accept_unique_indexes: written.accept_unique_indexes,
+            key_from: written.key_from,
+            delete,
+            unknown_fields,
+            zone: written.zone,
+            by_name: written.by_name,
+            columns: BTreeMap::new(),
+        };
+        if write_mode != WriteMode::Replace {
+            rules(&config, implied)?;
+        }
+        let RawSection { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
+        let ignores_missing_row = missing_row == Some(MissingRowOption::Ignore);
+        Ok(Self {
+            config,
+            columns,
+            write_mode,
+            unknown_fields_is_set,
+            is_debezium,
+            text,
+            flatten: written.flatten,
+            rows,
+            when,
+            soft,
+            truncate,
+            events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },
+            times,
+            nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
+            newer,
+            sql,
+            ignores_missing_row,
+            creates: written.create,
+            requires_primary_key: false,
+            adds_columns,
+            naming: written.names,
+            excluded: written.exclude,
+            routers: written.rename_topic,
+            ignored_key_fields,
+            pattern: None,
+        })
+    }
+}

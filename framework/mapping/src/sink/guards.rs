@@ -1,0 +1,114 @@
+//! Asks the database whether a write could duplicate or lose rows that are already there.
+
+use std::collections::BTreeSet;
+
+use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
+
+use super::{Database, StoredOffsetRow, TableSink};
+use crate::batch::changes::RecordPosition;
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// Returns whether the partition of an offset row is written to this table.
+fn feeds((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
+    let targets = sink.as_ref().and_then(|sink| sink.split_once(": "));
+    targets.is_some_and(|(_, targets)| format!(", {targets}, ").contains(&format!(", {target}, ")))
+}
+
+impl<D: Database, C> TableSink<D, C> {
+    /// Returns whether a topic's table has rows that reading the topic from the start could duplicate.
+    /// Mappings for which a repeated record changes nothing are not checked.
+    ///
+    /// # Errors
+    /// Returns the classified database error.
+    pub async fn holds_rows(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
+        for mapping in self
+            .mappings
+            .all_of(topic)
+            .unwrap_or_default()
+            .into_iter()
+            .filter(|mapping| (mapping.doubles() || mapping.may_double()) && mapping.absent.is_none())
+        {
+            // A custom statement has no known table, and updates always expect existing rows. For these,
+            // check whether any group has already written the topic here.
+            let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
+                Self::was_written_from(tx, topic, &mapping.table).await?
+            } else if mapping.may_double() {
+                // This mode expects rows from other sources, so only rows from this topic matter.
+                Self::was_written_from(tx, topic, &mapping.table).await?
+                    && D::holds_rows(tx, &mapping.table).await?
+            } else {
+                D::holds_rows(tx, &mapping.table).await?
+            };
+            if holds {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether any consumer group has written this topic into this table.
+    async fn was_written_from(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
+        let all = D::feeds(tx).await?;
+        Ok(all.iter().any(|feed| feed.0 == topic && feed.2 > 0 && feeds(feed, &table.display())))
+    }
+
+    /// Fails if a table that was missing now exists. Deletes for a missing table are skipped, which is wrong
+    /// once somebody has created and filled it.
+    pub(super) async fn still_absent(&self, tx: &mut D::Tx, batch: &Batch) -> Result<(), SinkError> {
+        let topics: BTreeSet<&str> =
+            batch.parts().iter().map(|part| &*part.topic_partition().topic).collect();
+        for topic in topics {
+            for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+                if let Some(name) = &mapping.absent
+                    && D::vacancy(tx, name).await?.is_none()
+                {
+                    return Err(Failure::new(
+                        Class::StaleCatalog,
+                        format!("table {} exists now", name.display()),
+                    )
+                    .into());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Rejects a truncate if the table has any other source. A truncate is ordered only relative to its own
+    /// partition. Rows from elsewhere may be newer than it, or older and not yet written.
+    pub(super) async fn may_truncate(
+        &self,
+        tx: &mut D::Tx,
+        batch: &Batch,
+        table: &str,
+        from: RecordPosition,
+    ) -> Result<(), SinkError> {
+        let Some(record) = batch.parts()[from.part].records().find(|record| record.offset() == from.offset)
+        else {
+            return Ok(());
+        };
+        let sections = self
+            .mappings
+            .all_of(record.topic())
+            .unwrap_or_default()
+            .iter()
+            .filter(|mapping| mapping.table.display() == table)
+            .count();
+        let is_other = |feed: &StoredOffsetRow| {
+            if feed.0 == record.topic() { feed.1 != record.partition() } else { feeds(feed, table) }
+        };
+        let other = match D::feeds(tx).await?.into_iter().find(is_other) {
+            Some((topic, partition, ..)) => format!("{topic}/{partition}"),
+            None if sections > 1 => "another table mapping".to_owned(),
+            None => return Ok(()),
+        };
+        let message = format!(
+            "truncate = \"apply\" requires a single-partition topic that is the table's only source, but \
+             {other} also writes to {table}, so the rows from before the truncate cannot be identified. Set \
+             truncate = \"skip\", and delete the rows that the source no longer has"
+        );
+        let mut bad = record.bad_record(Reason::Rejected, message);
+        bad.table = Some(table.to_owned());
+        Err(bad.into())
+    }
+}

@@ -1,0 +1,205 @@
+//! The table sink that all SQL databases share. It reads the catalog when it is opened, and after that
+//! depends only on the batch and the transaction.
+//!
+//! Invariant: the sink is immutable once opened. `write` detects changes in the catalog, and the sink is then
+//! opened again.
+
+mod changes;
+mod database;
+mod guards;
+mod open;
+
+use std::collections::BTreeSet;
+use std::marker::PhantomData;
+
+use async_trait::async_trait;
+use oncesink_engine::store::Store;
+use oncesink_engine::tables::{Foreseen, Managed};
+use oncesink_engine::{
+    Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink, SinkError,
+    Statements, Touches, Written,
+};
+
+pub use self::changes::{BatchChanges, TableChanges};
+pub use self::database::{Database, StoredOffsetRow};
+use crate::batch::encode::TopicMappings;
+use crate::config::TableSinkConfig;
+use crate::config::table_config::Config;
+use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
+use crate::read_tables::TableCache;
+use crate::table::column::Table;
+
+/// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
+/// either a [`Config`], which programs build, or
+/// [`ConfiguredTableMappings`](crate::config::ConfiguredTableMappings), which supports everything in a
+/// configuration file.
+#[derive(Debug)]
+pub struct TableSink<D: Database, C = Config> {
+    mappings: TopicMappings<D::Table>,
+    tables: TableCache<D>,
+    statements: Statements,
+    keys: PhantomData<fn() -> C>,
+}
+
+impl<D: Database, C> TableSink<D, C> {
+    /// Creates a sink from mappings whose tables have already been read.
+    #[doc(hidden)]
+    pub fn of(mappings: TopicMappings<D::Table>) -> Self {
+        Self { mappings, tables: TableCache::new(), statements: Statements::Known, keys: PhantomData }
+    }
+
+    /// Returns the mappings from topics to tables.
+    #[doc(hidden)]
+    pub fn mappings(&self) -> &TopicMappings<D::Table> {
+        &self.mappings
+    }
+
+    /// Returns the names of the tables that a topic is written to. For a topic that the sink was not opened
+    /// for, it returns the topic's name.
+    pub fn table(&self, topic: &str) -> String {
+        let Some(mappings) = self.mappings.all_of(topic) else { return topic.to_owned() };
+        // Sort the names. They are part of the sink's stored identity, which must not depend on the order of
+        // the sections.
+        let tables: BTreeSet<String> = mappings.iter().map(|mapping| mapping.table.display()).collect();
+        if tables.is_empty() { "no table".to_owned() } else { Vec::from_iter(tables).join(", ") }
+    }
+
+    /// Encodes a batch for writing.
+    ///
+    /// # Errors
+    /// Returns all bad records of the batch.
+    pub fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
+        let encoded = Encoded::new(self.plan(batch)?);
+        // Only a single suspected record is ever compared with another one.
+        if !batch.is_suspected() || batch.len() != 1 {
+            return Ok(encoded);
+        }
+        let targets = self.mappings.encode(batch)?.targets;
+        let statements =
+            targets.iter().flat_map(|(target, changes)| changes.kinds().map(|kind| (*target, kind)));
+        Ok(encoded.with_statements(statements.collect()))
+    }
+
+    /// Encodes a batch. If creating or altering a table would make its bad records fit, it returns
+    /// `StaleCatalog` instead of reporting them.
+    fn plan(&self, batch: &Batch) -> Result<D::Plan, SinkError> {
+        let plan = D::plan(&self.mappings, batch);
+        if matches!(plan, Err(SinkError::Bad(_)))
+            && let Some(Foreseen { alterations, .. }) =
+                self.mappings.foresee(&Vec::from_iter(batch.records()))?
+        {
+            return Err(Failure::new(
+                Class::StaleCatalog,
+                format!("the records need {}", alterations[0].line()),
+            )
+            .into());
+        }
+        plan
+    }
+
+    /// Writes the result of [`TableSink::encode`], or encodes the batch first if there is none.
+    ///
+    /// # Errors
+    /// Returns the classified database error. If `session_alive` is false, the connection must be closed.
+    pub async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
+        let plan = match batch.encoded::<D::Plan>() {
+            Some(plan) => plan,
+            None => &self.plan(batch)?,
+        };
+        self.still_absent(tx, batch).await?;
+        for (table, from) in D::truncates(plan) {
+            self.may_truncate(tx, batch, &table.display(), from).await?;
+        }
+        D::write(tx, batch, &self.mappings, plan).await
+    }
+}
+
+impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
+    fn traced_tables(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
+        self.mappings.traced_tables(topic)
+    }
+
+    fn produced_rows(
+        &self,
+        topic: &str,
+        tables: &[TableWithSourceOffsets],
+        records: &[Record<'_>],
+    ) -> Result<Vec<ProducedRows>, Failure> {
+        self.mappings.produced_rows(topic, tables, records)
+    }
+}
+
+#[async_trait]
+impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
+    const KIND: &'static str = D::DIALECT.kind;
+    const STATEMENTS: Statements = Statements::Known;
+    type Config = C;
+
+    async fn open(config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
+        Self::open(&config, topics, tx).await
+    }
+
+    async fn open_more(&self, config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
+        Self::open_with_cache(Some(self), &config, topics, tx).await
+    }
+
+    fn statements(&self) -> Statements {
+        self.statements
+    }
+
+    fn target(&self, topic: &str) -> String {
+        self.table(topic)
+    }
+
+    async fn holds_rows(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
+        self.holds_rows(tx, topic).await
+    }
+
+    fn origin(&self, topic: &str) -> Option<Origin> {
+        self.mappings.origin(topic)
+    }
+
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
+        self.mappings.outlook(topic, fields)
+    }
+
+    fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
+        self.mappings.account(topic, records)
+    }
+
+    fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
+        self.mappings.preview(record)
+    }
+
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        self.mappings.previews(record)
+    }
+
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        self.mappings.sums(record)
+    }
+
+    fn touches(&self, record: &Record<'_>) -> Touches {
+        self.mappings.touches(record)
+    }
+
+    fn managed(&self, topic: &str) -> Vec<Managed> {
+        self.mappings.managed(topic)
+    }
+
+    fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
+        let foreseen = self.mappings.foresee(records)?;
+        Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
+            alterations,
+            sink: Self { mappings: sink, tables: TableCache::new(), ..*self },
+        }))
+    }
+
+    fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
+        self.encode(batch)
+    }
+
+    async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
+        self.write(tx, batch).await
+    }
+}

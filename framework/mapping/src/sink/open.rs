@@ -1,0 +1,109 @@
+//! Opens a table sink: reads its tables, prepares its statements and compiles its mappings.
+
+use std::sync::Arc;
+
+use oncesink_engine::{Class, Failure, SinkError, Statements};
+
+use super::{Database, TableSink};
+use crate::batch::encode::TopicMappings;
+use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
+use crate::expression::ParsedExpression;
+use crate::route::topic::TableRoute;
+use crate::statement::Statement;
+
+impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
+    /// Reads the table of every topic, and checks that rows can be written to it exactly once.
+    ///
+    /// # Errors
+    /// A problem that an operator must fix is `Fatal`, and its message names the table or option and the fix.
+    /// Database errors are classified as usual.
+    pub async fn open(config: &C, topics: &[String], tx: &mut D::Tx) -> Result<Self, SinkError> {
+        Self::open_with_cache(None, config, topics, tx).await
+    }
+
+    pub(super) async fn open_with_cache(
+        before: Option<&Self>,
+        config: &C,
+        topics: &[String],
+        tx: &mut D::Tx,
+    ) -> Result<Self, SinkError> {
+        let mut sink = Self::of(TopicMappings::default());
+        // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
+        // and a new definition of one table.
+        let before = |topic: &str| before.filter(|sink| sink.has_tables_of(topic)).map(|sink| &sink.tables);
+        let mut found =
+            Vec::from_iter(topics.iter().enumerate().map(|(nth, topic)| (nth, topic, Vec::new())));
+        found.sort_by_key(|(_, topic, _)| before(topic).is_some());
+        for (_, topic, sections) in &mut found {
+            for (name, section) in config.sections(topic) {
+                let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
+                let table = if section.write_mode == WriteMode::Skip {
+                    sections.push(TableRoute::Skip(section.when));
+                    continue;
+                } else if let Some(sql) = &section.sql {
+                    sink.statements = Statements::Foreign;
+                    let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
+                    let statement = Statement::of(&sql.value, &section, D::DIALECT).map_err(wrong)?;
+                    Arc::new(
+                        Self::prepare(tx, statement, |failure| {
+                            wrong(format!("the database rejects the statement: {failure}"))
+                        })
+                        .await?,
+                    )
+                } else {
+                    let table = section.table(topic).map_err(wrong)?;
+                    if section.creates
+                        && let Some(vacant) = D::vacancy(tx, &table).await?
+                    {
+                        let requires_primary_key = D::requires_primary_key(tx).await?;
+                        let section = TableMappingSection { requires_primary_key, ..section };
+                        sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
+                        continue;
+                    }
+                    sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
+                };
+                let mut expressions = Vec::new();
+                for expression in ParsedExpression::all(&section, &*table, D::DIALECT).map_err(wrong)? {
+                    sink.statements = Statements::Foreign;
+                    let rejected = |failure: Failure| {
+                        wrong(expression.mistake(&format!(
+                            "the database rejects the expression: {failure}. Use the SQL dialect of this \
+                             database, and write a field of the record as :name"
+                        )))
+                    };
+                    let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
+                    expressions.push((expression, parameters));
+                }
+                sections.push(
+                    D::TABLE_FACTORY.with_expressions(section, table, expressions.into()).map_err(wrong)?,
+                );
+            }
+        }
+        // Restore the order of the topics, so that all writers write their tables in the same order.
+        found.sort_by_key(|(nth, ..)| *nth);
+        for (_, topic, sections) in found {
+            sink.mappings.add_sections(topic, sections);
+        }
+        Ok(sink)
+    }
+
+    /// Prepares a statement from the configuration. `rejected` describes an error that a retry cannot fix.
+    async fn prepare(
+        tx: &mut D::Tx,
+        statement: Statement,
+        rejected: impl FnOnce(Failure) -> Failure,
+    ) -> Result<D::Table, SinkError> {
+        D::prepare(tx, statement).await.map_err(|error| match error {
+            SinkError::Failed(failure)
+                if !matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer) =>
+            {
+                rejected(failure).into()
+            }
+            passing => passing,
+        })
+    }
+
+    fn has_tables_of(&self, topic: &str) -> bool {
+        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.absent.is_none()))
+    }
+}
