@@ -10,7 +10,7 @@ use crate::exit::CliError;
 /// Returns the offline part of the bundled connector that a sink uses.
 pub(crate) fn connector(sink: &SinkSection) -> Result<&'static dyn OfflineConnector, CliError> {
     let all = [oncesink_postgres::DRY, oncesink_mysql::DRY, oncesink_sqlite::DRY];
-    let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.target().kind() == sink.target.kind);
+    let found = all.into_iter().find(|dry| sink.relay().is_none() && dry.dialect().kind == sink.target.kind);
     found.ok_or_else(|| {
         CliError::configuration(format!(
             "{}: this command supports only sinks that write to postgres, mysql or sqlite tables",

@@ -148,7 +148,7 @@ fn single_row_values<'e>(
         &Environment::default(),
         &SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds },
     )?;
-    let tables = dry::tables(sql, file::DATABASE, DRY.target()).map_err(CliError::preflight)?;
+    let tables = dry::tables(sql, file::DATABASE, DRY.dialect()).map_err(CliError::preflight)?;
     let mut values = Vec::new();
     for (entry, effects) in
         entries.iter().zip(crate::offline::trial(&config.sinks[0], &tables, RECORDS.name, records)?.effects)

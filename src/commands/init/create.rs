@@ -52,11 +52,12 @@ pub(super) async fn add_required_keys(
         is_required
     };
     let mut lines = Vec::new();
-    if crate::offline::connector(sink)?.target() == Target::Mysql
+    let dialect = crate::offline::connector(sink)?.dialect();
+    if dialect.target() == Some(Target::Mysql)
         && is_required.await.map_err(|failure| sink_error(sink, failure))?
     {
         for SampledTopic { proposal, .. } in topics {
-            let keyed = dry::with_primary_key(&proposal.sql);
+            let keyed = dry::with_primary_key(&proposal.sql, dialect);
             if keyed != proposal.sql {
                 proposal.sql = keyed;
                 lines.push(format!(
@@ -71,7 +72,9 @@ pub(super) async fn add_required_keys(
 
 /// Creates the internal tables and runs the scripts. Returns one line of text for each change.
 pub(super) async fn tables(sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError> {
-    match crate::offline::connector(sink)?.target() {
+    let dialect = crate::offline::connector(sink)?.dialect();
+    let unknown = || CliError::preflight(format!("init cannot create tables on {}", dialect.name));
+    match dialect.target().ok_or_else(unknown)? {
         Target::Postgres => {
             create::<Postgres>(sink, scripts, false, async |tx, sql| tx.sql().execute(sql).await.map(drop))
                 .await

@@ -161,7 +161,7 @@ fn next_steps(init: &InitArgs, target: &TargetOption, sql: &Path) -> Vec<String>
 /// Maps the sample records with the generated configuration and SQL, and adds a note if any record is bad.
 fn note_bad_records(sink: &SinkSection, topic: &mut SampledTopic) -> Result<(), CliError> {
     let tables =
-        dry::tables(&topic.proposal.sql, "the new tables", crate::offline::connector(sink)?.target())
+        dry::tables(&topic.proposal.sql, "the new tables", crate::offline::connector(sink)?.dialect())
             .map_err(CliError::preflight)?;
     let trial = crate::offline::trial(sink, &tables, &topic.name, &topic.records())?;
     let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();

@@ -78,10 +78,10 @@ pub(crate) fn run(
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
     let sink = partition_selector::sink(test.sink.as_deref(), &config)
         .map_err(|failed| CliError::configuration(failed.message))?;
-    let target = crate::offline::connector(sink)?.target();
+    let dialect = crate::offline::connector(sink)?.dialect();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
     let sql = test.tables.clone().unwrap_or_else(|| super::init::tables_beside(path));
-    let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), target)
+    let tables = dry::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
         .map_err(CliError::configuration)?;
     let entries = json_file::read(&test.records, "--records")?;
     let results = map_records(sink, &tables, &records::parse(&entries, test, sink)?)?;

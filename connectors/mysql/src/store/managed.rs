@@ -5,7 +5,7 @@ use oncesink_engine::tables::TableAlteration;
 use oncesink_engine::{Class, Failure, FailureCause};
 use oncesink_sql::offsets::managed::DdlTransaction;
 use oncesink_sql::offsets::table_id;
-use oncesink_sql::plan::capability::Target;
+use oncesink_sql::plan::dialect::MYSQL;
 use oncesink_sql::plan::dry::{self, FEWER_COLUMNS};
 use sqlx::{Executor, Row};
 
@@ -101,7 +101,7 @@ impl ControlTransaction {
                 Err(error) => return Err(error.into()),
             }
         }
-        let tables = dry::tables(&(sql + &alteration.sql), "", Target::Mysql).unwrap_or_default();
+        let tables = dry::tables(&(sql + &alteration.sql), "", &MYSQL).unwrap_or_default();
         let excess = tables.first().and_then(|table| server.excess(table, alteration.creates));
         Ok(excess.map(|(size, limit)| {
             format!("a row could take {size} bytes, and InnoDB needs fewer than {limit}; {FEWER_COLUMNS}")
