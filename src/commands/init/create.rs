@@ -13,6 +13,7 @@ use oncesink::{CommitFailure, Failure, OperableStore, Statements};
 use super::topics::SampledTopic;
 use crate::commands::{operator_name, sink_error, store_result, with_completed_steps};
 use crate::exit::CliError;
+use crate::registry::ConnectorRegistry;
 
 /// Statements that create tables.
 pub(crate) struct DdlScript<'s> {
@@ -37,14 +38,15 @@ impl<'s> DdlScript<'s> {
 /// Adds a generated key to the proposed tables that have no primary key, if the server requires one. Returns
 /// one line of text for each such table.
 pub(super) async fn add_required_keys(
-    creator: &dyn TableCreator,
+    registry: &ConnectorRegistry,
     sink: &SinkSection,
     topics: &mut [SampledTopic],
 ) -> Result<Vec<String>, CliError> {
+    let (creator, dialect) = (registry.table_creator(sink)?, registry.offline(sink)?.dialect());
     let mut lines = Vec::new();
     if creator.requires_primary_key(sink).await.map_err(|failure| sink_error(sink, failure))? {
         for SampledTopic { proposal, .. } in topics {
-            let keyed = dry::with_primary_key(&proposal.sql);
+            let keyed = dry::with_primary_key(&proposal.sql, dialect);
             if keyed != proposal.sql {
                 proposal.sql = keyed;
                 lines.push(format!(

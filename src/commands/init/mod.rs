@@ -99,7 +99,7 @@ pub(crate) fn run(
     let offline_sql = sql_file(&topics);
     let mut added_keys = Vec::new();
     if init.create && earlier.as_ref().is_none_or(|earlier| earlier.sql == offline_sql) {
-        added_keys = runtime.block_on(create::add_required_keys(creator, &config.sinks[0], &mut topics))?;
+        added_keys = runtime.block_on(create::add_required_keys(registry, &config.sinks[0], &mut topics))?;
     }
     let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics));
     let mut files = NewFilesGuard::default();
@@ -168,7 +168,7 @@ fn note_bad_records(
     sink: &SinkSection,
     topic: &mut SampledTopic,
 ) -> Result<(), CliError> {
-    let tables = dry::tables(&topic.proposal.sql, "the new tables", registry.offline(sink)?.target())
+    let tables = dry::tables(&topic.proposal.sql, "the new tables", registry.offline(sink)?.dialect())
         .map_err(CliError::preflight)?;
     let trial = registry.trial(sink, &tables, &topic.name, &topic.records())?;
     let bad: Vec<_> = trial.effects.iter().filter_map(|effects| effects.as_ref().err()).collect();

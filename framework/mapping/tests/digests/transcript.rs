@@ -19,7 +19,11 @@ pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [
     ("sqlite", oncesink_sqlite::DRY),
     (
         "postgres",
-        &TableFactory { target: Target::Postgres, table: EchoTable::new, extended: EchoTable::extended },
+        &TableFactory {
+            dialect: Target::Postgres.dialect(),
+            table: EchoTable::new,
+            extended: EchoTable::extended,
+        },
     ),
 ];
 
@@ -56,7 +60,7 @@ impl<'t> TestSink<'t> {
         schemas: &'t Schemas,
     ) -> Self {
         let keys = serde_json::from_value(options.clone()).ok();
-        let tables = dry::tables(ddl, "ddl", connector.target()).unwrap();
+        let tables = dry::tables(ddl, "ddl", connector.dialect()).unwrap();
         Self { connector, keys, tables, topic, schemas }
     }
 
@@ -83,7 +87,11 @@ impl<'t> TestSink<'t> {
     }
 }
 
-fn batch<'r>(topic: &str, schemas: &Schemas, records: impl Iterator<Item = (i64, &'r TestRecord)>) -> Batch {
+pub(crate) fn batch<'r>(
+    topic: &str,
+    schemas: &Schemas,
+    records: impl Iterator<Item = (i64, &'r TestRecord)>,
+) -> Batch {
     let mut slice = SliceBuilder::new(TopicPartition::new(topic, 3), 0);
     for (offset, record) in records {
         let headers = record.headers.iter().map(|(name, value)| (&name[..], value.as_deref()));
@@ -162,14 +170,14 @@ fn write_rows(action: &str, rows: SelectedRows<'_>, out: &mut String) {
 /// A third party's table. It has only the required methods, and encodes the `Cell` and `ColumnReadOptions`
 /// that it receives.
 #[derive(Debug)]
-struct EchoTable {
+pub(crate) struct EchoTable {
     name: String,
     columns: Vec<Column>,
     primary_key: Vec<String>,
 }
 
 impl EchoTable {
-    fn new(declared: &DeclaredTable) -> Self {
+    pub(crate) fn new(declared: &DeclaredTable) -> Self {
         let takes = |name: &str| match name {
             "bytea" => AcceptedValueKind::Bytes,
             "json" | "jsonb" => AcceptedValueKind::Json,
@@ -185,7 +193,7 @@ impl EchoTable {
         }
     }
 
-    fn extended(&self, added: Self) -> Self {
+    pub(crate) fn extended(&self, added: Self) -> Self {
         let columns = [self.columns.clone(), added.columns].concat();
         Self { name: self.name.clone(), columns, primary_key: self.primary_key.clone() }
     }
