@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use oncesink_engine::store::StoredSinkName;
 use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 
 use super::{Database, StoredOffsetRow, TableSink};
@@ -11,8 +12,7 @@ use crate::table::mode::Mode;
 
 /// Returns whether the partition of an offset row is written to this table.
 fn feeds((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
-    let targets = sink.as_ref().and_then(|sink| sink.split_once(": "));
-    targets.is_some_and(|(_, targets)| format!(", {targets}, ").contains(&format!(", {target}, ")))
+    sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
 }
 
 impl<D: Database, C> TableSink<D, C> {
