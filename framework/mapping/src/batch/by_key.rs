@@ -23,6 +23,10 @@ impl<V: Default> BytesMap<V> {
         self.find(self.hasher.hash_one(key), key).is_some()
     }
 
+    pub(crate) fn get(&self, key: &[u8]) -> Option<&V> {
+        self.find(self.hasher.hash_one(key), key).map(|nth| &self.entries[nth].1)
+    }
+
     /// Returns the value of a key. A new key gets the default value.
     pub(crate) fn entry(&mut self, key: &[u8]) -> &mut V {
         let hash = self.hasher.hash_one(key);

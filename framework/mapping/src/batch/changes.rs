@@ -43,6 +43,8 @@ pub struct Changes {
     pub(crate) truncate: Option<RecordPosition>,
     pub(crate) merge: MergeRules,
     pub(crate) is_one_each: bool,
+    pub(crate) has_multi_step_record: bool,
+    pub(crate) record: Option<RecordPosition>,
 }
 
 /// The rows of a group that are to be written.
@@ -86,6 +88,8 @@ impl Changes {
             truncate: None,
             merge: MergeRules::default(),
             is_one_each: false,
+            has_multi_step_record: false,
+            record: None,
         }
     }
 
@@ -101,6 +105,23 @@ impl Changes {
             sources: std::mem::take(&mut sources),
         });
         Self { rows: rows.collect(), order, is_one_each: true, ..Self::empty(groups) }
+    }
+
+    /// Returns the record that makes these changes, if the batch was encoded record by record.
+    #[doc(hidden)]
+    pub fn record(&self) -> Option<RecordPosition> {
+        self.record
+    }
+
+    /// Returns whether some record of the batch has several steps. If one step of such a record is rejected,
+    /// its other steps may have affected later records.
+    #[doc(hidden)]
+    pub fn has_multi_step_record(&self) -> bool {
+        self.has_multi_step_record
+    }
+
+    pub(crate) fn has_deletes(&self) -> bool {
+        self.truncate.is_some() || !self.deletes().is_empty()
     }
 
     /// Removes the truncate and the deletes, and returns them as separate changes.
@@ -185,8 +206,6 @@ impl Changes {
 
     /// Whether there is nothing to do.
     pub fn is_empty(&self) -> bool {
-        self.truncate.is_none()
-            && self.deletes().is_empty()
-            && self.groups().chain(self.updates()).next().is_none()
+        !self.has_deletes() && self.groups().chain(self.updates()).next().is_none()
     }
 }

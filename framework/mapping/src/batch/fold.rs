@@ -51,8 +51,8 @@ pub(crate) struct FoldInput<'e, 'b, T> {
 pub(crate) enum FoldOutcome {
     Merged,
     /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
-    /// new stage. The fold is unchanged.
-    NeedsNewStage,
+    /// later pass. The fold is unchanged.
+    NeedsNextPass,
     /// The step updates a row that an earlier step deleted.
     RowDeleted,
 }
@@ -157,10 +157,10 @@ impl KeyFolder {
                     // The stored version may lie between these two. In that case nothing of the earlier row
                     // may be written, so the later row has to cover it.
                     (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
-                    _ => return FoldOutcome::NeedsNewStage,
+                    _ => return FoldOutcome::NeedsNextPass,
                 };
                 if (earlier_op == MissingRowAction::UpdateIfExists && !covers) || !net.add(entry) {
-                    return FoldOutcome::NeedsNewStage;
+                    return FoldOutcome::NeedsNextPass;
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
                 if !is_older {
@@ -200,7 +200,7 @@ impl KeyFolder {
         let net = self.by_key.entry(entry.key);
         let has_version = entry.row.version.is_some();
         if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true))) {
-            return FoldOutcome::NeedsNewStage;
+            return FoldOutcome::NeedsNextPass;
         }
         if let Some((_, _, counted)) = net.put.take() {
             collapse(counts, counted);

@@ -4,11 +4,15 @@
 //! Invariant: the tables end up as if the records were applied one by one. Within a stage, the steps of each
 //! target are folded, deletes run before writes, and targets are written in the order of their table
 //! mappings. A step whose result would be changed by that reordering begins a new stage.
+//!
+//! A step that cannot be folded with the earlier steps of its key only moves that key to the target's next
+//! pass. The first pass has every key of the stage, so the later passes lock no further rows.
 
 use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
+use super::by_key::BytesMap;
 use super::changes::{Changes, RecordPosition};
 use super::encode::{EncodedBatch, append_key};
 use super::equal_keys::EqualKeys;
@@ -28,6 +32,16 @@ const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
 
 /// The changes that the current stage has collected for one target.
 struct TargetStage<'m, T> {
+    /// The passes in the order in which they are written. There is at least one.
+    passes: Vec<Pass<'m, T>>,
+    /// The current pass of each key that has left the first.
+    moved: BytesMap<usize>,
+    has_rows: bool,
+    has_deletes: bool,
+}
+
+/// Changes to one target, with at most one change for each key if they are folded.
+struct Pass<'m, T> {
     mapping: &'m Mapping<T>,
     groups: RowGroups,
     /// `None` if the rows are not folded by key.
@@ -38,14 +52,12 @@ struct TargetStage<'m, T> {
     /// The source record of each row. It is kept only for a custom statement.
     sources: Vec<Vec<RecordPosition>>,
     truncate: Option<RecordPosition>,
-    has_rows: bool,
-    has_deletes: bool,
     /// Whether the rows are snapshot events, for which the version column is written like any other.
     clears_versions: bool,
 }
 
-impl<'m, T: Table> TargetStage<'m, T> {
-    fn new(mapping: &'m Mapping<T>, capacity: usize) -> Self {
+impl<'m, T: Table> Pass<'m, T> {
+    fn new(mapping: &'m Mapping<T>, capacity: usize, clears_versions: bool) -> Self {
         let (groups, fold) = (RowGroups::with_capacity(capacity), KeyFolder::new(mapping));
         Self {
             mapping,
@@ -54,9 +66,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
             order: Vec::new(),
             sources: Vec::new(),
             truncate: None,
-            has_rows: false,
-            has_deletes: false,
-            clears_versions: false,
+            clears_versions,
         }
     }
 
@@ -85,6 +95,10 @@ impl<'m, T: Table> TargetStage<'m, T> {
 pub(crate) struct StageBuilder<'m, T> {
     /// The changes of the current stage, indexed by target.
     open: Vec<Option<TargetStage<'m, T>>>,
+    /// The targets that have changes in the current stage.
+    used: Vec<usize>,
+    /// Whether each record gets stages of its own.
+    is_by_record: bool,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
     ordered: Option<&'m TopicRoutes<T>>,
     done: Vec<(usize, Changes)>,
@@ -109,6 +123,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let parts = batch.parts().len();
         Self {
             open: (0..targets).map(|_| None).collect(),
+            used: Vec::new(),
+            is_by_record: false,
             ordered: None,
             done: Vec::new(),
             same,
@@ -120,6 +136,11 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             bad: Vec::new(),
             key: Vec::new(),
         }
+    }
+
+    /// Keeps the changes of different records apart.
+    pub(crate) fn by_record(self) -> Self {
+        Self { is_by_record: true, capacity: 0, ..self }
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
@@ -145,7 +166,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let mut records = RecordReader::new(topic, &arena);
         while !arena.is_full() {
             let Some(record) = part.next() else { return false };
-            let mut steps = 0;
+            let from = RecordPosition { part: index, offset: record.offset() };
+            let (mut steps, first) = (0, self.done.len());
             let outcome = records.read(&record, |step, row| {
                 match step.action {
                     _ if steps > 0 => self.has_multi_step_record = true,
@@ -153,7 +175,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     _ => self.counts[index].records += 1,
                 }
                 self.rows[index] += usize::from(step.action == RowAction::Write);
-                self.add_step(topic, step, row, RecordPosition { part: index, offset: record.offset() })?;
+                self.add_step(topic, step, row, from)?;
                 steps += 1;
                 Ok(())
             });
@@ -163,6 +185,10 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     self.has_partial_record |= steps > 0;
                     self.bad.push(*bad);
                 }
+            }
+            if self.is_by_record {
+                self.end_stage();
+                self.done[first..].iter_mut().for_each(|(_, changes)| changes.record = Some(from));
             }
         }
         true
@@ -178,24 +204,36 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             written.topic(&part.topic_partition().topic).add(counts);
             written.add_rows(&part.topic_partition().topic, rows);
         }
-        self.done.retain(|(_, changes)| !changes.is_empty());
-        self.done.iter_mut().for_each(|(_, changes)| changes.is_one_each &= !self.has_multi_step_record);
+        for (_, changes) in &mut self.done {
+            changes.is_one_each &= !self.has_multi_step_record;
+            changes.has_multi_step_record = self.has_multi_step_record;
+        }
         Ok(EncodedBatch { targets: self.done, written })
     }
 
     fn end_stage(&mut self) {
-        let open = self
-            .open
-            .iter_mut()
-            .enumerate()
-            .filter_map(|(target, work)| Some((target, work.take()?.finish())));
-        let mut stage: Vec<(usize, Changes)> = open.collect();
+        self.used.sort_unstable();
+        let mut stage: Vec<(usize, Changes)> = Vec::with_capacity(self.used.len());
+        for target in self.used.drain(..) {
+            let passes = self.open[target].take().into_iter().flat_map(|work| work.passes);
+            stage.extend(passes.map(|pass| (target, pass.finish())));
+        }
         if self.ordered.is_some() {
             // Parent tables come before their children, so the deletes run in reverse order.
-            self.done
-                .extend(stage.iter_mut().rev().map(|(target, changes)| (*target, changes.take_deletes())));
+            let deleting = stage.iter_mut().rev().filter(|(_, changes)| changes.has_deletes());
+            self.done.extend(deleting.map(|(target, changes)| (*target, changes.take_deletes())));
         }
-        self.done.append(&mut stage);
+        self.done.extend(stage.into_iter().filter(|(_, changes)| !changes.is_empty()));
+    }
+
+    /// Returns the pass that has the latest change to the key of a step.
+    #[inline]
+    fn current_pass(&self, target: usize, step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> usize {
+        let Some(work) = self.open[target].as_ref().filter(|work| work.passes.len() > 1) else { return 0 };
+        // An invalid key is reported when the step is encoded.
+        let Ok(mut key) = row.key(step) else { return 0 };
+        self.same.replace(target, &mut key);
+        work.moved.get(&key).copied().unwrap_or_default()
     }
 
     fn add_step(
@@ -212,18 +250,27 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         if self.needs_new_stage(step, row, target, deletes)? {
             self.end_stage();
         }
-        // The loop runs at most twice, because a new stage accepts any step.
+        let mut pass = self.current_pass(target, step, row);
+        // The loop runs at most twice, because a pass accepts any step whose key it does not have.
         loop {
-            let work = self.open[target].get_or_insert_with(|| {
-                let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
-                TargetStage::new(
-                    mapping,
-                    std::mem::take(&mut self.capacity)
-                        * if is_binary { ROW_BYTES_PER_BINARY_BYTE } else { 1 },
-                )
+            // With several table mappings, all deletes of a stage run before its first pass.
+            if pass > 0 && deletes && self.ordered.is_some() {
+                self.end_stage();
+                pass = 0;
+            }
+            let stage = self.open[target].get_or_insert_with(|| {
+                self.used.push(target);
+                let passes = Vec::with_capacity(1);
+                TargetStage { passes, moved: BytesMap::default(), has_rows: false, has_deletes: false }
             });
-            *(if deletes { &mut work.has_deletes } else { &mut work.has_rows }) = true;
-            work.clears_versions = row.clears_version;
+            if pass == stage.passes.len() {
+                let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
+                let capacity = std::mem::take(&mut self.capacity)
+                    * if is_binary { ROW_BYTES_PER_BINARY_BYTE } else { 1 };
+                stage.passes.push(Pass::new(mapping, capacity, row.clears_version));
+            }
+            *(if deletes { &mut stage.has_deletes } else { &mut stage.has_rows }) = true;
+            let work = &mut stage.passes[pass];
             if step.action == RowAction::Truncate {
                 work.truncate = Some(from);
                 return Ok(());
@@ -256,7 +303,10 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 }
             };
             match folded {
-                FoldOutcome::NeedsNewStage => self.end_stage(),
+                FoldOutcome::NeedsNextPass => {
+                    pass += 1;
+                    *stage.moved.entry(key) = pass;
+                }
                 FoldOutcome::RowDeleted if !self.has_partial_record => {
                     let message = format!(
                         "no row of {} has this key: it was deleted just before",
@@ -289,7 +339,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let apart = mapping.table.deletes_reach_other_rows();
         if self.open[target].as_ref().is_some_and(|work| {
             truncates
-                || work.clears_versions != row.clears_version
+                || work.passes[0].clears_versions != row.clears_version
                 || (apart && if deletes { work.has_rows } else { work.has_deletes })
         }) {
             return Ok(true);
@@ -300,7 +350,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             .flat_map(|topic| &topic.targets)
             .filter(|other| **other != target && (**other > target || deletes))
         {
-            let Some(Some(work)) = self.open.get(*other) else { continue };
+            let Some(Some(stage)) = self.open.get(*other) else { continue };
+            let work = &stage.passes[0];
             let matters = if Arc::ptr_eq(work.mapping.real_table(), mapping.real_table()) {
                 truncates || !work.leaves_row_alone(mapping, &row.key(step)?)
             } else {
@@ -309,7 +360,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 let is_cleared = work.mapping.replaces() && step.input.is_taken_by(work.mapping);
                 mapping.is_statement()
                     || work.mapping.is_statement()
-                    || (deletes && *other > target && work.has_rows && !is_cleared)
+                    || (deletes && *other > target && stage.has_rows && !is_cleared)
             };
             if matters {
                 return Ok(true);

@@ -24,7 +24,7 @@ pub struct ColumnUsage {
 
 impl ColumnUsage {
     fn add(&mut self, changes: &Changes, mode: Mode, columns: usize) {
-        self.has_deletes |= changes.truncate().is_some() || !changes.deletes().is_empty();
+        self.has_deletes |= changes.has_deletes();
         for chosen in changes.groups().filter(|_| mode != Mode::Update) {
             self.omitted.extend((0..columns).filter(|column| !chosen.group.columns.contains(column)));
         }

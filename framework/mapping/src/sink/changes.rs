@@ -5,7 +5,7 @@ use std::sync::Arc;
 use oncesink_engine::{Batch, SinkError, Written};
 
 use crate::batch::changes::{Changes, RecordPosition};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::batch::equal_keys::EqualKeys;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
@@ -45,12 +45,33 @@ impl<T: Table> BatchChanges<T> {
     /// # Errors
     /// Returns all bad records of the batch.
     pub fn new(mappings: &TopicMappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
-        let planned = mappings.encode_same(batch, same)?;
+        Ok(Self::from_encoded(mappings, mappings.encode_same(batch, same)?))
+    }
+
+    /// Encodes a batch with [`TopicMappings::encode_by_record`].
+    ///
+    /// # Errors
+    /// Returns all bad records of the batch.
+    pub fn by_record(
+        mappings: &TopicMappings<T>,
+        batch: &Batch,
+        same: &EqualKeys,
+    ) -> Result<Self, SinkError> {
+        Ok(Self::from_encoded(mappings, mappings.encode_by_record(batch, same)?))
+    }
+
+    /// Returns each record with its changes, in record order. The batch must come from [`Self::by_record`].
+    pub fn records(&self) -> impl Iterator<Item = (RecordPosition, &[TableChanges<T>])> {
+        let records = self.work.chunk_by(|one, next| one.changes.record() == next.changes.record());
+        records.filter_map(|work| Some((work.first()?.changes.record()?, work)))
+    }
+
+    fn from_encoded(mappings: &TopicMappings<T>, planned: EncodedBatch) -> Self {
         let work = planned.targets.into_iter().filter_map(|(index, changes)| {
             let target = mappings.targets().get(index)?;
             let (table, key) = (Arc::clone(&target.table), target.key.clone());
             Some(TableChanges { table, mode: target.mode, key, changes, target: index })
         });
-        Ok(Self { work: work.collect(), written: planned.written })
+        Self { work: work.collect(), written: planned.written }
     }
 }
