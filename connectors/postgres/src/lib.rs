@@ -21,12 +21,13 @@ pub use catalog::declared::DRY;
 
 mod value;
 
+mod block;
 mod encode;
 mod statement;
 
 mod custom_sql;
-mod find_refused;
-mod unparsable;
+mod findings;
+mod rejections;
 mod verify;
 mod write;
 

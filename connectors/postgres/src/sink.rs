@@ -10,7 +10,7 @@ use oncesink_sql::{Database, sink};
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::encode::{self, EncodedBatch};
 use crate::store::Tx;
-use crate::{custom_sql, unparsable, write};
+use crate::{custom_sql, rejections};
 
 /// A sink that writes records to Postgres tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
@@ -79,13 +79,6 @@ impl Database for Postgres {
         mappings: &TopicMappings<Table>,
         plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
-        if !plan.has_parsed {
-            return write::write(tx, batch, plan).await;
-        }
-        unparsable::prepare(tx).await?;
-        match write::write(tx, batch, plan).await {
-            Err(error) => Err(unparsable::explain(tx, batch, mappings, error).await),
-            written => written,
-        }
+        rejections::write(tx, batch, mappings, plan).await
     }
 }

@@ -10,7 +10,7 @@ use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, Verif
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
-use crate::catalog::{FINGERPRINTS, Table, TypeCatalog};
+use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions};
 use crate::quote;
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
@@ -147,6 +147,7 @@ impl VerifiableDatabase for Postgres {
         table.schema = present.try_get("schema")?;
         table.name = present.try_get("name")?;
         table.fingerprint = present.try_get("fingerprint")?;
+        table.omissions = omissions(tx, &[table.oid]).await?.remove(&table.oid).unwrap_or_default();
         let bigint = TypeCatalog::read(tx, &[BIGINT]).await?.resolve(BIGINT.0, -1);
         table.types[options.real_columns..].fill(bigint);
         // A staging table is emptied only by a commit.

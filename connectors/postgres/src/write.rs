@@ -4,21 +4,23 @@
 //! while sending means that the connection is broken or out of sync. The failure then marks the session as
 //! dead, and the framework drops the connection. Cancelling a future during a COPY has the same effect.
 
+use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 
-use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::plan::{self, RecordPosition, Table as _};
+use oncesink_engine::{Class, Failure, SinkError};
+use oncesink_sql::plan::{RecordPosition, Table as _};
 use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
 use sqlx::postgres::types::Oid;
-use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgRow, PgTypeInfo, Postgres};
+use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgTypeInfo, Postgres};
 use sqlx::{Encode, Executor, Row, Type};
 
+use crate::block::Block;
 use crate::catalog::{self, FINGERPRINTS, Table, TableFingerprint};
-use crate::encode::EncodedBatch;
+use crate::encode::{EncodedBatch, Operation};
+use crate::findings::Findings;
 use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, WriteStatement};
 use crate::store::Tx;
-use crate::{custom_sql, find_refused};
 
 /// The size of one COPY data message in bytes.
 const SEND_BYTES: usize = 256 * 1024;
@@ -31,57 +33,53 @@ const BINARY_MISMATCH: [&str; 4] = ["22P03", "22P04", "08P01", "XX000"];
 /// The SQLSTATE feature_not_supported.
 const NOT_SUPPORTED: &str = "0A000";
 
-/// Sends a batch's statements.
+/// Locks the tables of a batch, and checks that its rows were encoded for their current definitions.
+pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
+    for table in plan.distinct.iter().filter(|table| table.may_lock) {
+        plain(tx, table, &format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql())).await?;
+    }
+    check_unaltered(plan, &catalog::fingerprints(tx, &oids(plan)).await?)
+}
+
+/// Sends a batch's statements. The transaction must not be committed if there are findings.
 ///
 /// # Errors
 /// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
 /// encoded.
-pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Result<Written, SinkError> {
-    if batch.is_suspected() {
-        // Rows that are rejected now become bad records. So first lock the tables, and check that the rows
-        // were encoded for their current definitions.
-        for table in plan.distinct.iter().filter(|table| table.may_lock) {
-            plain(tx, table, &format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql())).await?;
-        }
-        check_unaltered(plan, &catalog::fingerprints(tx, &oids(plan)).await?)?;
-    }
-    let mut now = None;
-    let mut left: usize = plan.tables.iter().map(|(_, statements)| statements.len()).sum();
-    for (table, statements) in &plan.tables {
-        for statement in statements {
-            left -= 1;
-            match statement {
-                WriteStatement::Staged { create, copy, bytes, merge } => {
-                    plain(tx, table, create).await?;
-                    self::copy(tx, table, copy, bytes).await?;
-                    if left == 0 {
-                        now = Some(merge_and_fingerprint(tx, table, merge, plan).await?);
-                    } else {
-                        plain(tx, table, merge).await?;
-                    }
+pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch) -> Result<Findings, SinkError> {
+    let (mut now, mut findings) = (None, Findings::default());
+    for (nth, operation) in plan.operations.iter().enumerate() {
+        match operation {
+            Operation::Block(block) => block.run(tx, &mut findings).await?,
+            Operation::Statement(table, WriteStatement::Staged { create, copy, bytes, merge }) => {
+                plain(tx, table, create).await?;
+                self::copy(tx, table, copy, bytes).await?;
+                if nth + 1 == plan.operations.len() {
+                    now = Some(merge_and_fingerprint(tx, table, merge, plan).await?);
+                } else {
+                    plain(tx, table, merge).await?;
                 }
-                WriteStatement::Copy { sql, bytes } if batch.is_suspected() && plan.is_one_each => {
-                    find_refused::copy(tx, batch, table, sql, bytes).await?;
-                }
-                WriteStatement::Copy { sql, bytes } => copy(tx, table, sql, bytes).await?,
-                WriteStatement::Bound(bound) => {
-                    let done = query(bound, tx.is_pooled()).execute(tx.sql()).await;
-                    done.map_err(|error| failed(leading_keywords(&bound.sql), table, error))?;
-                }
-                WriteStatement::Probe { ask, sources } => probe(tx, batch, table, ask, sources).await?,
-                WriteStatement::Run { load, sources } => {
-                    custom_sql::run(tx, batch, table, load, sources).await?
-                }
+            }
+            Operation::Statement(table, WriteStatement::Copy { sql, bytes }) => {
+                copy(tx, table, sql, bytes).await?
+            }
+            Operation::Statement(table, WriteStatement::Bound(bound)) => {
+                let done = query(bound, tx.is_pooled()).execute(tx.sql()).await;
+                done.map_err(|error| failed(leading_keywords(&bound.sql), table, error))?;
+            }
+            Operation::Statement(table, WriteStatement::Probe { ask, sources }) => {
+                probe(tx, table, ask, sources, &mut findings).await?;
             }
         }
     }
     let now = match now {
         Some(now) => now,
-        None if plan.distinct.is_empty() => return Ok(plan.written.clone()),
+        None if plan.distinct.is_empty() => return Ok(findings),
         None => catalog::fingerprints(tx, &oids(plan)).await?,
     };
     check_unaltered(plan, &now)?;
-    Ok(plan.written.clone())
+    check_omissions(tx, plan).await?;
+    Ok(findings)
 }
 
 fn oids(plan: &EncodedBatch) -> Vec<Oid> {
@@ -89,7 +87,7 @@ fn oids(plan: &EncodedBatch) -> Vec<Oid> {
 }
 
 /// Runs a statement without parameters.
-pub(crate) async fn plain(tx: &mut Tx, table: &Table, sql: &str) -> Result<(), SinkError> {
+async fn plain(tx: &mut Tx, table: &Table, sql: &str) -> Result<(), SinkError> {
     tx.sql().execute(sql).await.map_err(|error| failed(leading_keywords(sql), table, error))?;
     Ok(())
 }
@@ -141,12 +139,14 @@ async fn merge_and_fingerprint(
 /// Looks up the keys of rows to update, and reports the records whose key has no row as bad.
 async fn probe(
     tx: &mut Tx,
-    batch: &Batch,
     table: &Table,
     ask: &BoundStatement,
     sources: &[Vec<RecordPosition>],
+    findings: &mut Findings,
 ) -> Result<(), SinkError> {
-    let rows = find_and_lock(tx, batch, table, ask).await?;
+    let locking = format!("{}{}", ask.sql, table.row_lock());
+    let rows = query_with_text(&locking, ask, tx.is_pooled()).fetch_all(tx.sql()).await;
+    let rows = rows.map_err(|error| probe_failed(table, error))?;
     let mut found = vec![false; sources.len()];
     for row in rows {
         let place: i64 = row.try_get(0)?;
@@ -155,79 +155,27 @@ async fn probe(
         }
     }
     let missing = found.iter().zip(sources).filter(|(found, _)| !**found).flat_map(|(_, records)| records);
-    match plan::missing_rows(batch, &table.display(), missing) {
-        bad if bad.is_empty() => Ok(()),
-        bad => Err(SinkError::Bad(bad)),
-    }
-}
-
-/// Runs a probe and locks the rows that it finds, unless the table does not support that.
-///
-/// TimescaleDB and Citus reject `FOR UPDATE`. Without the lock, another transaction can delete a row between
-/// the probe and our UPDATE, which leaves the table as if the UPDATE had come first.
-async fn find_and_lock(
-    tx: &mut Tx,
-    batch: &Batch,
-    table: &Table,
-    ask: &BoundStatement,
-) -> Result<Vec<PgRow>, SinkError> {
-    let failed = |error| failed("SELECT FROM", table, error);
-    if !table.rejects_row_locks.load(Ordering::Relaxed) {
-        // A savepoint costs round trips, so only a batch that has failed before gets one.
-        let may_fall_back = batch.is_suspected();
-        if may_fall_back {
-            plain(tx, table, "SAVEPOINT oncesink_probe").await?;
-        }
-        let locking = format!("{} FOR UPDATE OF t", ask.sql);
-        let found = query_with_text(&locking, ask, tx.is_pooled()).fetch_all(tx.sql()).await;
-        let is_unsupported = |error: &sqlx::Error| {
-            error.as_database_error().and_then(DatabaseError::code).as_deref() == Some(NOT_SUPPORTED)
-        };
-        if !may_fall_back || !found.as_ref().is_err_and(is_unsupported) {
-            let rows = found.map_err(failed)?;
-            if may_fall_back {
-                plain(tx, table, "RELEASE SAVEPOINT oncesink_probe").await?;
-            }
-            return Ok(rows);
-        }
-        plain(tx, table, "ROLLBACK TO SAVEPOINT oncesink_probe; RELEASE SAVEPOINT oncesink_probe").await?;
-    }
-    let rows = query(ask, tx.is_pooled()).fetch_all(tx.sql()).await.map_err(failed)?;
-    table.rejects_row_locks.store(true, Ordering::Relaxed);
-    Ok(rows)
-}
-
-async fn copy(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), SinkError> {
-    send(tx, table, sql, bytes).await.map_err(|refused| refused.error)
-}
-
-/// A failed COPY, with the 1-based number of the failing row if the server reported it.
-pub(crate) struct CopyFailure {
-    pub(crate) error: SinkError,
-    pub(crate) line: Option<usize>,
-}
-
-/// Runs a complete COPY.
-pub(crate) async fn send(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), CopyFailure> {
-    let failed = |error| failed("COPY", table, error);
-    let without_line = |error| CopyFailure { error, line: None };
-    let mut copy = tx.sql().copy_in_raw(sql).await.map_err(|error| without_line(failed(error)))?;
-    for chunk in bytes.chunks(SEND_BYTES) {
-        if let Err(error) = copy.send(chunk).await {
-            return Err(without_line(mid_copy(failed(error))));
-        }
-    }
-    copy.finish()
-        .await
-        .map_err(|error| CopyFailure { line: line(&error), error: mismatch(failed(error)) })?;
+    missing.for_each(|record| findings.add_missing(table, *record));
     Ok(())
 }
 
-/// Returns the line number from an error context such as `COPY orders, line 12, column amount`.
-fn line(error: &sqlx::Error) -> Option<usize> {
-    let context = error.as_database_error()?.try_downcast_ref::<PgDatabaseError>()?.r#where()?;
-    let (_, rest) = context.lines().find(|line| line.starts_with("COPY "))?.split_once(", line ")?;
-    rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+/// Converts the error of a probe, and notes if the table rejects `FOR UPDATE`, as in TimescaleDB and Citus.
+pub(crate) fn probe_failed(table: &Table, error: sqlx::Error) -> SinkError {
+    if error.as_database_error().and_then(DatabaseError::code).as_deref() == Some(NOT_SUPPORTED) {
+        table.rejects_row_locks.store(true, Ordering::Relaxed);
+    }
+    failed("SELECT FROM", table, error)
+}
+
+/// Runs a complete COPY.
+async fn copy(tx: &mut Tx, table: &Table, sql: &str, bytes: &[u8]) -> Result<(), SinkError> {
+    let failed = |error| failed("COPY", table, error);
+    let mut copy = tx.sql().copy_in_raw(sql).await.map_err(failed)?;
+    for chunk in bytes.chunks(SEND_BYTES) {
+        copy.send(chunk).await.map_err(|error| mid_copy(failed(error)))?;
+    }
+    copy.finish().await.map_err(|error| mismatch(failed(error)))?;
+    Ok(())
 }
 
 fn mismatch(error: SinkError) -> SinkError {
@@ -263,7 +211,7 @@ const NOT_READY: &str = "55000";
 /// is left out, because it quotes values.
 pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkError {
     let answered = error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
-    let concerned = answered.map(concerned);
+    let concerned = answered.map(|error| concerned(error.table(), error.column(), error.constraint()));
     let advice = answered.and_then(advice);
     match SinkError::from(error) {
         SinkError::Failed(failure) => {
@@ -286,12 +234,9 @@ fn advice(error: &PgDatabaseError) -> Option<String> {
     error.hint().filter(|_| of_table && !is_raised).map(|hint| format!(". {hint}"))
 }
 
-fn concerned(error: &PgDatabaseError) -> String {
-    let parts = [
-        ("table", DatabaseError::table(error)),
-        ("column", error.column()),
-        ("constraint", DatabaseError::constraint(error)),
-    ];
+/// Lists the objects that an error names, in parentheses.
+pub(crate) fn concerned(table: Option<&str>, column: Option<&str>, constraint: Option<&str>) -> String {
+    let parts = [("table", table), ("column", column), ("constraint", constraint)];
     let named: Vec<_> =
         parts.iter().filter_map(|(what, name)| name.map(|name| format!("{what} {name}"))).collect();
     if named.is_empty() { String::new() } else { format!(" ({})", named.join(", ")) }
@@ -302,12 +247,29 @@ fn concerned(error: &PgDatabaseError) -> String {
 fn check_unaltered(plan: &EncodedBatch, now: &[TableFingerprint]) -> Result<(), SinkError> {
     match plan.distinct.iter().find(|table| !now.iter().any(|present| present.is(table))) {
         None => Ok(()),
-        Some(table) => {
-            // The failure also discards the session. A statement that was prepared while a rule existed stays
-            // rewritten, even after the rule is dropped.
-            Err(Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display())).into())
-        }
+        Some(table) => Err(altered(table)),
     }
+}
+
+/// Fails if the defaults, triggers or privileges that a block has relied on are different now.
+async fn check_omissions(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
+    let tables: HashMap<Oid, &Table> =
+        plan.blocks().flat_map(Block::tables_with_omissions).map(|table| (table.oid, table)).collect();
+    if tables.is_empty() {
+        return Ok(());
+    }
+    let oids: Vec<Oid> = tables.keys().copied().collect();
+    let now = catalog::omissions(tx, &oids).await?;
+    match tables.values().find(|table| now.get(&table.oid) != Some(&table.omissions)) {
+        None => Ok(()),
+        Some(table) => Err(altered(table)),
+    }
+}
+
+/// The failure also discards the session. A statement that was prepared while a rule existed stays rewritten,
+/// even after the rule is dropped.
+fn altered(table: &Table) -> SinkError {
+    Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display())).into()
 }
 
 /// A parameter that is already in binary form.

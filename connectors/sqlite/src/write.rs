@@ -25,11 +25,27 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &BatchChanges) -> Re
     if !plan.work.is_empty() {
         check_unaltered(tx, plan).await?;
         let limit = tx.variable_limit().await?;
+        let mut may_have_removed_rows = false;
         for work in &plan.work {
-            TableWriter { tx, work, limit }.write_all(batch).await?;
+            let TableChanges { table, changes, .. } = work;
+            may_have_removed_rows |=
+                table.statement.is_some() || changes.truncate().is_some() || !changes.deletes().is_empty();
+            // A row may be missing only because of a record that another of its steps makes bad.
+            let is_uncertain = may_have_removed_rows && changes.has_multi_step_record() && batch.len() > 1;
+            match (TableWriter { tx, work, limit }).write_all(batch).await {
+                Err(SinkError::Bad(_)) if is_uncertain => return Err(some_row_is_missing()),
+                result => result?,
+            }
         }
     }
     Ok(plan.written.clone())
+}
+
+/// Returns a failure that makes the framework search for the bad record.
+fn some_row_is_missing() -> SinkError {
+    let mut failure = Failure::new(Class::BadRecord, "a record updates a row that does not exist");
+    failure.session_alive = true;
+    failure.into()
 }
 
 /// Fails if a table was altered. Definitions are compared only if the file's schema version has changed.

@@ -7,12 +7,13 @@
 pub(crate) mod declared;
 mod identity;
 mod kind;
+mod omission;
 mod read;
 mod syntax;
 mod types;
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
@@ -24,6 +25,7 @@ pub(crate) use identity::check_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
+pub(crate) use omission::omissions;
 pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, fingerprints, read, vacancy};
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
@@ -57,6 +59,8 @@ pub struct Table {
     pub(crate) columns: Vec<plan::Column>,
     /// For each column, the type in which its values are sent.
     pub(crate) types: Vec<Option<ColumnType>>,
+    /// For each column in the catalog, what has the same effect as omitting it.
+    pub(crate) omissions: Vec<omission::Omission>,
     /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
     /// type, modifier, nullability and generation.
     pub(crate) fingerprint: String,
@@ -64,6 +68,9 @@ pub struct Table {
     pub(crate) row_security: bool,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    /// Whether a constraint between rows of this table is checked at the end of a statement, as a foreign key to
+    /// the table itself is. Rows can then be valid together, but not one at a time.
+    pub(crate) checks_rows_together: bool,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
     pub(crate) may_lock: bool,
     /// Whether our role may create temporary tables.
@@ -83,13 +90,21 @@ pub struct Table {
     /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
     /// Set if this describes a custom statement from the configuration instead of a table.
-    pub(crate) statement: Option<crate::custom_sql::PlpgsqlRowLoop>,
+    pub(crate) statement: Option<crate::custom_sql::CustomStatement>,
 }
 
 impl Table {
     /// Returns the qualified and quoted name of the table.
     pub(crate) fn sql(&self) -> String {
         format!("{}.{}", crate::quote::identifier(&self.schema), crate::quote::identifier(&self.name))
+    }
+
+    /// Returns the clause that locks the rows that a probe finds, unless the table does not support that.
+    ///
+    /// Without the lock, another transaction can delete a row between the probe and our UPDATE, which leaves
+    /// the table as if the UPDATE had come first.
+    pub(crate) fn row_lock(&self) -> &'static str {
+        if self.rejects_row_locks.load(Ordering::Relaxed) { "" } else { " FOR UPDATE OF t" }
     }
 
     /// Returns the type of a column.

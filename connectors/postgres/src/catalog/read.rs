@@ -11,6 +11,7 @@ use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
 use super::Table;
+use super::omission::{self, Omission};
 use super::types::TypeCatalog;
 use crate::store::Tx;
 use crate::{quote, value};
@@ -30,6 +31,8 @@ const RELATION: &str = "
                 SELECT UNNEST(ARRAY(SELECT k.confrelid FROM pg_catalog.pg_constraint k
                                      WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
             SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid)) AS cascades,
+           EXISTS (SELECT FROM pg_catalog.pg_constraint k WHERE k.conrelid = c.oid
+                      AND (k.confrelid = c.oid OR (k.contype IN ('p', 'u', 'x') AND k.condeferrable))) AS checks_rows_together,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
            EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal) AS filled,
            (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
@@ -47,7 +50,8 @@ const COLUMNS: &str = "
            a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
            a.atthasdef OR a.attidentity <> '' OR t.typtype = 'd' AS filled,
            has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
-           EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose
+           EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose,
+           @omission
       FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped
      ORDER BY a.attnum";
@@ -175,6 +179,7 @@ pub(crate) async fn read(
         name: relation.try_get("name")?,
         row_security: relation.try_get("row_security")?,
         cascades: relation.try_get("cascades")?,
+        checks_rows_together: relation.try_get("checks_rows_together")?,
         has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,
         may_stage: relation.try_get("may_stage")? && !tx.is_pooled(),
@@ -182,7 +187,8 @@ pub(crate) async fn read(
     };
     refuse_unfit(&table, &relation, needs)?;
     let filled_by_trigger: bool = relation.try_get("filled")?;
-    let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
+    let columns = COLUMNS.replace("@omission", &omission::select_list("$1::oid"));
+    let columns = sqlx::query(&columns).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
     let oids = columns.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
     let types = TypeCatalog::read(tx, &oids).await?;
     for row in columns {
@@ -367,6 +373,7 @@ fn add_column(
         table.nondeterministic.push(name.clone());
     }
     table.overriding |= identity == "a";
+    table.omissions.push(Omission::from_row(row)?);
     table.types.push(column_type);
     table.columns.push(Column {
         name,

@@ -67,6 +67,11 @@ pub(crate) struct TextCast {
 }
 
 impl ColumnType {
+    /// Returns the SQL name of the type that a value has once the server has parsed it.
+    pub(crate) fn stored_sql(&self) -> &str {
+        self.cast.as_ref().map_or(&self.sql, |cast| &cast.sql)
+    }
+
     /// Returns the type for values that are sent as text and cast to the type with this name in SQL.
     pub(crate) fn parsed(parsed: ServerParsedType, schema: &str, sql: String) -> Self {
         const TEXT: u32 = 25;

@@ -6,7 +6,7 @@ use super::{
     BinaryParameter, BoundStatement, StatementReuse, UNNEST_CHUNK, VALUES_PARAMETERS_MAX, VALUES_ROWS_MAX,
     WriteStatement,
 };
-use crate::catalog::{ColumnType, Table};
+use crate::catalog::Table;
 
 /// A FROM item that provides some columns of some rows, together with its parameters.
 #[derive(Debug)]
@@ -105,25 +105,13 @@ pub(super) fn arrays<'c>(
             let nth = nth(chosen, *column);
             let cells = rows.clone().map(|row| chosen.cells(row).nth(nth).flatten());
             let start = bytes.len();
-            array(column_type, cells, &mut bytes);
+            array(column_type.oid, cells, &mut bytes);
             parameters.push(BinaryParameter { oid: column_type.array_oid, value: Some(start..bytes.len()) });
         }
         let uncast = unnest(table, columns);
         let from = cast(table, columns, &uncast, 0);
         RowSource { from, uncast, rows, parameters, bytes, prepared: StatementReuse::Named }
     })
-}
-
-/// Returns statements that only parse the values of one column, and write nothing.
-pub(crate) fn parse_only(table: &Table, chosen: SelectedRows<'_>, column: usize) -> Vec<BoundStatement> {
-    let Some(cast) = table.cast(column) else { return Vec::new() };
-    // The modifier of a column is checked too, such as the dimensions of a vector.
-    let name = if table.statement.is_some() { &cast.sql } else { &table.columns[column].type_name };
-    let bound = |source: RowSource| {
-        let sql = format!("SELECT count(v::{name}) FROM {} AS k (v) WHERE v IS NOT NULL", source.uncast);
-        source.bound(sql)
-    };
-    arrays(table, chosen, &[column], UNNEST_CHUNK).map(bound).collect()
 }
 
 /// Wraps a source in a query that casts the columns that the server parses. Returns the source itself if
@@ -195,13 +183,13 @@ fn nth(chosen: SelectedRows<'_>, column: usize) -> usize {
 
 /// Appends a one-dimensional array in the format of `array_send`: the number of dimensions, the NULL flag,
 /// the element type, the length, the lower bound and the elements.
-fn array<'c>(
-    column_type: &ColumnType,
+pub(crate) fn array<'c>(
+    element: u32,
     cells: impl ExactSizeIterator<Item = Option<&'c [u8]>> + Clone,
     out: &mut Vec<u8>,
 ) {
     let nulls = cells.clone().any(|cell| cell.is_none());
-    for word in [1, u32::from(nulls), column_type.oid, cells.len() as u32, 1] {
+    for word in [1, u32::from(nulls), element, cells.len() as u32, 1] {
         out.extend_from_slice(&word.to_be_bytes());
     }
     for cell in cells {

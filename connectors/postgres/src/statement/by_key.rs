@@ -7,7 +7,7 @@ use oncesink_sql::plan::dialect::POSTGRES_TEXT_FUNCTIONS;
 use oncesink_sql::plan::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode, SelectedRows, WriteTarget};
 
-use super::{BoundStatement, WriteStatement, array, expression, stage};
+use super::{WriteStatement, array, expression, single_row, stage};
 use crate::catalog::Table;
 use crate::quote;
 use crate::statement::insert::into;
@@ -24,9 +24,6 @@ pub(super) fn deletes(
     chosen: SelectedRows<'_>,
 ) -> Vec<WriteStatement> {
     let table = &*target.table;
-    if chosen.is_empty() {
-        return Vec::new();
-    }
     let columns = &chosen.group.columns;
     let delete = |source: array::RowSource| {
         let sql = match (columns.as_slice(), columns.first().and_then(|column| table.column_type(*column))) {
@@ -39,9 +36,9 @@ pub(super) fn deletes(
                 table.sql(),
                 source.from,
                 quote::list(table.names(columns)),
-                same_key(table, &target.key, "k"),
+                same_key(table, &target.key, column_of(table, "k")),
                 key_filter(target, columns, &source),
-                unless_older(table, merge, columns, "AND", "k")
+                unless_older(table, merge, columns, "AND", column_of(table, "k"))
             ),
         };
         source.statement(sql)
@@ -91,20 +88,7 @@ pub(super) fn upsert(
     let table = &*target.table;
     let columns = &chosen.group.columns;
     let stored = &*merge.stored_columns(columns);
-    let conflict = on_conflict(target, merge, stored);
-    if columns.is_empty() || stored.is_empty() {
-        // Rows that consist only of defaults are rare, so each gets its own statement.
-        for _ in chosen.rows {
-            let sql = if stored.is_empty() {
-                format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql())
-            } else {
-                let select = expression::select(table, merge, columns, None);
-                format!("INSERT INTO {} {select}{conflict}", into(table, stored))
-            };
-            statements.push(WriteStatement::Bound(BoundStatement::plain(sql)));
-        }
-        return;
-    }
+    let conflict = on_conflict(target, merge, stored, &[]);
     if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) {
         let merge = |staged: &str| {
             let names = quote::list(table.names(columns));
@@ -115,7 +99,7 @@ pub(super) fn upsert(
     }
     let into = into(table, stored);
     statements.extend(array::default_chunks(table, chosen, columns).map(|source| {
-        let select = expression::select(table, merge, columns, Some(&source.from));
+        let select = expression::select(table, merge, columns, &source.from);
         source.statement(format!("INSERT INTO {into} {select}{conflict}"))
     }));
 }
@@ -125,7 +109,13 @@ fn may_stage(table: &Table, merge: &MergeRules) -> bool {
     table.may_stage && !merge.has_expressions()
 }
 
-fn on_conflict(target: &WriteTarget<Table>, merge: &MergeRules, columns: &[usize]) -> String {
+/// Returns the ON CONFLICT clause. See [`assignments`] for `optional`.
+pub(super) fn on_conflict(
+    target: &WriteTarget<Table>,
+    merge: &MergeRules,
+    columns: &[usize],
+    optional: &[usize],
+) -> String {
     let table = &*target.table;
     let key = match target.key.as_slice() {
         [] => String::new(),
@@ -133,9 +123,7 @@ fn on_conflict(target: &WriteTarget<Table>, merge: &MergeRules, columns: &[usize
     };
     let set = match target.mode {
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &target.key, merge, columns, |column| {
-            format!("EXCLUDED.{}", quote::identifier(&table.columns[column].name))
-        }),
+        _ => assignments(table, &target.key, merge, columns, optional, column_of(table, "EXCLUDED")),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
@@ -143,7 +131,7 @@ fn on_conflict(target: &WriteTarget<Table>, merge: &MergeRules, columns: &[usize
     format!(
         " ON CONFLICT{key} DO UPDATE SET {}{}",
         set.join(", "),
-        unless_older(table, merge, columns, "WHERE", "EXCLUDED")
+        unless_older(table, merge, columns, "WHERE", column_of(table, "EXCLUDED"))
     )
 }
 
@@ -155,7 +143,7 @@ pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> O
         source.numbered(table, key),
         quote::list(table.names(key)),
         table.sql(),
-        same_key(table, key, "k")
+        same_key(table, key, column_of(table, "k"))
     );
     Some(WriteStatement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
 }
@@ -171,7 +159,7 @@ pub(super) fn update(
     let columns = &chosen.group.columns;
     let (table, key) = (&*target.table, &target.key);
     let stored = merge.stored_columns(columns);
-    let set = assignments(table, key, merge, &stored, |column| expression::value(table, merge, column));
+    let set = assignments(table, key, merge, &stored, &[], |column| expression::value(table, merge, column));
     if set.is_empty() {
         return;
     }
@@ -180,8 +168,8 @@ pub(super) fn update(
             "UPDATE {} AS t SET {} FROM {from} WHERE {}{filter}{}",
             table.sql(),
             set.join(", "),
-            same_key(table, key, "k"),
-            unless_older(table, merge, columns, "AND", "k")
+            same_key(table, key, column_of(table, "k")),
+            unless_older(table, merge, columns, "AND", column_of(table, "k"))
         )
     };
     if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) && !table.has_children {
@@ -195,48 +183,62 @@ pub(super) fn update(
     }));
 }
 
-/// Returns the SET assignments for the given columns, except for key and identity columns.
-fn assignments(
+/// Returns the SET assignments for the given columns, except for key and identity columns. An `optional`
+/// column keeps its value if the row omits it.
+pub(super) fn assignments(
     table: &Table,
     key: &[usize],
     merge: &MergeRules,
     columns: &[usize],
+    optional: &[usize],
     new: impl Fn(usize) -> String,
 ) -> Vec<String> {
     let set = |index: &usize| {
         let name = quote::identifier(&table.columns[*index].name);
+        let mut value = new(*index);
         if merge.sums.contains(index) {
-            format!("{name} = COALESCE(t.{name}, 0) + {}", new(*index))
-        } else {
-            format!("{name} = {}", new(*index))
+            value = format!("COALESCE(t.{name}, 0) + {value}");
         }
+        if optional.contains(index) {
+            value = format!("CASE WHEN {} THEN {value} ELSE t.{name} END", single_row::is_present(*index));
+        }
+        format!("{name} = {value}")
     };
-    columns
-        .iter()
-        .filter(|index| !key.contains(index) && !table.columns[**index].insert_only)
-        .map(set)
-        .collect()
+    columns.iter().filter(|index| is_assigned(table, key, **index)).map(set).collect()
+}
+
+/// Returns whether an update sets this column if the row has it.
+pub(super) fn is_assigned(table: &Table, key: &[usize], column: usize) -> bool {
+    !key.contains(&column) && !table.columns[column].insert_only
+}
+
+/// Returns a function that qualifies the names of columns with `from`.
+fn column_of(table: &Table, from: &str) -> impl Fn(usize) -> String {
+    move |column| format!("{from}.{}", quote::identifier(&table.columns[column].name))
 }
 
 /// Returns the condition that skips a change whose version is older than the stored one. It starts with
 /// `word`, and is empty if the rows have no version.
-fn unless_older(table: &Table, merge: &MergeRules, columns: &[usize], word: &str, from: &str) -> String {
-    let Some(column) = merge.version_among(columns).map(|index| &table.columns[index]) else {
-        return String::new();
-    };
-    let name = quote::identifier(&column.name);
-    let (stored, new) = (format!("t.{name}"), format!("{from}.{name}"));
-    let is_older = match column.takes {
+pub(super) fn unless_older(
+    table: &Table,
+    merge: &MergeRules,
+    columns: &[usize],
+    word: &str,
+    new: impl Fn(usize) -> String,
+) -> String {
+    let Some(version) = merge.version_among(columns) else { return String::new() };
+    let (stored, new) = (column_of(table, "t")(version), new(version));
+    let is_older = match table.columns[version].takes {
         AcceptedValueKind::Text => text_version::greater_in_sql(POSTGRES_TEXT_FUNCTIONS, &stored, &new),
         _ => format!("{stored} > {new}"),
     };
     format!(" {word} ({is_older}) IS NOT TRUE")
 }
 
-fn same_key(table: &Table, key: &[usize], other: &str) -> String {
+pub(super) fn same_key(table: &Table, key: &[usize], other: impl Fn(usize) -> String) -> String {
     let same = |(name, column): (&str, &usize)| {
         let (name, equals) = (quote::identifier(name), table.cast(*column).map_or("=", |cast| &cast.equals));
-        format!("t.{name} {equals} {other}.{name}")
+        format!("t.{name} {equals} {}", other(*column))
     };
     table.names(key).zip(key).map(same).collect::<Vec<_>>().join(" AND ")
 }

@@ -28,14 +28,12 @@ pub(super) fn value(table: &Table, merge: &MergeRules, column: usize) -> String 
     }
 }
 
-/// Returns the query that gives the stored columns for rows that have `columns`. Rows without any columns
-/// have no FROM item, and the query then gives one row.
-pub(super) fn select(table: &Table, merge: &MergeRules, columns: &[usize], from: Option<&str>) -> String {
-    if let (Some(from), false) = (from, merge.has_expressions()) {
+/// Returns the query that gives the stored columns for rows that have `columns`.
+pub(super) fn select(table: &Table, merge: &MergeRules, columns: &[usize], from: &str) -> String {
+    if !merge.has_expressions() {
         return format!("SELECT * FROM {from} AS k");
     }
     let stored = merge.stored_columns(columns);
     let values: Vec<String> = stored.iter().map(|column| value(table, merge, *column)).collect();
-    let from = from.map(|from| format!(" FROM {from} AS k ({})", aliases(table, merge, columns)));
-    format!("SELECT {}{}", values.join(", "), from.unwrap_or_default())
+    format!("SELECT {} FROM {from} AS k ({})", values.join(", "), aliases(table, merge, columns))
 }

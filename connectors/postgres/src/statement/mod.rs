@@ -1,32 +1,31 @@
 //! Turns encoded rows into statements. It uses binary COPY for many rows, UNNEST for few, and a staging table
-//! for many rows that are written by key.
+//! for many rows that are written by key. [`single_row`] has the statements for the steps of a block.
 //!
 //! Invariants: SQL text contains only quoted table, column and type names, parameter numbers, OIDs and the
-//! expressions from the configuration. Existing rows are updated in place and never deleted and inserted
-//! again. Columns that no record sets therefore keep their values, and child rows are preserved.
+//! expressions from the configuration and the catalog. Existing rows are updated in place and never deleted
+//! and inserted again. Columns that no record sets therefore keep their values, and child rows are preserved.
 
 mod array;
 mod by_key;
 mod expression;
 mod insert;
+pub(crate) mod single_row;
 mod stage;
 
-pub(crate) use array::parse_only;
-pub(crate) use insert::{COPY_HEADER, COPY_TRAILER};
+pub(crate) use array::array;
 
 use std::ops::Range;
 
-use oncesink_sql::plan::{Changes, Mode, RecordPosition, SelectedRows, WriteTarget};
+use oncesink_sql::plan::{MergeRules, Mode, RecordPosition, SelectedRows, WriteTarget};
 
 use crate::catalog::Table;
-use crate::custom_sql;
 
 /// The maximum number of rows in one UNNEST. Longer arrays were measured to be slower.
 const UNNEST_CHUNK: usize = 1000;
 /// The maximum number of rows in one VALUES list.
 const VALUES_ROWS_MAX: usize = 500;
 /// The maximum number of parameters in one VALUES list. The protocol counts them in 16 bits.
-const VALUES_PARAMETERS_MAX: usize = 32_000;
+pub(crate) const VALUES_PARAMETERS_MAX: usize = 32_000;
 
 /// One write operation on a table, ready to be sent.
 #[derive(Debug)]
@@ -39,8 +38,6 @@ pub(crate) enum WriteStatement {
     Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
     /// A query for the keys that have a row. The records of the other keys are bad.
     Probe { ask: BoundStatement, sources: Vec<Vec<RecordPosition>> },
-    /// A statement that loads parameter rows, after which the custom statement runs once for each.
-    Run { load: BoundStatement, sources: Vec<Vec<RecordPosition>> },
 }
 
 /// A statement with parameters in binary form.
@@ -54,7 +51,7 @@ pub(crate) struct BoundStatement {
 
 impl BoundStatement {
     /// Creates a statement without parameters.
-    fn plain(sql: String) -> Self {
+    pub(crate) fn plain(sql: String) -> Self {
         Self { sql, parameters: Vec::new(), bytes: Vec::new(), prepared: StatementReuse::Named }
     }
 }
@@ -73,66 +70,59 @@ pub(crate) struct BinaryParameter {
     pub(crate) value: Option<Range<usize>>,
 }
 
-/// Returns the statements that write a target's changes. `nth` distinguishes several writes to one table in
-/// the same transaction, so that none reads the rows that another has staged.
-pub(crate) fn plan(target: &WriteTarget<Table>, changes: &Changes, nth: usize) -> Vec<WriteStatement> {
-    let table = &*target.table;
-    if table.statement.is_some() {
-        return changes.groups().flat_map(|chosen| runs(table, chosen)).collect();
-    }
-    let merge = changes.merge();
-    // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
-    let truncate = changes.truncate().map(|_| BoundStatement::plain(format!("DELETE FROM {}", table.sql())));
-    let mut statements: Vec<WriteStatement> = truncate.map(WriteStatement::Bound).into_iter().collect();
-    statements.extend(by_key::probe(table, &target.key, changes.changed_before_deletes()));
-    statements.extend(by_key::deletes(target, merge, changes.deletes()));
-    match target.mode {
-        Mode::Insert => insert::plan(table, changes, &mut statements),
-        // Rows from different groups can conflict. The first must win, so keep the order of the records.
-        Mode::InsertIgnore if target.key.is_empty() && changes.groups().nth(1).is_some() => {
-            insert::in_order(table, changes, " ON CONFLICT DO NOTHING", &mut statements);
-        }
-        Mode::InsertIgnore | Mode::Upsert => {
-            for chosen in changes.groups() {
-                by_key::upsert(target, merge, chosen, 2 * nth, &mut statements);
-            }
-        }
-        Mode::Update => {}
-    }
-    // Check that all keys exist before updating any row.
-    let updates: Vec<SelectedRows<'_>> =
-        changes.groups().filter(|_| target.mode == Mode::Update).chain(changes.updates()).collect();
-    statements.extend(updates.iter().filter_map(|chosen| by_key::probe(table, &target.key, *chosen)));
-    for chosen in updates {
-        by_key::update(target, merge, chosen, 2 * nth + 1, &mut statements);
-    }
-    statements
+/// What a statement does with its rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Action {
+    /// Deletes all rows of the table.
+    Truncate,
+    /// Locks the rows, and reports those that do not exist.
+    Probe,
+    Delete,
+    /// Inserts the rows, and handles conflicts as the write mode says.
+    Insert,
+    Update,
+    /// Runs the custom statement.
+    Custom,
 }
 
-/// Lists the rows and columns of these changes whose values the server parses.
-pub(crate) fn parsed_columns<'c>(
-    table: &'c Table,
-    changes: &'c Changes,
-) -> impl Iterator<Item = (SelectedRows<'c>, usize)> {
-    let all = changes.groups().chain(changes.updates()).chain([changes.deletes()]);
-    all.filter(|chosen| !chosen.is_empty()).flat_map(move |chosen| {
-        let columns = chosen.group.columns.iter().copied();
-        columns.filter(move |column| table.cast(*column).is_some()).map(move |column| (chosen, column))
-    })
+impl Action {
+    /// Returns whether a record is bad if this action finds no row for it.
+    pub(crate) fn needs_row(self, table: &Table) -> bool {
+        self == Self::Probe || table.statement.as_ref().is_some_and(|custom| custom.needs_row)
+    }
+
+    /// Returns the words that precede the name of the table in an error message.
+    pub(crate) fn keywords(self) -> &'static str {
+        match self {
+            Self::Truncate | Self::Delete => "DELETE FROM",
+            Self::Probe => "SELECT FROM",
+            Self::Insert => "INSERT INTO",
+            Self::Update => "UPDATE",
+            Self::Custom => "the statement in",
+        }
+    }
 }
 
-/// Returns the statements that run the custom statement for each chosen row.
-fn runs(table: &Table, chosen: SelectedRows<'_>) -> Vec<WriteStatement> {
-    let columns = &chosen.group.columns;
-    if columns.is_empty() {
-        let load =
-            BoundStatement::plain(custom_sql::load(0, &format!("generate_series(1, {})", chosen.len())));
-        return vec![WriteStatement::Run { load, sources: chosen.sources.to_vec() }];
+/// Returns the statements that apply an action to a whole group of rows, or `None` if it can only be applied
+/// row by row. `nth` distinguishes several writes to one table in the same transaction, so that none reads the
+/// rows that another has staged.
+pub(crate) fn for_group(
+    target: &WriteTarget<Table>,
+    merge: &MergeRules,
+    action: Action,
+    chosen: SelectedRows<'_>,
+    nth: usize,
+) -> Option<Vec<WriteStatement>> {
+    let (table, columns) = (&*target.table, &chosen.group.columns);
+    let mut statements = Vec::new();
+    match action {
+        Action::Truncate | Action::Custom => return None,
+        Action::Insert if columns.is_empty() || merge.stored_columns(columns).is_empty() => return None,
+        Action::Probe => statements.extend(by_key::probe(table, &target.key, chosen)),
+        Action::Delete => statements = by_key::deletes(target, merge, chosen),
+        Action::Insert if target.mode == Mode::Insert => statements = insert::insert(table, merge, chosen),
+        Action::Insert => by_key::upsert(target, merge, chosen, nth, &mut statements),
+        Action::Update => by_key::update(target, merge, chosen, nth, &mut statements),
     }
-    let run = |source: array::RowSource| {
-        let (sql, sources) =
-            (custom_sql::load(columns.len(), &source.from), chosen.sources[source.rows.clone()].to_vec());
-        WriteStatement::Run { load: source.bound(sql), sources }
-    };
-    array::default_chunks(table, chosen, columns).map(run).collect()
+    Some(statements)
 }

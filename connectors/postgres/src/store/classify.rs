@@ -15,14 +15,71 @@ pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Op
     error.try_downcast_ref::<PgDatabaseError>().map(classify_server_error)
 }
 
+/// The routine of the server that executes a RAISE.
+const RAISE_ROUTINE: &str = "exec_stmt_raise";
+
+/// The fields of a server's error that decide how it is handled.
+struct ServerError<'e> {
+    state: &'e str,
+    message: &'e str,
+    routine: Option<&'e str>,
+    constraint: Option<&'e str>,
+    location: ErrorLocation,
+    context: ErrorContext,
+    session_alive: bool,
+}
+
+/// An error that a PL/pgSQL block has caught. The message may quote a value.
+#[derive(serde::Deserialize)]
+pub(crate) struct CaughtError {
+    pub(crate) state: String,
+    message: String,
+    is_raised: bool,
+    schema: Option<String>,
+    pub(crate) table: Option<String>,
+    pub(crate) column: Option<String>,
+    pub(crate) constraint: Option<String>,
+}
+
+impl CaughtError {
+    /// Classifies the error as if the server had sent it.
+    pub(crate) fn classify(&self) -> Failure {
+        let table = qualified(self.schema.as_deref(), self.table.as_deref());
+        classify(ServerError {
+            state: &self.state,
+            message: &self.message,
+            routine: self.is_raised.then_some(RAISE_ROUTINE),
+            constraint: self.constraint.as_deref(),
+            location: ErrorLocation { table, column: self.column.clone() },
+            context: ErrorContext::Nested,
+            session_alive: true,
+        })
+    }
+}
+
+fn qualified(schema: Option<&str>, table: Option<&str>) -> Option<String> {
+    table.map(|table| schema.map_or_else(|| table.to_owned(), |schema| format!("{schema}.{table}")))
+}
+
 /// Classifies an error that the server sent.
 fn classify_server_error(error: &PgDatabaseError) -> Failure {
-    let state = error.code();
-    let location = ErrorLocation::from_error(error);
+    classify(ServerError {
+        state: error.code(),
+        message: error.message(),
+        routine: error.routine(),
+        constraint: error.constraint(),
+        location: ErrorLocation::from_error(error),
+        context: ErrorContext::from_error(error),
+        session_alive: matches!(error.severity(), PgSeverity::Error),
+    })
+}
+
+fn classify(error: ServerError<'_>) -> Failure {
+    let ServerError { state, location, .. } = error;
     // The author of a RAISE chooses its text, and often includes the row.
-    let raised = error.routine() == Some("exec_stmt_raise");
+    let raised = error.routine == Some(RAISE_ROUTINE);
     // The server reports a missing partition with the state of a violated check constraint.
-    let lacks_partition = state == "23514" && error.routine() == Some("ExecFindPartition");
+    let lacks_partition = state == "23514" && error.routine == Some("ExecFindPartition");
     let ends_transaction = (state == "2D000").then_some(ENDS_TRANSACTION);
     let own_text = lacks_partition
         .then_some(NO_PARTITION)
@@ -30,16 +87,16 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
         .or(condition(state))
         .or(raised.then_some(RAISED));
     let message = match own_text {
-        Some(condition) => location.describe(condition, error.constraint()),
-        None if matches!(state, "26000" | "42P05") => format!("{}. {POOLED}", error.message()),
-        None if state == "42501" && error.routine() == Some("aclcheck_error") => {
-            format!("{}. GRANT the missing privilege to the role", error.message())
+        Some(condition) => location.describe(condition, error.constraint),
+        None if matches!(state, "26000" | "42P05") => format!("{}. {POOLED}", error.message),
+        None if state == "42501" && error.routine == Some("aclcheck_error") => {
+            format!("{}. GRANT the missing privilege to the role", error.message)
         }
-        None => error.message().to_owned(),
+        None => error.message.to_owned(),
     };
     let mut failure = Failure::new(if lacks_partition { Class::SickObject } else { class(state) }, message);
     failure.sql_state = Some(state.to_owned());
-    failure.session_alive = matches!(error.severity(), PgSeverity::Error);
+    failure.session_alive = error.session_alive;
     if failure.class == Class::BadRecord {
         let ErrorLocation { table, column } = location;
         failure.data = Some(Box::new(DataError { reason: reason(state), table, column }));
@@ -47,7 +104,7 @@ fn classify_server_error(error: &PgDatabaseError) -> Failure {
     let suspicion = if lacks_partition {
         Some(SuspectedCause::MissingObject)
     } else {
-        suspicion(state, raised, ErrorContext::from_error(error)).filter(|_| failure.session_alive)
+        suspicion(state, raised, error.context).filter(|_| failure.session_alive)
     };
     let Some(suspicion) = suspicion else { return failure };
     // Messages about exhausted resources and about the state of an object name settings and objects only.
@@ -196,10 +253,7 @@ struct ErrorLocation {
 impl ErrorLocation {
     /// Takes the location from the error's fields, or else from the context of a COPY.
     fn from_error(error: &PgDatabaseError) -> Self {
-        let table = match (error.schema(), error.table()) {
-            (Some(schema), Some(table)) => Some(format!("{schema}.{table}")),
-            (_, table) => table.map(str::to_owned),
-        };
+        let table = qualified(error.schema(), error.table());
         let column = error.column().map(str::to_owned);
         match error.r#where().and_then(Self::from_copy_context) {
             Some(copy) if table.is_none() => Self { table: copy.table, column: column.or(copy.column) },

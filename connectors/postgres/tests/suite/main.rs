@@ -3,6 +3,7 @@
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod blocks;
 mod conformance;
 mod fields;
 mod fixture;
@@ -13,6 +14,7 @@ mod paths;
 mod postgres_types;
 mod properties;
 mod refusals;
+mod rejections;
 mod reports;
 mod values;
 mod volume;

@@ -1,4 +1,4 @@
-//! COPY, UNNEST and VALUES write identical rows, and each is used where it should be.
+//! COPY, UNNEST and blocks write identical rows, and each is used where it should be.
 
 use crate::fixture::{Fixture, batch};
 
@@ -12,7 +12,7 @@ const WITNESS: &str = "
     CREATE TABLE paths (path text);
     CREATE FUNCTION witness() RETURNS trigger LANGUAGE plpgsql AS $$
     BEGIN
-        INSERT INTO paths SELECT CASE WHEN current_query() LIKE 'COPY%' THEN 'copy' WHEN current_query() LIKE '%UNNEST%' THEN 'unnest' ELSE 'values' END;
+        INSERT INTO paths SELECT CASE WHEN current_query() LIKE 'COPY%' THEN 'copy' WHEN current_query() LIKE '%UNNEST%' THEN 'unnest' ELSE 'block' END;
         RETURN NULL;
     END $$;
     CREATE TRIGGER witness AFTER INSERT ON t FOR EACH STATEMENT EXECUTE FUNCTION witness();";
@@ -91,9 +91,9 @@ async fn unnest_writes_every_type() {
 }
 
 #[tokio::test]
-async fn values_write_every_type() {
+async fn a_block_writes_every_type() {
     // Seventeen shapes: one row carries f0, the next f1, ...
-    check("values", "values", 1020, 3, |row| format!(r#","f{}":{row}"#, row % 17)).await;
+    check("block", "block", 1020, 1020, |row| format!(r#","f{}":{row}"#, row % 17)).await;
 }
 
 #[tokio::test]

@@ -18,6 +18,8 @@ pub struct RecordPosition {
 pub(crate) struct RowSelection {
     pub(crate) rows: Vec<usize>,
     pub(crate) sources: Vec<Vec<RecordPosition>>,
+    /// The place of each row among the rows of all groups. It may be empty if there is only one group.
+    pub(crate) ranks: Vec<usize>,
 }
 
 impl RowSelection {
@@ -94,17 +96,21 @@ impl Changes {
     }
 
     /// Returns changes that write every row of every group in record order. `order` is the order across all
-    /// groups, and `sources` belongs to the rows of the first group. Both may be empty.
+    /// groups, and may leave out the rows before the second group began. `sources` belongs to the rows of the
+    /// first group, and may be empty.
     pub(crate) fn from_all_rows(
         groups: RowGroups,
-        order: Vec<RowPosition>,
+        order: &[RowPosition],
         mut sources: Vec<Vec<RecordPosition>>,
     ) -> Self {
         let rows = groups.groups().iter().map(|group| RowSelection {
             rows: (0..group.len()).collect(),
             sources: std::mem::take(&mut sources),
+            ranks: vec![0; if order.is_empty() { 0 } else { group.len() }],
         });
-        Self { rows: rows.collect(), order, is_one_each: true, ..Self::empty(groups) }
+        let mut rows: Vec<RowSelection> = rows.collect();
+        order.iter().zip(1..).for_each(|(at, rank)| rows[at.group].ranks[at.row] = rank);
+        Self { rows, is_one_each: true, ..Self::empty(groups) }
     }
 
     /// Returns the record that makes these changes, if the batch was encoded record by record.
@@ -183,6 +189,30 @@ impl Changes {
     /// records. A soft delete has no source records, so its row may be missing.
     pub fn updates(&self) -> impl Iterator<Item = SelectedRows<'_>> {
         self.chosen(&self.updates)
+    }
+
+    /// Returns each row of [`Changes::groups`] with its index in its group, for a connector that writes them
+    /// one at a time. Folded rows are in the order of their keys, and others in the order of their records.
+    #[doc(hidden)]
+    pub fn each_row(&self) -> Vec<(SelectedRows<'_>, usize)> {
+        self.ranked(&self.rows)
+    }
+
+    /// Like [`Changes::each_row`], for the rows of [`Changes::updates`].
+    #[doc(hidden)]
+    pub fn each_update(&self) -> Vec<(SelectedRows<'_>, usize)> {
+        self.ranked(&self.updates)
+    }
+
+    fn ranked<'c>(&'c self, picked: &'c [RowSelection]) -> Vec<(SelectedRows<'c>, usize)> {
+        let mut rows = Vec::new();
+        for (picked, group) in picked.iter().zip(self.groups.groups()) {
+            rows.extend(
+                (0..picked.rows.len()).map(|nth| (picked.ranks.get(nth), picked.in_group(group), nth)),
+            );
+        }
+        rows.sort_by_key(|(rank, ..)| *rank);
+        rows.into_iter().map(|(_, chosen, nth)| (chosen, nth)).collect()
     }
 
     fn chosen<'c>(&'c self, picked: &'c [RowSelection]) -> impl Iterator<Item = SelectedRows<'c>> {

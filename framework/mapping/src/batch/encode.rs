@@ -35,11 +35,14 @@ pub struct TopicMappings<T> {
     targets: Vec<WriteTarget<T>>,
     /// Present if the mappings write to the scratch tables of a verification.
     pub(crate) usages: Option<super::usage::ColumnUsageByTable>,
+    /// Whether a database receives the changes. It may reject a delete, so a later update of the same row is
+    /// not known to be bad.
+    pub(crate) deletes_may_fail: bool,
 }
 
 impl<T> Default for TopicMappings<T> {
     fn default() -> Self {
-        Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None }
+        Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None, deletes_may_fail: false }
     }
 }
 
@@ -129,6 +132,7 @@ impl<T: Table> TopicMappings<T> {
         batch: &Batch,
         mut stages: StageBuilder<'m, T>,
     ) -> Result<EncodedBatch, SinkError> {
+        stages.deletes_may_fail = self.deletes_may_fail;
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }

@@ -228,6 +228,7 @@ impl KeyFolder {
     pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: RowGroups) -> Changes {
         let mut changes = Changes::empty(groups);
         changes.deletes.0 = self.deletes;
+        let mut ranks = (changes.groups.groups().len() > 1).then_some(0..).into_iter().flatten();
         for net in self.by_key.into_sorted() {
             let mut more = net.more.map(|more| *more).unwrap_or_default();
             if let Some((row, _)) = net.deleted {
@@ -237,7 +238,10 @@ impl KeyFolder {
                     changes.before.sources.push(more.sources_before);
                 }
             }
-            more.rows.iter().for_each(|at| changes.rows[at.group].rows.push(at.row));
+            for at in &more.rows {
+                changes.rows[at.group].rows.push(at.row);
+                changes.rows[at.group].ranks.extend(ranks.next());
+            }
             let Some((mut at, op, _)) = net.put else { continue };
             if !more.earlier_rows.is_empty() {
                 more.earlier_rows.push(at);
@@ -257,6 +261,7 @@ impl KeyFolder {
                 &mut changes.updates
             };
             picked[at.group].rows.push(at.row);
+            picked[at.group].ranks.extend(ranks.next());
             if op != MissingRowAction::Upsert {
                 picked[at.group].sources.push(more.sources);
             }

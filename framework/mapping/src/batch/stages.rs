@@ -46,8 +46,8 @@ struct Pass<'m, T> {
     groups: RowGroups,
     /// `None` if the rows are not folded by key.
     fold: Option<KeyFolder>,
-    /// The order of the rows across groups. It is kept for `insert-ignore` if no key shows which rows
-    /// conflict.
+    /// The order of the rows across groups, if they are not folded. It is complete for `insert-ignore`, and
+    /// otherwise begins with the second group.
     order: Vec<RowPosition>,
     /// The source record of each row. It is kept only for a custom statement.
     sources: Vec<Vec<RecordPosition>>,
@@ -73,11 +73,12 @@ impl<'m, T: Table> Pass<'m, T> {
     fn finish(self) -> Changes {
         let changes = match self.fold {
             Some(fold) => fold.finish(self.mapping, self.groups),
-            None => Changes::from_all_rows(self.groups, self.order, self.sources),
+            None => Changes::from_all_rows(self.groups, &self.order, self.sources),
         };
         let mut merge = self.mapping.merge.clone();
         merge.version = merge.version.filter(|_| !self.clears_versions);
-        Changes { truncate: self.truncate, merge, ..changes }
+        let order = if self.mapping.mode == Mode::InsertIgnore { self.order } else { Vec::new() };
+        Changes { truncate: self.truncate, merge, order, ..changes }
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
@@ -99,6 +100,8 @@ pub(crate) struct StageBuilder<'m, T> {
     used: Vec<usize>,
     /// Whether each record gets stages of its own.
     is_by_record: bool,
+    /// Whether an update of a deleted row is left for the database to reject.
+    pub(crate) deletes_may_fail: bool,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
     ordered: Option<&'m TopicRoutes<T>>,
     done: Vec<(usize, Changes)>,
@@ -125,6 +128,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             open: (0..targets).map(|_| None).collect(),
             used: Vec::new(),
             is_by_record: false,
+            deletes_may_fail: false,
             ordered: None,
             done: Vec::new(),
             same,
@@ -277,9 +281,10 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             }
             let at = if deletes { None } else { Some(row.encode(step, &mut work.groups)?) };
             let Some(fold) = &mut work.fold else {
-                if mapping.mode == Mode::InsertIgnore {
+                if mapping.mode == Mode::InsertIgnore || work.groups.groups().len() > 1 {
                     work.order.extend(at);
-                } else if mapping.is_statement() {
+                }
+                if mapping.is_statement() {
                     work.sources.push(vec![from]);
                 }
                 return Ok(());
@@ -303,10 +308,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 }
             };
             match folded {
-                FoldOutcome::NeedsNextPass => {
-                    pass += 1;
-                    *stage.moved.entry(key) = pass;
-                }
+                FoldOutcome::NeedsNextPass => {}
+                FoldOutcome::RowDeleted if self.deletes_may_fail => {}
                 FoldOutcome::RowDeleted if !self.has_partial_record => {
                     let message = format!(
                         "no row of {} has this key: it was deleted just before",
@@ -321,6 +324,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 }
                 FoldOutcome::Merged | FoldOutcome::RowDeleted => return Ok(()),
             }
+            pass += 1;
+            *stage.moved.entry(key) = pass;
         }
     }
 

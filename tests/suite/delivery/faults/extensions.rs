@@ -64,7 +64,7 @@ async fn updates_and_deletes_on_a_hypertable_repeat_their_keys_as_conditions() {
                CREATE TABLE chunk () INHERITS (readings);
                INSERT INTO chunk SELECT device, at, 0 FROM generate_series(0, 49) device, generate_series(0, 49) at;
                CREATE FUNCTION decompress() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-                   IF current_query() !~ 't\."?device"? (= ANY|IN) .* t\."?at"? (= ANY|IN) ' THEN
+                   IF current_query() !~ 't\."?device"? (= ANY|IN|= "oncesink) .* t\."?at"? (= ANY|IN|= "oncesink) ' THEN
                        RAISE configuration_limit_exceeded;
                    END IF;
                    RETURN NULL;

@@ -1,4 +1,4 @@
-//! COPY, UNNEST, VALUES, staging tables and updates all store the same values as the equivalent SQL literals.
+//! COPY, UNNEST, VALUES, staging tables and blocks all store the same values as the equivalent SQL literals.
 
 use crate::fixture::{Fixture, batch};
 
@@ -55,6 +55,12 @@ const ARRAY_READINGS: &str = r#""columns":{"ab":{"as":"hex"}}"#;
 type Columns = [(&'static str, &'static str, &'static str, &'static str)];
 
 async fn check(stem: &str, columns: &Columns, readings: &str, mode: &str, rows: usize) {
+    check_shapes(stem, columns, readings, mode, rows, 1).await;
+}
+
+/// The records take turns to set one of `shapes` further columns.
+async fn check_shapes(stem: &str, columns: &Columns, readings: &str, mode: &str, rows: usize, shapes: usize) {
+    let further = (0..shapes).map(|nth| format!("f{nth} int")).collect::<Vec<_>>().join(", ");
     let list = |part: fn(&(&str, &str, &str, &str)) -> String| {
         columns.iter().map(part).collect::<Vec<_>>().join(", ")
     };
@@ -71,7 +77,7 @@ async fn check(stem: &str, columns: &Columns, readings: &str, mode: &str, rows: 
             r#"CREATE SCHEMA "{schema} Moods"; CREATE TYPE "{schema} Moods"."mood of" AS ENUM ('sad', 'it''s');
                CREATE DOMAIN d_text AS varchar(3) CHECK (VALUE <> 'bad'); CREATE DOMAIN d_num AS numeric(4,2) NOT NULL;
                CREATE DOMAIN d_deep AS d_num; CREATE DOMAIN d_array AS integer[] CHECK (cardinality(VALUE) < 3);
-               CREATE TABLE t (n integer {key}, {types}); CREATE TABLE expected (LIKE t);
+               CREATE TABLE t (n integer {key}, {types}, {further}); CREATE TABLE expected (LIKE t);
                INSERT INTO expected VALUES (0, {literals})"#
         ))
         .await;
@@ -91,7 +97,7 @@ async fn check(stem: &str, columns: &Columns, readings: &str, mode: &str, rows: 
     let sink =
         fixture.open(&format!(r#"{{"table":{{"mode":"{mode}"{keys},{readings}}}}}"#), &["t"]).await.unwrap();
     let values = list(|(name, _, value, _)| format!("\"{name}\":{value}"));
-    let values: Vec<_> = (0..rows).map(|n| format!("{{\"n\":{n},{values}}}")).collect();
+    let values: Vec<_> = (0..rows).map(|n| format!("{{\"n\":{n},\"f{}\":1,{values}}}", n % shapes)).collect();
     let written = fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(written.total().records, rows);
     let names = list(|(name, _, _, _)| (*name).to_owned());
@@ -131,5 +137,13 @@ async fn arrays_by_every_way() {
         [("insert", 3), ("insert", 501), ("upsert", 501), ("upsert", 1001), ("update", 3), ("update", 1001)]
     {
         check("arrays", ARRAYS, ARRAY_READINGS, mode, rows).await;
+    }
+}
+
+#[tokio::test]
+async fn rows_with_many_sets_of_columns() {
+    for mode in ["insert", "upsert", "update"] {
+        check_shapes("block", SCALARS, READINGS, mode, 20, 10).await;
+        check_shapes("block_arrays", ARRAYS, ARRAY_READINGS, mode, 20, 10).await;
     }
 }

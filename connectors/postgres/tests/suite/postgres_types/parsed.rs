@@ -147,10 +147,11 @@ pub(super) async fn assert_rejected(fixture: &Fixture, cases: &[(&str, &str)]) {
             .await;
         let values = [r#"{"id":1,"c":null}"#.to_owned(), format!(r#"{{"id":2,"c":{value}}}"#)];
         for table in ["{}", r#"{"sql":"INSERT INTO t VALUES (:id, :c)","columns":{"c":{"optional":true}}}"#] {
-            let failure = failure(fixture.put_with(table, batch(&values)).await.expect_err(value));
-            assert_eq!(failure.class, Class::BadRecord, "{sort}: {failure}");
-            assert!(!format!("{failure:?}").contains("hush"), "{failure:?}");
-            let column = failure.data.and_then(|data| data.column);
+            let error = fixture.put_with(table, batch(&values)).await.expect_err(value);
+            let SinkError::Bad(bad) = error else { panic!("{sort}: {error}") };
+            assert_eq!((bad.len(), bad[0].offset), (1, 1), "{sort}");
+            assert!(!format!("{bad:?}").contains("hush"), "{bad:?}");
+            let column = &bad[0].column;
             assert!(table != "{}" || column.as_deref() == Some("c"), "{sort}: {column:?}");
         }
     }
