@@ -10,6 +10,7 @@ mod output;
 mod pipeline;
 mod pooled;
 mod sqlite;
+pub(crate) mod writer;
 
 pub(crate) use broker_restart::restart_during_transactions;
 pub(crate) use database::{OpenTransaction, TestDatabase, TestDatabaseServer};

@@ -174,6 +174,12 @@ impl Session {
         }
     }
 
+    /// Like [`Self::printed`], for a query that returns no binary values.
+    pub async fn texts(&mut self, sql: &str) -> Vec<Vec<Option<String>>> {
+        let text = |cell: Option<Vec<u8>>| cell.map(|bytes| String::from_utf8(bytes).expect("valid UTF-8"));
+        self.printed(sql).await.into_iter().map(|row| row.into_iter().map(text).collect()).collect()
+    }
+
     /// Closes the connection.
     ///
     /// # Errors

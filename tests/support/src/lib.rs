@@ -13,6 +13,7 @@ mod clock;
 mod conda;
 pub mod control;
 pub mod database;
+mod dice;
 pub mod disk;
 pub mod documents;
 pub mod events;
@@ -39,7 +40,9 @@ mod url;
 pub mod watched;
 pub mod web;
 mod workdir;
+pub mod workloads;
 
+pub use dice::Dice;
 pub use eventually::{eventually, eventually_within};
 pub use names::{topic, unique};
 pub use ports::free as free_port;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use oncesink_test_support::Dice;
 use oncesink_test_support::database::{Database, Session};
 use oncesink_test_support::disk::Disk;
 use oncesink_test_support::events::usual;
@@ -15,7 +16,6 @@ use oncesink_test_support::sqlite::File;
 
 use crate::crew::{Crew, GROUP, SESSION};
 use crate::database::{self, Dialect, dialect};
-use crate::dice::Dice;
 use crate::fault::Missed;
 use crate::ledger::Ledger;
 use crate::outbox::{EVENTS, Outbox, RELAY_LEDGER};

@@ -6,7 +6,6 @@
 mod arena;
 mod crew;
 mod database;
-mod dice;
 mod fault;
 mod ledger;
 mod moment;
@@ -27,11 +26,11 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Parser, Subcommand};
 use futures_util::FutureExt;
+use oncesink_test_support::Dice;
 use oncesink_test_support::control;
 use oncesink_test_support::events::usual;
 
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::fault::{Fault, KINDS, Missed};
 use crate::outbox::Outbox;
 use crate::producers::Producers;

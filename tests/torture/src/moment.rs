@@ -1,10 +1,10 @@
 //! At which moment of its work an instance is hit: its proxy, or the network to the brokers, holds the message that makes the moment, so that the instance is there for as long as one likes.
 
+use oncesink_test_support::Dice;
 use oncesink_test_support::kafka::ApiKey;
 use oncesink_test_support::proxy::{Action, Point, Seen};
 
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::fault::Missed;
 use crate::run::Direction;
 

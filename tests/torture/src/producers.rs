@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use oncesink_test_support::Dice;
 use oncesink_test_support::kafka::{Kafka, Outcome, Producer, Record};
 
-use crate::dice::Dice;
 use crate::ledger::Ledger;
 use crate::run::Direction;
 

@@ -5,7 +5,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::dice::Dice;
+use oncesink_test_support::Dice;
+
 use crate::fault::Kind;
 use crate::run::Run;
 

@@ -3,6 +3,7 @@
 //! Without a fault, all bytes pass unchanged, except that encryption is declined. The proxy has its own
 //! thread and runtime, so a test may block.
 
+mod delay;
 mod fault;
 mod relay;
 mod wire;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 
+pub use delay::DelayProxy;
 pub use fault::{Action, Cut, Point, Seen};
 use fault::{Passing, Rule, Transaction};
 

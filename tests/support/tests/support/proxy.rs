@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::postgres::{Postgres, Schema};
-use oncesink_test_support::proxy::{Action, Cut, Point, Proxy};
+use oncesink_test_support::proxy::{Action, Cut, DelayProxy, Point, Proxy};
 use oncesink_test_support::{Servers, eventually};
 use sqlx::{Connection, Executor, PgConnection};
 
@@ -186,4 +186,18 @@ async fn refusing_spares_the_sessions_that_are_open() {
     let mut again = eventually(DEADLINE, || async { PgConnection::connect(proxy.url()).await.ok() }).await;
     insert_and_commit(&mut again).await.unwrap();
     assert_eq!(schema.count("t").await, 2);
+}
+
+#[tokio::test]
+async fn each_round_trip_is_delayed_and_counted_once_whatever_its_size() {
+    let delay = Duration::from_millis(20);
+    let proxy = DelayProxy::start(Servers::shared().await.postgres().url(), delay);
+    let mut connection = Postgres::connect(proxy.url()).connection().await;
+    let (before, began) = (proxy.round_trips(), Instant::now());
+    let long_request = format!("SELECT length('{}')", "x".repeat(1_000_000));
+    for sql in ["SELECT 1; SELECT 2", "SELECT repeat('x', 1000000)", &long_request] {
+        connection.execute(sql).await.unwrap();
+    }
+    assert_eq!(proxy.round_trips() - before, 3);
+    assert!(began.elapsed() >= 3 * delay);
 }

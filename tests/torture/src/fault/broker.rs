@@ -2,10 +2,10 @@
 //! its connections open.
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::dice::Dice;
 
 pub(crate) const KILLED: Kind =
     Kind::new("broker_killed", 20, |dice| Away::of(How::Killed, dice)).at_least_minutes(10).lasting();

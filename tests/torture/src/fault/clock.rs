@@ -6,12 +6,12 @@
 use std::cell::Cell;
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::scrape::Http;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::run::Direction;
 
 pub(crate) const KIND: Kind = Kind::new("clock_jumps", 10, |dice| Box::new(Clock { dice, place: None }))

@@ -1,11 +1,11 @@
 //! The connection breaks at COMMIT: before the server hears of it, or after it is done and before the answer has come.
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::proxy::{Action, Point};
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::run::Target;
 
 pub(crate) const KIND: Kind =

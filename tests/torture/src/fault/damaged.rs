@@ -4,12 +4,12 @@
 //! it before the bit has flipped.
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::kafka::FlippedBit;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE, SECOND};
 use crate::crew::Instance;
-use crate::dice::Dice;
 use crate::producers;
 use crate::run::Direction;
 

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::kafka::{Cut, Late, Snare};
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::run::Direction;
 
 pub(crate) const DELAYED: Kind =

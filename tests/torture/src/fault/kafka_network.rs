@@ -6,11 +6,11 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::kafka::Connections;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, Holding};
-use crate::dice::Dice;
 
 pub(crate) const CUT: Kind =
     Kind::new("kafka_cut", 5, |dice| Weather::of(How::Cut, dice)).at_least_minutes(10);

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::database::Session;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, SECOND};
-use crate::dice::Dice;
 use crate::run::{Direction, Target};
 
 pub(crate) const ROW: Kind = Kind::new("row_locked", 10, |dice| Box::new(Locked::new(What::Row, dice)))

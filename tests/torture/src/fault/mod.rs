@@ -50,9 +50,9 @@ use std::fmt;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::run::{Direction, Protocol, Run, Target};
 
 /// All kinds.

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 use oncesink_test_support::proxy::{Action, Point};
 
 use super::{Fault, Kind, Missed};
 use crate::arena::Arena;
-use crate::dice::Dice;
 use crate::run::Target;
 
 pub(crate) const BLACK_HOLE: Kind = Kind::new("black_hole", 25, |dice| Way::of(true, dice))

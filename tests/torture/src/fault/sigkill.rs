@@ -3,10 +3,10 @@
 //! What it had sent reaches the server after its death: a COMMIT, too.
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE};
-use crate::dice::Dice;
 use crate::moment::Moment;
 
 pub(crate) const KIND: Kind = Kind::new("sigkill", 12, |dice| Box::new(Sigkill { dice, hit: None })).brief();

@@ -3,10 +3,10 @@
 //! A SQLite file has one process: nobody takes over, but the group has given up on it when it wakes up.
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, Holding};
-use crate::dice::Dice;
 use crate::moment::Moment;
 use crate::run::{Direction, Target};
 

@@ -3,10 +3,10 @@
 //! The group gives the newcomer the partitions at once; the old one goes on with them until its next heartbeat tells it, and only the fence keeps the two apart.
 
 use async_trait::async_trait;
+use oncesink_test_support::Dice;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE};
-use crate::dice::Dice;
 use crate::run::{Protocol, Target};
 
 /// Under KIP-848 the group refuses the newcomer instead.

@@ -4,14 +4,16 @@ use std::ops::Range;
 
 /// A sequence of numbers.
 #[derive(Debug, Clone)]
-pub(crate) struct Dice(u64);
+pub struct Dice(u64);
 
 impl Dice {
-    pub(crate) const fn new(seed: u64) -> Self {
+    /// Starts the sequence of this seed.
+    pub const fn new(seed: u64) -> Self {
         Self(seed)
     }
 
-    pub(crate) fn number(&mut self) -> u64 {
+    /// Returns the next number.
+    pub fn number(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -20,22 +22,28 @@ impl Dice {
     }
 
     /// One of these; the first one when there is no other.
-    pub(crate) fn within(&mut self, range: Range<u64>) -> u64 {
+    pub fn within(&mut self, range: Range<u64>) -> u64 {
         let width = range.end.saturating_sub(range.start).max(1);
         range.start + self.number() % width
     }
 
     /// A place in something of this length.
-    pub(crate) fn place(&mut self, length: usize) -> usize {
+    pub fn place(&mut self, length: usize) -> usize {
         self.within(0..length as u64) as usize
     }
 
     /// One of these.
-    pub(crate) fn of<T: Copy>(&mut self, all: &[T]) -> T {
+    pub fn of<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.place(all.len())]
     }
 
-    pub(crate) fn shuffle<T>(&mut self, all: &mut [T]) {
+    /// Returns true with a probability of `percent` in 100.
+    pub fn chance(&mut self, percent: u64) -> bool {
+        self.within(0..100) < percent
+    }
+
+    /// Puts the items in a random order.
+    pub fn shuffle<T>(&mut self, all: &mut [T]) {
         for last in (1..all.len()).rev() {
             all.swap(last, self.place(last + 1));
         }

@@ -1,0 +1,239 @@
+//! Writes batches without Kafka, so that a test decides where each batch ends.
+//!
+//! The transactions are those of the engine, including the offsets and the dead letters. After a rejection,
+//! this module takes the steps of the engine's `writer/state/bad.rs` under the policy `dead-letter`, for
+//! records whose `foreign_key_wait` has passed. Every other failure is returned as an error.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncesink::config::OnBadRecord;
+use oncesink::mysql::{Mysql, MysqlConfig};
+use oncesink::plan::ConfiguredTableMappings as Mappings;
+use oncesink::position::StartPolicy;
+use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::sqlite::{Sqlite, SqliteConfig};
+use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
+use oncesink::{
+    BadRecord, Batch, Class, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition, async_trait,
+};
+use oncesink_engine::attempt::{PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt};
+use oncesink_test_support::unique;
+
+/// A record that has no offset yet.
+pub(crate) struct Message {
+    pub(crate) place: TopicPartition,
+    pub(crate) key: String,
+    pub(crate) value: Option<String>,
+    pub(crate) header: Option<(&'static str, String)>,
+}
+
+/// The settings of a sink.
+pub(crate) struct Settings<'s> {
+    pub(crate) url: &'s str,
+    /// Whether to use pooled mode, if the database is Postgres.
+    pub(crate) is_pooled: bool,
+    /// The options `table` and `tables`, as TOML.
+    pub(crate) mappings: &'s str,
+    pub(crate) topics: BTreeSet<String>,
+    /// The number of partitions of each topic.
+    pub(crate) partitions: i32,
+}
+
+/// One writer of a new consumer group.
+pub(crate) struct Writer {
+    connector: Box<dyn Connector>,
+    next_offsets: BTreeMap<TopicPartition, i64>,
+}
+
+impl Writer {
+    /// Creates the internal tables, claims all partitions, connects and opens the sink.
+    pub(crate) async fn start(settings: &Settings<'_>) -> Result<Self, String> {
+        let (url, group) = (settings.url.to_owned(), unique("writer"));
+        let connector = if url.starts_with("mysql:") {
+            let store = Mysql::new(MysqlConfig::new(url), &group).unwrap();
+            store.apply(None).await.unwrap();
+            Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
+        } else if url.starts_with("sqlite:") {
+            let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();
+            store.apply(None).await.unwrap();
+            Claimed::<_, oncesink_sqlite::TableSink<Mappings>>::boxed(store, &group, settings).await
+        } else {
+            let mut config = PostgresConfig::new(url);
+            config.pooler = settings.is_pooled;
+            let store = Postgres::new(config, &group).unwrap();
+            store.apply(None).await.unwrap();
+            Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
+        };
+        let mut writer = Self { connector, next_offsets: BTreeMap::new() };
+        // A transaction without records opens the sink for all topics.
+        let places = settings.topics.iter().map(|topic| TopicPartition::new(topic.as_str(), 0));
+        writer.commit(places.map(|place| SliceBuilder::new(place, 0))).await?;
+        Ok(writer)
+    }
+
+    /// Writes one batch. The offsets of each partition count from 0. Returns the parts of each transaction
+    /// that was committed.
+    pub(crate) async fn write(&mut self, batch: &[Message]) -> Result<Vec<Vec<Part>>, String> {
+        let mut slices = BTreeMap::new();
+        for Message { place, key, value, header } in batch {
+            let offset = self.next_offsets.entry(place.clone()).or_default();
+            let slice = slices.entry(place).or_insert_with(|| SliceBuilder::new(place.clone(), *offset));
+            let headers = header.iter().map(|(name, value)| (name.as_bytes(), Some(value.as_bytes())));
+            slice.push(
+                *offset,
+                Some(0),
+                None,
+                Some(key.as_bytes()),
+                value.as_deref().map(str::as_bytes),
+                headers,
+            );
+            *offset += 1;
+        }
+        self.commit(slices.into_values()).await
+    }
+
+    async fn commit(&mut self, slices: impl Iterator<Item = SliceBuilder>) -> Result<Vec<Vec<Part>>, String> {
+        // The last of the pending transactions runs next.
+        let mut pending = vec![Vec::from_iter(slices.map(|slice| Part::whole(Arc::new(slice.build()))))];
+        let (mut committed, mut is_suspected, mut reread) = (Vec::new(), false, false);
+        while let Some(mut parts) = pending.pop() {
+            let mut batch = Batch::new(parts.clone());
+            if is_suspected {
+                batch.suspect();
+            }
+            match self.connector.attempt(batch, std::mem::take(&mut reread)).await {
+                TransactionOutcome::Committed(_) => {
+                    committed.push(parts);
+                    continue;
+                }
+                TransactionOutcome::RolledBack(failure) if failure.class != Class::BadRecord => {
+                    return Err(format!("the transaction failed ({:?}): {failure}", failure.class));
+                }
+                // The first rejection is not trusted until the table definitions have been read again.
+                TransactionOutcome::Bad(_) | TransactionOutcome::RolledBack(_) if !is_suspected => {
+                    (is_suspected, reread) = (true, true);
+                }
+                TransactionOutcome::Bad(records) => set_aside(&mut parts, records)?,
+                TransactionOutcome::RolledBack(_) if parts.len() > 1 => {
+                    pending.push(parts.split_off(parts.len() / 2));
+                }
+                TransactionOutcome::RolledBack(failure) => {
+                    if let Some((left, right)) = parts[0].halves() {
+                        pending.push(vec![right]);
+                        parts = vec![left];
+                    } else {
+                        let bad = blame(&parts[0], failure)?;
+                        set_aside(&mut parts, vec![bad])?;
+                    }
+                }
+                other => return Err(format!("the transaction ended with {other:?}")),
+            }
+            pending.push(parts);
+        }
+        Ok(committed)
+    }
+}
+
+fn set_aside(parts: &mut [Part], mut records: Vec<BadRecord>) -> Result<(), String> {
+    records.sort_by_key(|bad| bad.offset);
+    let mut has_progress = false;
+    for bad in records {
+        let part = parts.iter_mut().find(|part| *part.topic_partition() == bad.place);
+        has_progress |= part.is_some_and(|part| part.set_aside(bad));
+    }
+    if has_progress { Ok(()) } else { Err("the reported bad records are not in the batch".to_owned()) }
+}
+
+/// Attributes a rejection to the only record of a part.
+fn blame(part: &Part, failure: Failure) -> Result<BadRecord, String> {
+    let record = part.records().next().ok_or_else(|| format!("an empty batch was rejected: {failure}"))?;
+    let (reason, table, column) =
+        failure.data.map_or((Reason::ServerData, None, None), |data| (data.reason, data.table, data.column));
+    let (place, offset) = (part.topic_partition().clone(), record.offset());
+    Ok(BadRecord {
+        place,
+        offset,
+        reason,
+        message: failure.message,
+        sql_state: failure.sql_state,
+        table,
+        column,
+    })
+}
+
+/// Hides the types of the store and the sink.
+#[async_trait(?Send)]
+trait Connector {
+    /// Runs one transaction. With `reread`, the sink is opened again first.
+    async fn attempt(&mut self, batch: Batch, reread: bool) -> TransactionOutcome;
+}
+
+/// A store in which all partitions are claimed.
+struct Claimed<S: Store, K> {
+    store: Arc<S>,
+    /// The table mappings as JSON.
+    mappings: String,
+    fences: BTreeMap<TopicPartition, Fence>,
+    connection: Option<SinkConnection<S, K>>,
+}
+
+impl<S: Store, K: Sink<S, Config = Mappings>> Claimed<S, K> {
+    async fn boxed(store: S, group: &str, settings: &Settings<'_>) -> Box<dyn Connector> {
+        let identity = Identity {
+            group: group.into(),
+            sink: "s".into(),
+            cluster_id: "cluster".into(),
+            owner: "tests".into(),
+        };
+        let mut wanted = Vec::new();
+        for name in settings.topics.iter().map(String::as_str) {
+            let topic = TopicIdentity { name: name.into(), id: "id".into(), target: name.into() };
+            let places = (0..settings.partitions).map(|partition| TopicPartition::new(name, partition));
+            wanted.extend(places.map(|place| Wanted { place, topic: topic.clone() }));
+            let first = vec![0; settings.partitions as usize];
+            let starts = Starts { topic, policy: StartPolicy::Earliest, beginning: first.clone(), first };
+            store.register(&identity, &starts).await.unwrap();
+        }
+        let claims = store.claim(&identity, &wanted).await.unwrap();
+        let fences = wanted.into_iter().zip(claims).map(|(wanted, claim)| match claim {
+            Claim::Claimed(claimed) => (wanted.place, claimed.fence),
+            other => panic!("the partition was not claimed: {other:?}"),
+        });
+        let mappings = toml::from_str::<serde_json::Value>(settings.mappings).unwrap().to_string();
+        Box::new(Self { store: Arc::new(store), mappings, fences: fences.collect(), connection: None })
+    }
+}
+
+#[async_trait(?Send)]
+impl<S: Store, K: Sink<S, Config = Mappings>> Connector for Claimed<S, K> {
+    async fn attempt(&mut self, batch: Batch, reread: bool) -> TransactionOutcome {
+        let step = |part: &Part| Step {
+            place: part.topic_partition().clone(),
+            fence: self.fences[part.topic_partition()],
+            interval: part.interval(),
+            end: part.end(),
+        };
+        let mappings = self.mappings.clone();
+        let config =
+            move || serde_json::from_str(&mappings).map_err(|error| Failure::fatal(error.to_string()));
+        let attempt = WriteAttempt::<S, K> {
+            store: Arc::clone(&self.store),
+            config: Arc::new(config),
+            steps: batch.parts().iter().map(step).collect(),
+            batch,
+            gate: Arc::default(),
+            policy: OnBadRecord::DeadLetter,
+            inbox: None,
+            reread,
+            call_max: Duration::from_secs(300),
+            next_number: 0,
+            sink: None,
+            took: PhaseDurations::default(),
+        };
+        let (_, connection, outcome) = attempt.run(self.connection.take()).await;
+        self.connection = connection;
+        outcome
+    }
+}

@@ -1,0 +1,175 @@
+//! Writes a scenario with oncesink, and compares the tables and the dead letters with the reference.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use oncesink::plan::capability::Target;
+use oncesink::{BadRecord, Part, TopicPartition};
+use oncesink_test_support::database::Session;
+
+use super::reference::{Force, Reference, Row};
+use super::render::list;
+use super::scenario::{ColumnDefault, PARTITIONS, Record, Scenario, Table};
+use crate::harness::writer::{Settings, Writer};
+
+/// What became of the records of one or more scenarios.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    pub(super) accepted: usize,
+    /// The accepted records whose violation of a constraint was removed later in their transaction.
+    pub(super) repaired: usize,
+    pub(super) rejected: BTreeMap<&'static str, usize>,
+}
+
+/// A database in which scenarios run one after another.
+pub(super) struct Comparison<'c> {
+    pub(super) database: Target,
+    pub(super) url: &'c str,
+    pub(super) session: Session,
+    pub(super) tally: Tally,
+}
+
+impl Comparison<'_> {
+    /// Runs a scenario, and returns the first difference as an error.
+    pub(super) async fn run(&mut self, scenario: &Scenario) -> Result<(), String> {
+        self.execute(&scenario.setup(self.database)).await;
+        let outcome = self.write(scenario).await;
+        for table in scenario.topics.iter().flat_map(|topic| topic.tables.iter().rev()) {
+            self.execute(&format!("DROP TABLE {}", table.name)).await;
+        }
+        self.execute("DELETE FROM oncesink_dead_letters").await;
+        outcome
+    }
+
+    async fn execute(&mut self, sql: &str) {
+        self.session.execute(sql).await.unwrap_or_else(|error| panic!("{error}: {sql}"));
+    }
+
+    async fn write(&mut self, scenario: &Scenario) -> Result<(), String> {
+        let settings = Settings {
+            url: self.url,
+            is_pooled: scenario.is_pooled,
+            mappings: &scenario.mappings(),
+            topics: scenario.topics.iter().map(|topic| topic.name.clone()).collect(),
+            partitions: PARTITIONS,
+        };
+        let mut writer = Writer::start(&settings).await?;
+        let mut references = Vec::from_iter(scenario.topics.iter().map(Reference::new));
+        let mut logs: BTreeMap<TopicPartition, Vec<&Record>> = BTreeMap::new();
+        let mut parts = Vec::new();
+        for batch in &scenario.batches {
+            let messages = Vec::from_iter(batch.iter().map(|record| scenario.message(record)));
+            for (message, record) in messages.iter().zip(batch) {
+                logs.entry(message.place.clone()).or_default().push(record);
+            }
+            for transaction in writer.write(&messages).await? {
+                let repaired = self.tally.repaired;
+                for part in &transaction {
+                    let bad = BTreeMap::from_iter(part.bad_records().map(|(_, bad)| (bad.offset, bad)));
+                    for offset in part.interval().from..part.interval().to {
+                        let record = logs[part.topic_partition()][offset as usize];
+                        self.follow(&mut references[record.topic], record, bad.get(&offset).copied())
+                            .map_err(|error| format!("{error}\n  {}", scenario.describe_record(record)))?;
+                    }
+                }
+                if self.tally.repaired > repaired && !references.iter().all(Reference::is_consistent) {
+                    return Err("a record was accepted whose violation outlasts its transaction".to_owned());
+                }
+                parts.extend(transaction);
+            }
+            for (topic, reference) in scenario.topics.iter().zip(&references) {
+                for (position, table) in topic.tables.iter().enumerate() {
+                    same_rows(&table.name, self.rows(table).await?, reference.rows(position).cloned())?;
+                }
+            }
+        }
+        self.compare_dead_letters(&parts).await
+    }
+
+    /// Applies a record to the reference, and checks that oncesink was right to accept or reject it.
+    fn follow(
+        &mut self,
+        reference: &mut Reference<'_>,
+        record: &Record,
+        bad: Option<&BadRecord>,
+    ) -> Result<(), String> {
+        let objections = reference.apply(record);
+        let has = |force| objections.iter().any(|objection| objection.force == force);
+        match bad {
+            Some(bad) if objections.iter().any(|objection| objection.code == bad.code()) => {
+                reference.undo();
+                *self.tally.rejected.entry(bad.code()).or_default() += 1;
+            }
+            Some(bad) if objections.is_empty() => return Err(format!("a valid record was rejected: {bad}")),
+            Some(bad) => {
+                return Err(format!("the reason is wrong: {} is not in {objections:?}: {bad}", bad.code()));
+            }
+            None if has(Force::Always) => return Err(format!("a bad record was accepted: {objections:?}")),
+            None => {
+                self.tally.accepted += 1;
+                self.tally.repaired += usize::from(has(Force::UnlessRepaired));
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a table. The values of unpredictable defaults are replaced by their placeholders.
+    async fn rows(&mut self, table: &Table) -> Result<Vec<Row>, String> {
+        let columns = list(table.columns.iter().map(|column| column.kind.select(column.name, self.database)));
+        let (mut rows, mut random_values) = (Vec::new(), BTreeSet::new());
+        for values in self.session.texts(&format!("SELECT {columns} FROM {}", table.name)).await {
+            let mut row = Row::new();
+            for (column, value) in table.columns.iter().zip(values) {
+                let Some(value) = value else { continue };
+                let value = match &column.default {
+                    // The timestamps in records are older than this.
+                    Some(now @ ColumnDefault::Now) if value.as_str() > "2020" => now.value().to_owned(),
+                    Some(random @ ColumnDefault::Random) if value.starts_with('~') => {
+                        if !random_values.insert(value) {
+                            return Err(format!(
+                                "a default was computed once for several rows: {}",
+                                column.name
+                            ));
+                        }
+                        random.value().to_owned()
+                    }
+                    _ => value,
+                };
+                row.insert(column.name, value);
+            }
+            rows.push(row);
+        }
+        Ok(rows)
+    }
+
+    /// Checks that exactly the rejected records are stored, with their reasons and content.
+    async fn compare_dead_letters(&mut self, parts: &[Part]) -> Result<(), String> {
+        let text = |bytes: Option<&[u8]>| bytes.map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        let expected = parts.iter().flat_map(Part::bad_records).map(|(record, bad)| {
+            let place =
+                [bad.place.topic.to_string(), bad.place.partition.to_string(), bad.offset.to_string()];
+            [place.map(Some), [Some(bad.code().to_owned()), text(record.key()), text(record.value())]]
+                .concat()
+        });
+        let query = "SELECT topic, partition_id, record_offset, reason, record_key, record_value
+                     FROM oncesink_dead_letters";
+        same_rows("oncesink_dead_letters", self.session.texts(query).await, expected)
+    }
+}
+
+/// Compares rows regardless of their order.
+fn same_rows<R: Ord + std::fmt::Debug>(
+    table: &str,
+    found: Vec<R>,
+    expected: impl Iterator<Item = R>,
+) -> Result<(), String> {
+    let mut surplus: BTreeMap<R, i64> = BTreeMap::new();
+    for (row, count) in found.into_iter().map(|row| (row, 1)).chain(expected.map(|row| (row, -1))) {
+        *surplus.entry(row).or_default() += count;
+    }
+    let mut lines = String::new();
+    for (label, sign) in [("unexpected", 1), ("missing", -1)] {
+        let rows = surplus.iter().filter(|(_, count)| count.signum() == sign).take(5);
+        lines.extend(rows.map(|(row, _)| format!("\n  {label:<10} {row:?}")));
+    }
+    if lines.is_empty() { Ok(()) } else { Err(format!("a table differs from the reference: {table}{lines}")) }
+}

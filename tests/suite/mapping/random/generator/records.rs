@@ -1,0 +1,188 @@
+//! Draws the earlier rows and the records of a topic.
+
+use oncesink_test_support::Dice;
+
+use crate::mapping::random::reference::Reference;
+use crate::mapping::random::scenario::*;
+use crate::mapping::random::values::{AWKWARD_TEXTS, Type};
+
+pub(super) struct Producer {
+    dice: Dice,
+    position: usize,
+    topic: Topic,
+    partitions: u64,
+    /// The number of different keys, which is a multiple of the number of partitions.
+    keys: u64,
+    /// The percentages of the fields that are omitted, and of the records that are deletes.
+    omitted: u64,
+    deletes: u64,
+    /// How many of 1,000 bad records are kept. The others are drawn again, because a rejection splits its
+    /// batch, and merging has to be tested on whole batches too.
+    bad_kept: u64,
+    produced: u64,
+}
+
+impl Producer {
+    pub(super) fn new(
+        dice: &mut Dice,
+        position: usize,
+        topic: &Topic,
+        partitions: i32,
+        is_large: bool,
+    ) -> Self {
+        let only_inserts = topic.mappings.iter().any(|mapping| mapping.mode == Mode::Insert);
+        Self {
+            dice: Dice::new(dice.number()),
+            position,
+            topic: topic.clone(),
+            partitions: partitions as u64,
+            keys: match (is_large, only_inserts) {
+                (true, true) => 6000,
+                (true, false) => dice.of(&[300, 3000, 3000]),
+                (false, true) => 240,
+                (false, false) => dice.of(&[6, 6, 12, 30]),
+            },
+            omitted: dice.of(if is_large { &[0, 0, 50] } else { &[0, 20, 50, 50] }),
+            deletes: dice.of(&[3, 10, 25]),
+            bad_kept: dice.of(if is_large { &[0, 5] } else { &[0, 100, 300, 1000] }),
+            produced: 0,
+        }
+    }
+
+    pub(super) fn earlier_rows(&mut self) -> Vec<(usize, Fields)> {
+        let topic = self.topic.clone();
+        let percent = match topic.mappings[0].mode {
+            Mode::Update | Mode::UpdateStatement { .. } => 90,
+            _ if self.keys > 100 => 10,
+            _ => self.dice.of(&[0, 50, 90]),
+        };
+        let mut rows = Vec::new();
+        for number in 0..self.keys {
+            if !self.dice.chance(percent) {
+                continue;
+            }
+            let mut row = self.fields(MAIN, number);
+            row.extend(self.key(number));
+            if topic.mappings.iter().any(|mapping| mapping.newer.is_some()) && self.dice.chance(80) {
+                row.insert("version", Field::integer(self.dice.within(1..15)));
+            }
+            rows.push((MAIN, row));
+            if topic.tables.get(CHILD).is_some_and(|table| !table.key.is_empty()) && self.dice.chance(40) {
+                let mut row = self.fields(CHILD, number);
+                row.extend(self.key(number).into_iter().chain([("nr", Field::integer(0))]));
+                rows.push((CHILD, row));
+            }
+        }
+        let mut reference = Reference::new(&topic);
+        rows.retain(|(table, row)| reference.try_insert(*table, row));
+        rows
+    }
+
+    /// Draws the next record of a partition, and applies it to `reference` unless it is bad.
+    pub(super) fn next(&mut self, partition: i32, reference: &mut Reference<'_>) -> Record {
+        self.produced += 1;
+        let mut attempts = 0;
+        loop {
+            let record = self.record(partition);
+            if reference.apply(&record).is_empty() {
+                return record;
+            }
+            reference.undo();
+            attempts += 1;
+            if attempts == 30 || self.dice.within(0..1000) < self.bad_kept {
+                return record;
+            }
+        }
+    }
+
+    fn record(&mut self, partition: i32) -> Record {
+        let number = self.dice.within(0..self.keys / self.partitions) * self.partitions + partition as u64;
+        let body = if self.dice.chance(1) {
+            Body::Malformed
+        } else if !self.dice.chance(self.deletes) {
+            self.row(number)
+        } else if self.topic.is_debezium && self.dice.chance(60) {
+            Body::DeleteEvent
+        } else {
+            Body::Tombstone
+        };
+        // Versions rise slowly, so that older, equal and newer ones all remain common.
+        let version = 2 * self.produced / self.keys + self.dice.within(5..12);
+        Record { topic: self.position, partition, key: self.key(number), version, body }
+    }
+
+    fn row(&mut self, number: u64) -> Body {
+        let mapping = self.dice.of(&self.topic.mappings);
+        let mut fields = self.fields(MAIN, number);
+        if mapping.mode.is_statement() {
+            let parameter = if mapping.mode == Mode::InsertStatement { "note" } else { "n" };
+            // Only Postgres knows the type of a parameter, so an invalid value has no common result.
+            fields.retain(|name, field| *name == parameter && !matches!(field, Field::Invalid(..)));
+        } else if self.dice.chance(1) {
+            fields.insert("surprise", Field::Invalid("1", "unknown_field"));
+        }
+        if self.topic.is_debezium && self.dice.chance(35) {
+            fields.insert("note", Field::Unchanged);
+        }
+        fields.extend(self.key(number));
+        let has_lines = self.topic.mappings.iter().any(|mapping| mapping.mode == Mode::Replace);
+        let lines = (has_lines && self.dice.chance(80))
+            .then(|| (0..self.dice.within(0..4)).map(|_| self.fields(CHILD, number)).collect());
+        let kind = mapping.when.map(|kind| if self.dice.chance(2) { "other" } else { kind });
+        Body::Row { kind, fields, lines }
+    }
+
+    /// Draws the fields of the row with this number, except for its key, version and delete mark.
+    fn fields(&mut self, table: usize, number: u64) -> Fields {
+        // A parent has at most half the number of its child, so there are no cycles or long chains.
+        let parent = self.dice.within(0..number / 2 + 1);
+        let parent = if number > 0 && self.dice.chance(75) { self.id(parent) } else { Field::Null };
+        let (table, dice, mut fields) = (&self.topic.tables[table], &mut self.dice, Fields::new());
+        for column in &table.columns {
+            let omitted = if column.is_required() { self.omitted / 10 } else { self.omitted };
+            if table.key.contains(&column.name)
+                || ["version", "deleted"].contains(&column.name)
+                || dice.chance(omitted)
+            {
+                continue;
+            }
+            let field = match (column.constraint, column.kind.invalid()) {
+                (Some(Constraint::References(_)), _) => parent.clone(),
+                _ if dice.chance(if column.is_not_null { 1 } else { 15 }) => Field::Null,
+                (_, Some((json, code))) if dice.chance(1) => Field::Invalid(json, code),
+                (Some(Constraint::Unique), _) => {
+                    Field::Value(column.kind, format!("o'user{}@example.com", dice.within(0..self.keys)))
+                }
+                _ if column.kind == Type::Integer && dice.chance(12) => {
+                    Field::integer(format!("-{}", dice.within(1..100)))
+                }
+                _ => Field::Value(column.kind, column.kind.draw(dice)),
+            };
+            fields.insert(column.name, field);
+        }
+        fields
+    }
+
+    fn key(&self, number: u64) -> Fields {
+        if self.topic.tables[MAIN].key.len() == 1 {
+            return Fields::from([("id", self.id(number))]);
+        }
+        let region = ["north", "south"][number as usize % 2].to_owned();
+        Fields::from([("id", self.id(number / 2)), ("region", Field::Value(Type::Varchar, region))])
+    }
+
+    fn id(&self, number: u64) -> Field {
+        let kind = self.topic.tables[MAIN].columns.iter().find(|column| column.name == "id").unwrap().kind;
+        // This permutation ensures that sorting by key does not put parents before their children.
+        let id = (number + 3) * 7919 % self.keys;
+        Field::Value(
+            kind,
+            match kind {
+                Type::Varchar => format!("{id}-{}", AWKWARD_TEXTS[id as usize * 3 % AWKWARD_TEXTS.len()]),
+                // Neighbouring keys of this size are equal if they are compared as floating-point numbers.
+                Type::BigInteger => (id + 10_u64.pow(17)).to_string(),
+                _ => id.to_string(),
+            },
+        )
+    }
+}

@@ -1,0 +1,118 @@
+//! The number of round trips does not grow with the variety of the records in a batch.
+//!
+//! Each test counts the round trips for one full batch of a workload, including its retries, offsets and dead
+//! letters. Run the tests with `--nocapture` to see the counts.
+
+use std::time::Duration;
+
+use oncesink::TopicPartition;
+use oncesink_test_support::Servers;
+use oncesink_test_support::database::Session;
+use oncesink_test_support::proxy::DelayProxy;
+use oncesink_test_support::workloads::{self, PARTITIONS};
+
+use crate::harness::writer::{Message, Settings, Writer};
+
+/// The size of the first batch. It prepares statements, so it may take as many round trips as two full ones.
+const FIRST_BATCH: usize = 2000;
+/// The default of `batch.rows`.
+const FULL_BATCH: usize = 10_000;
+/// The most round trips for 1,000 records.
+const LIMIT: u64 = 20;
+const LIMIT_WITH_REJECTIONS: u64 = 60;
+
+async fn count(name: &str, database: &str, url: &str, is_pooled: bool) {
+    let workload = workloads::ALL.iter().find(|workload| workload.name == name).unwrap();
+    let backlog = workload.backlog(FIRST_BATCH + FULL_BATCH);
+    let messages = Vec::from_iter(backlog.records.iter().map(|record| Message {
+        place: TopicPartition::new(record.topic("shop").as_str(), record.partition),
+        key: record.key.clone(),
+        value: record.value.clone(),
+        header: None,
+    }));
+    let mut session = Session::open(url).await.unwrap();
+    backlog.create_tables(&mut session).await;
+    let proxy = DelayProxy::start(url, Duration::ZERO);
+    let topics = messages.iter().map(|message| message.place.topic.to_string()).collect();
+    let settings =
+        Settings { url: proxy.url(), is_pooled, mappings: &backlog.mapping, topics, partitions: PARTITIONS };
+    let mut writer = Writer::start(&settings).await.unwrap();
+
+    let mut write = async |batch: &[Message], limit: u64| {
+        let before = proxy.round_trips();
+        tokio::select! {
+            biased;
+            () = proxy.exceeds(before + limit) => {
+                panic!("{name} on {database}: more than {limit} round trips for {} records", batch.len())
+            }
+            written = writer.write(batch) => written.unwrap(),
+        };
+        proxy.round_trips() - before
+    };
+    let thousands = FULL_BATCH as u64 / 1000;
+    let limit = thousands * if backlog.dead_letters == 0 { LIMIT } else { LIMIT_WITH_REJECTIONS };
+    write(&messages[..FIRST_BATCH], 2 * limit).await;
+    let taken = write(&messages[FIRST_BATCH..], limit).await;
+    println!("{name} on {database}: {:.1} round trips per 1,000 records", taken as f64 / thousands as f64);
+    assert!((1..=limit).contains(&taken));
+    backlog.assert_written(&mut session).await;
+}
+
+async fn on_postgres(name: &str, is_pooled: bool) {
+    let schema = Servers::shared().await.postgres().schema("round_trips").await;
+    count(name, if is_pooled { "Postgres in pooled mode" } else { "Postgres" }, schema.url(), is_pooled)
+        .await;
+}
+
+async fn on_mysql(name: &str) {
+    let database = Servers::shared().await.mysql().await.database("round_trips").await;
+    count(name, "MySQL", database.url(), false).await;
+}
+
+macro_rules! tests {
+    ($($name:ident),+ $(,)?) => {
+        mod postgres {
+            $(#[tokio::test] async fn $name() { super::on_postgres(stringify!($name), false).await; })+
+        }
+
+        mod postgres_pooled {
+            $(#[tokio::test] async fn $name() { super::on_postgres(stringify!($name), true).await; })+
+        }
+
+        mod mysql {
+            $(#[tokio::test] async fn $name() { super::on_mysql(stringify!($name)).await; })+
+        }
+
+        #[test]
+        fn every_workload_has_tests() {
+            assert_eq!(workloads::ALL.map(|workload| workload.name), [$(stringify!($name)),+]);
+        }
+    };
+}
+
+tests! {
+    inserts,
+    upserts,
+    changes,
+    changes_with_toast,
+    changes_in_50_tables,
+    changes_with_cascade,
+    changes_with_unique_email,
+    changes_with_soft_deletes,
+    optional_inserts,
+    optional_inserts_with_defaults,
+    optional_insert_ignore,
+    optional_upserts,
+    optional_upserts_with_defaults,
+    optional_upserts_with_newer,
+    optional_updates,
+    optional_sums,
+    statement,
+    upsert_or_statement,
+    orders_with_lines,
+    inserts_that_violate_a_check,
+    inserts_that_repeat_keys,
+    upserts_that_violate_a_check,
+    upserts_that_repeat_an_email,
+    updates_of_missing_rows,
+}
