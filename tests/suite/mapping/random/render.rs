@@ -107,7 +107,8 @@ fn members(fields: &Fields) -> impl Iterator<Item = String> {
 fn create_table(topic: &Topic, table: &Table, database: Target) -> String {
     let mut items = Vec::from_iter(table.columns.iter().map(|column| definition(column, database)));
     if table.has_generated_column {
-        items.insert(1, "twice integer GENERATED ALWAYS AS (n * 2) STORED".to_owned());
+        let source = table.columns.iter().position(|column| column.name == "n").unwrap();
+        items.insert(source + 1, "twice integer GENERATED ALWAYS AS (n * 2) STORED".to_owned());
     }
     if !table.key.is_empty() {
         items.push(format!("PRIMARY KEY ({})", table.key.join(", ")));

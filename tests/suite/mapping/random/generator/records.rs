@@ -84,12 +84,18 @@ impl Producer {
         let mut attempts = 0;
         loop {
             let record = self.record(partition);
-            if reference.apply(&record).is_empty() {
+            let objections = reference.apply(&record);
+            if objections.is_empty() {
                 return record;
             }
             reference.undo();
             attempts += 1;
-            if attempts == 30 || self.dice.within(0..1000) < self.bad_kept {
+            // Records that only the database can reject are the harder case, so more of them are kept.
+            let needs_database = objections
+                .iter()
+                .all(|objection| ["check", "unique", "foreign_key"].contains(&objection.code));
+            let kept = if needs_database { 4 * self.bad_kept } else { self.bad_kept };
+            if attempts == 30 || self.dice.within(0..1000) < kept {
                 return record;
             }
         }

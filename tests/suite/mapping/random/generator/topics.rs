@@ -27,11 +27,11 @@ pub(super) fn draw(dice: &mut Dice, name: String, family: Family) -> Topic {
     let is_alone = is_debezium || main.delete.is_none();
     match dice.within(0..10) {
         0 | 1 => add_child_table(dice, &mut topic),
-        2 | 3 if !is_alone && main.mode.updates() => {
+        2..=4 if !is_alone && main.mode.updates() && main.newer.is_none() => {
             add_child_table(dice, &mut topic);
             topic.mappings.push(Mapping { delete: Some(Delete::Hard), ..Mapping::new(CHILD, Mode::Replace) });
         }
-        4..=6 if !is_alone => add_alternatives(dice, &mut topic),
+        5..=7 if !is_alone => add_alternatives(dice, &mut topic),
         _ => {}
     }
     topic
