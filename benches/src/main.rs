@@ -13,6 +13,7 @@ mod insert;
 mod keyed;
 mod latency;
 mod loads;
+mod network;
 mod pairs;
 mod peers;
 mod process;
@@ -152,6 +153,11 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     }
     for pair in pairs::ASKED.iter().filter(|pair| asked.wants(pair.name)) {
         figures.push(pair.measure(kafka().await, &postgres, rows, asked.rounds()).await);
+    }
+    // These take several minutes, so they run only if they are named.
+    for name in network::NAMES.into_iter().filter(|name| asked.names.iter().any(|asked| asked == name)) {
+        let rounds = if asked.quick { 1 } else { asked.rounds() };
+        figures.push(network::measure(name, kafka().await, &postgres, rounds).await);
     }
     if asked.wants(redis::NAME) {
         figures.push(redis::measure(kafka().await, rows * 5, asked.rounds()).await);

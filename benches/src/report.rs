@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 43] = [
+pub(crate) const NAMES: [&str; 45] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -30,6 +30,8 @@ pub(crate) const NAMES: [&str; 43] = [
     "mysql_sums",
     "sqlite_sums",
     "events_with_schema",
+    "network_postgres",
+    "network_mysql",
     "redis_increments",
     "cpu_nested_field",
     "cpu_when",
