@@ -81,7 +81,7 @@ async fn search(
         // Only the order of the merged changes was at fault.
         return Ok(plan.written);
     }
-    if !batch.is_suspected() && !findings.rejected.is_empty() {
+    if batch.parts().len() > 1 && !findings.rejected.is_empty() {
         // The record may conflict with one of another partition, which is not certain to be committed.
         return Err(findings.rejected.swap_remove(0).1.into());
     }
