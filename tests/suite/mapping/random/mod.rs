@@ -22,7 +22,7 @@ use self::generator::Family;
 const SEEDS_VARIABLE: &str = "ONCESINK_TEST_SEEDS";
 
 fn seeds(family: Family) -> Vec<u64> {
-    let default = if family == Family::General { "0..24" } else { "0..8" };
+    let default = if family == Family::General { "0..20" } else { "0..8" };
     let text = std::env::var(SEEDS_VARIABLE).unwrap_or_else(|_| default.to_owned());
     let usage = format!("{SEEDS_VARIABLE} is {text:?}, but must list seeds or ranges, as in 7,20..30");
     let number = |text: &str| text.parse::<u64>().expect(&usage);

@@ -20,6 +20,9 @@ pub(super) struct Producer {
     /// batch, and merging has to be tested on whole batches too.
     bad_kept: u64,
     produced: u64,
+    /// The number of the previous record's key if that record was bad. The next record often has the same
+    /// key, because a rejection must not affect the records that were merged with the bad one.
+    rejected_key: Option<u64>,
 }
 
 impl Producer {
@@ -46,6 +49,7 @@ impl Producer {
             deletes: dice.of(&[3, 10, 25]),
             bad_kept: dice.of(if is_large { &[0, 5] } else { &[0, 100, 300, 1000] }),
             produced: 0,
+            rejected_key: None,
         }
     }
 
@@ -67,7 +71,7 @@ impl Producer {
                 row.insert("version", Field::integer(self.dice.within(1..15)));
             }
             rows.push((MAIN, row));
-            if topic.tables.get(CHILD).is_some_and(|table| !table.key.is_empty()) && self.dice.chance(40) {
+            if topic.tables.get(CHILD).is_some_and(|table| !table.key.is_empty()) && self.dice.chance(60) {
                 let mut row = self.fields(CHILD, number);
                 row.extend(self.key(number).into_iter().chain([("nr", Field::integer(0))]));
                 rows.push((CHILD, row));
@@ -83,7 +87,13 @@ impl Producer {
         self.produced += 1;
         let mut attempts = 0;
         loop {
-            let record = self.record(partition);
+            let number = match self.rejected_key.take() {
+                Some(number) if number % self.partitions == partition as u64 && self.dice.chance(70) => {
+                    number
+                }
+                _ => self.dice.within(0..self.keys / self.partitions) * self.partitions + partition as u64,
+            };
+            let record = self.record(partition, number);
             let objections = reference.apply(&record);
             if objections.is_empty() {
                 return record;
@@ -96,13 +106,13 @@ impl Producer {
                 .all(|objection| ["check", "unique", "foreign_key"].contains(&objection.code));
             let kept = if needs_database { 4 * self.bad_kept } else { self.bad_kept };
             if attempts == 30 || self.dice.within(0..1000) < kept {
+                self.rejected_key = Some(number);
                 return record;
             }
         }
     }
 
-    fn record(&mut self, partition: i32) -> Record {
-        let number = self.dice.within(0..self.keys / self.partitions) * self.partitions + partition as u64;
+    fn record(&mut self, partition: i32, number: u64) -> Record {
         let body = if self.dice.chance(1) {
             Body::Malformed
         } else if !self.dice.chance(self.deletes) {

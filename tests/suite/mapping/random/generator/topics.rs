@@ -26,13 +26,13 @@ pub(super) fn draw(dice: &mut Dice, name: String, family: Family) -> Topic {
     let mut topic = Topic { name, tables, earlier_rows: Vec::new(), mappings: vec![main], is_debezium };
     let is_alone = is_debezium || main.delete.is_none();
     match dice.within(0..10) {
-        0 | 1 => add_child_table(dice, &mut topic),
+        0 | 1 => {}
         2..=4 if !is_alone && main.mode.updates() && main.newer.is_none() => {
             add_child_table(dice, &mut topic);
             topic.mappings.push(Mapping { delete: Some(Delete::Hard), ..Mapping::new(CHILD, Mode::Replace) });
         }
         5..=7 if !is_alone => add_alternatives(dice, &mut topic),
-        _ => {}
+        _ => add_child_table(dice, &mut topic),
     }
     topic
 }
