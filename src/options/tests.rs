@@ -189,6 +189,8 @@ fn setting_an_option_to_its_default_changes_nothing() {
     for (place, option) in placed(&options) {
         // A connector gets its options as they are written, so `Config` does not hold their defaults.
         let is_compared = !option.connector && !place.contains(".table") && option.example.len() == 1;
+        // Setting `linger` also changes the default of `interval`.
+        let is_compared = is_compared && (place, &*option.name) != ("sinks.example.batch", "linger");
         let is_forwarded = place == "kafka" && option.name.starts_with("receive.");
         if let Some(default) = option.default.as_ref().filter(|_| is_compared && !is_forwarded) {
             let config = load(place, &format!("{} = {default}", option.name));

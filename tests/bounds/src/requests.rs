@@ -10,8 +10,8 @@ const PARTITIONS: i32 = 4;
 const SECONDS: u64 = 5;
 /// One for each time that the producer sends.
 const LIMIT_FETCHES: f64 = 1000.0;
-/// Two writers, each once in a `batch.linger`.
-const LIMIT_TRANSACTIONS: f64 = 400.0;
+/// Each of two writers commits once per `batch.interval`.
+const LIMIT_TRANSACTIONS: f64 = 25.0;
 
 pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
     let (network, mut bounds) = (arena.kafka.network(), Vec::new());

@@ -5,5 +5,6 @@ mod brokers;
 mod dead_letters;
 pub(crate) mod faults;
 pub(crate) mod handover;
+mod pacing;
 mod positions;
 pub(crate) mod rebalance;

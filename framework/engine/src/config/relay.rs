@@ -58,7 +58,8 @@ pub(super) fn read(
             Some("dead-letter") => OnBadRecord::DeadLetter,
             _ => OnBadRecord::Stop,
         };
-    let batch = sink::read_batch(section.take("batch"), u64::MAX, LINGER, &path, &at, section.problems);
+    let batch = sink::batch_reader(section.take("batch"), &path, &at, section.problems);
+    let batch = sink::read_batch(batch, u64::MAX, LINGER);
     let example = kinds.first().map(|kind| format!("{{ kind = {:?}, url = {:?} }}", kind.name, kind.example));
     let source = section.required("source", &example.unwrap_or_default(), |node| Ok(node.clone()));
     let shared = ["drain", "timeout"].map(|key| Some((key, section.take(key)?)));
@@ -99,6 +100,7 @@ pub(super) fn read(
     sink.relay = Some(Box::new(RelaySection { outbox, topic: topic?, batch, on_bad_event }));
     // Lingering would not help, because the publisher waits for each ledger record before it writes the next.
     sink.batch.linger = Duration::ZERO;
+    sink.options.batch_interval = Duration::ZERO;
     Some(sink)
 }
 

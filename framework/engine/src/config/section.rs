@@ -81,6 +81,11 @@ impl<'p> SectionReader<'p> {
         self.optional(key, read)
     }
 
+    /// Returns whether an option is set and has not been removed yet.
+    pub(crate) fn has(&self, key: &str) -> bool {
+        self.table.contains_key(key)
+    }
+
     /// Returns the location of an option that has not been removed yet, or else that of the section.
     pub(crate) fn location_of(&self, key: &str) -> Location {
         self.table.get(key).map_or_else(|| self.at.clone(), |node| node.at.clone())

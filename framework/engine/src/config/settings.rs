@@ -16,12 +16,27 @@ use crate::model::store::controls::DeadLetterRangeSource;
 /// while it runs, but the client's limits are set only once.
 const MATCHES_EXPECTED: usize = 16;
 
-/// Everything that a running sink is configured with. A new option becomes a field here, because programs
+/// The options that no public struct has a field for. A new option becomes a field here, because programs
 /// construct [`SinkSettings`] with a struct literal, so that it cannot get another field.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct SinkOptions {
+    pub(crate) batch_interval: Duration,
+}
+
+impl SinkOptions {
+    /// Returns the defaults for settings that were made in code.
+    fn defaults(settings: &SinkSettings) -> Self {
+        let has_own_timing = settings.batch.linger != defaults::BATCH_LINGER;
+        Self { batch_interval: if has_own_timing { Duration::ZERO } else { defaults::BATCH_INTERVAL } }
+    }
+}
+
+/// Everything that a running sink is configured with.
 #[derive(Clone, Debug)]
 pub(crate) struct SinkConfig {
     /// The options of the public struct. They can be read as if they were fields of this one.
     pub(crate) base: SinkSettings,
+    pub(crate) options: SinkOptions,
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     pub(crate) dedupe: Option<DedupeOptions>,
     pub(crate) start_group: Option<String>,
@@ -35,6 +50,7 @@ impl SinkConfig {
     pub(crate) fn from_section(kafka: &KafkaSection, sink: &SinkSection) -> Self {
         Self {
             base: SinkSettings::for_store(kafka, sink),
+            options: sink.options.clone(),
             bad_records_max: sink.bad_records_max,
             dedupe: sink.dedupe.clone(),
             start_group: sink.start_group.clone(),
@@ -48,6 +64,10 @@ impl SinkConfig {
     fn keys_beyond_settings(&self) -> Vec<&'static str> {
         let keys = [
             ("bad_records_max", self.bad_records_max != Some(defaults::BAD_RECORDS_MAX)),
+            (
+                "batch.interval",
+                self.options.batch_interval != SinkOptions::defaults(&self.base).batch_interval,
+            ),
             ("dedupe", self.dedupe.is_some()),
             ("start", self.start_group.is_some()),
             ("mirror_offsets", self.mirror_offsets),
@@ -90,6 +110,7 @@ impl From<SinkSettings> for SinkConfig {
     /// Gives the other options their default values.
     fn from(settings: SinkSettings) -> Self {
         Self {
+            options: SinkOptions::defaults(&settings),
             base: settings,
             bad_records_max: Some(defaults::BAD_RECORDS_MAX),
             dedupe: None,

@@ -11,13 +11,15 @@ use super::handover::handover_conflict;
 use super::relay::RelaySection;
 use super::schema_files::SchemaFileOptions;
 use super::section::{self, SectionReader};
+use super::settings::SinkOptions;
 use super::target::{self, SinkKind, TargetSection};
 use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::schemas::Schemas;
 use crate::model::inbox::DedupeOptions;
 use crate::model::position::StartPolicy;
 use crate::model::settings::defaults::{
-    BAD_RECORDS_MAX, BATCH_BYTES, BATCH_LINGER, BATCH_ROWS, DRAIN, FOREIGN_KEY_WAIT, MEMORY, TIMEOUT, WRITERS,
+    BAD_RECORDS_MAX, BATCH_BYTES, BATCH_INTERVAL, BATCH_INTERVAL_MAX, BATCH_LINGER, BATCH_ROWS, DRAIN,
+    FOREIGN_KEY_WAIT, MEMORY, TIMEOUT, WRITERS,
 };
 use crate::model::settings::{BadRecordsMax, OnBadRecord, OnExpired, payload_limit};
 use crate::model::topics::Topics;
@@ -76,6 +78,7 @@ pub struct SinkSection {
     pub target: TargetSection,
     /// The sections `table`, `tables` and `operations`, for the sinks that accept them.
     pub(crate) tables: ConfigTable,
+    pub(crate) options: SinkOptions,
     pub(crate) places: OptionLocations,
     pub(crate) relay: Option<Box<RelaySection>>,
 }
@@ -212,7 +215,12 @@ pub(crate) fn read(
     let bytes_at = batch_node.as_ref().and_then(bytes_place);
     let to_kafka = kind.is_some_and(SinkKind::writes_to_kafka);
     let linger = if to_kafka { KAFKA_LINGER } else { BATCH_LINGER };
-    let batch = read_batch(batch_node, limit, linger, &path, &sink_at, problems);
+    let mut section = batch_reader(batch_node, &path, &sink_at, problems);
+    let default_interval = if to_kafka || section.has("linger") { Duration::ZERO } else { BATCH_INTERVAL };
+    let batch_interval = section
+        .optional("interval", |node| section::duration(node, Duration::ZERO, BATCH_INTERVAL_MAX))
+        .unwrap_or(default_interval);
+    let batch = read_batch(section, limit, linger);
     if to_kafka && start != StartPolicy::Earliest {
         problems.add(&start_at, format!("{path}.start: {}", crate::clients::kafka::ONLY_EARLIEST));
     }
@@ -245,6 +253,7 @@ pub(crate) fn read(
         target,
         tables,
         places: OptionLocations { group: group_at, memory: memory_at, batch_bytes: bytes_at },
+        options: SinkOptions { batch_interval },
         relay: None,
         schemas,
     })
@@ -257,20 +266,21 @@ fn bytes_place(batch: &ConfigNode) -> Option<Location> {
     }
 }
 
-pub(super) fn read_batch(
+pub(super) fn batch_reader<'p>(
     node: Option<ConfigNode>,
-    limit: u64,
-    linger: Duration,
     parent: &str,
     at: &Location,
-    problems: &mut ConfigProblems,
-) -> BatchSection {
+    problems: &'p mut ConfigProblems,
+) -> SectionReader<'p> {
     let node = node.unwrap_or_else(|| ConfigNode {
         at: at.clone(),
         path: format!("{parent}.batch"),
         value: Value::Table(ConfigTable::new()),
     });
-    let mut section = SectionReader::new(node, problems);
+    SectionReader::new(node, problems)
+}
+
+pub(super) fn read_batch(mut section: SectionReader<'_>, limit: u64, linger: Duration) -> BatchSection {
     let rows = section.optional("rows", |node| section::integer(node, 1, 1_000_000)).unwrap_or(BATCH_ROWS);
     let bytes = section
         .optional("bytes", |node| section::bytes(node, 1 << 10, 1 << 29))

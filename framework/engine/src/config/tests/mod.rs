@@ -282,3 +282,13 @@ fn a_schema_registry_is_shown_without_secrets_and_its_mistakes_are_named() {
         assert!(said.contains(says) && !said.contains("hunter2") && said.lines().count() == 1, "{said}");
     }
 }
+
+#[test]
+fn a_configuration_that_sets_linger_is_paced_only_on_request() {
+    for (lines, milliseconds) in
+        [("", 100), ("batch.linger = '5 ms'", 0), ("batch = { linger = '5 ms', interval = '30 ms' }", 30)]
+    {
+        let config = load(&sink(lines), &[]).unwrap();
+        assert_eq!(config.sinks[0].options.batch_interval.as_millis(), milliseconds, "{lines}");
+    }
+}

@@ -115,6 +115,15 @@ impl SinkTask {
         self
     }
 
+    /// Sets the minimum time between two transactions of a writer that are not full. It is limited to one
+    /// second. The default is 100 ms, or zero if the settings do not have the default linger time.
+    #[must_use]
+    pub fn batch_interval(mut self, interval: std::time::Duration) -> Self {
+        self.settings.options.batch_interval =
+            interval.min(crate::model::settings::defaults::BATCH_INTERVAL_MAX);
+        self
+    }
+
     /// Also commits the stored offsets to the sink's Kafka consumer group, about once a second and at the
     /// end. The sink never takes its position from there.
     #[must_use]

@@ -9,6 +9,7 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::model::record::TopicPartition;
 use crate::model::settings::BatchLimits;
 use crate::runtime::writer::buffered::FirstRecordTime;
+use crate::runtime::writer::pacer::CommitPacer;
 
 /// The minimum time between transactions that only advance offsets and write no rows.
 const PROGRESS_EVERY: Duration = Duration::from_secs(1);
@@ -19,6 +20,7 @@ const TIMER_STEP: Duration = Duration::from_millis(1);
 /// Builds the next batch while the previous one commits.
 pub(crate) struct BatchBuilder {
     limits: BatchLimits,
+    pub(crate) pacer: CommitPacer,
     builders: Vec<SliceBuilder>,
     /// The index of each partition's builder in `builders`.
     slots: HashMap<TopicPartition, usize>,
@@ -40,6 +42,7 @@ impl BatchBuilder {
     pub(crate) fn new(limits: BatchLimits) -> Self {
         Self {
             limits,
+            pacer: CommitPacer::new(Duration::ZERO),
             builders: Vec::new(),
             slots: HashMap::new(),
             topics: HashSet::new(),
@@ -51,6 +54,11 @@ impl BatchBuilder {
             first_record: None,
             progress_from: Instant::now(),
         }
+    }
+
+    /// Sets the minimum time between two batches that are not full.
+    pub(crate) fn paced(self, interval: Duration) -> Self {
+        Self { pacer: CommitPacer::new(interval), ..self }
     }
 
     /// Returns an owned `TopicPartition`. It does not allocate if the topic has been seen before.
@@ -128,7 +136,7 @@ impl BatchBuilder {
             return Some(if self.is_full() {
                 first
             } else {
-                first + self.limits.linger.saturating_sub(TIMER_STEP)
+                self.pacer.delay(first + self.limits.linger.saturating_sub(TIMER_STEP))
             });
         }
         if self.builders.iter().all(SliceBuilder::is_untouched) {
@@ -139,6 +147,7 @@ impl BatchBuilder {
 
     /// Closes the batch, and returns each partition's slice as one part.
     pub(crate) fn take_parts(&mut self, now: Instant) -> Vec<Part> {
+        self.pacer.closed(now, self.is_full());
         self.progress_from = now + PROGRESS_EVERY;
         self.first_record = None;
         let count = self.builders.len().max(1);
@@ -210,6 +219,25 @@ mod tests {
         let first = Instant::now();
         batch_builder.pushed(1, first);
         assert_eq!(batch_builder.due().map(|due| due + TIMER_STEP), Some(first + linger));
+    }
+
+    #[test]
+    fn only_a_small_batch_that_closely_follows_another_one_waits() {
+        let limits = BatchLimits { rows: 2, bytes: 100, linger: Duration::ZERO };
+        let mut batch_builder = BatchBuilder::new(limits).paced(Duration::from_millis(100));
+        let start = Instant::now();
+        let at = |milliseconds| start + Duration::from_millis(milliseconds);
+        for (case, arrival, records, due) in [
+            ("the first record", 0, 1, 0),
+            ("a steady stream", 10, 1, 100),
+            ("a full batch", 110, 2, 110),
+            ("the rest of a backlog", 111, 1, 111),
+            ("after a quiet period", 250, 1, 250),
+        ] {
+            (0..records).for_each(|_| batch_builder.pushed(1, at(arrival)));
+            assert_eq!(batch_builder.due(), Some(at(due)), "{case}");
+            batch_builder.take_parts(at(due));
+        }
     }
 
     fn closed(batch_builder: &mut BatchBuilder) -> Vec<(i32, i64, i64, usize)> {

@@ -11,6 +11,7 @@ mod buffered;
 mod examination;
 mod gate;
 mod inbox;
+mod pacer;
 mod run;
 mod schema_wait;
 pub(crate) mod state;

@@ -108,6 +108,7 @@ pub(crate) enum WriterMessage {
 #[derive(Clone, Debug)]
 pub(crate) struct WriterSettings {
     pub(crate) batch: BatchLimits,
+    pub(crate) batch_interval: Duration,
     /// The writer stops draining its queue when its closed batches hold this many payload bytes.
     pub(crate) ahead: usize,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
@@ -207,7 +208,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             match self.wait(&mut inbox, &fd, draining).await {
                 WriterWakeup::Instruction(Some(WriterInstruction::End) | None) => return,
                 WriterWakeup::Instruction(Some(instruction)) => self.instruct(instruction),
-                WriterWakeup::Ended(ended) => self.ended(*ended),
+                WriterWakeup::Ended(ended) => {
+                    self.inform_pacer((*ended).as_ref().ok());
+                    self.ended(*ended);
+                }
                 WriterWakeup::Examined(examined) => self.examined(*examined),
                 WriterWakeup::Settled(answer) => self.settled(answer),
                 WriterWakeup::Queue => {
@@ -254,6 +258,15 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
             () = tokio::task::yield_now(), if draining => WriterWakeup::Due,
             () = tokio::time::sleep_until(until.into()), if !draining => WriterWakeup::Due,
+        }
+    }
+
+    fn inform_pacer(&mut self, ended: Option<&EndedAttempt<S, K>>) {
+        let pacer = &mut self.batch_builder.pacer;
+        match ended {
+            Some((attempt, _, TransactionOutcome::Committed(_))) => pacer.advanced(attempt.took.advance),
+            Some((_, Some(_), _)) => {}
+            _ => pacer.disconnected(),
         }
     }
 

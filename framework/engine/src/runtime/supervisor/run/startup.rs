@@ -37,6 +37,7 @@ impl<S: Store> Supervisor<S> {
         batch.rows = store.batch_records_max().map_or(batch.rows, |most| batch.rows.min(most.max(1)));
         let writer_settings = WriterSettings {
             batch,
+            batch_interval: settings.options.batch_interval,
             ahead: settings.payload_share(),
             call_max: settings.call_max(),
             group: Arc::clone(&settings.group),

@@ -52,7 +52,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         index,
         store,
         config,
-        batch_builder: BatchBuilder::new(settings.batch),
+        batch_builder: BatchBuilder::new(settings.batch).paced(settings.batch_interval),
         state: WriterState::new(settings.policy).stopping_at(settings.bad_records_max),
         settings,
         to_supervisor,
