@@ -51,7 +51,7 @@ impl CompletenessTracker {
     pub(crate) async fn watch<S: Store>(self: Arc<Self>, store: Arc<S>, watch_list: SharedWatchList) {
         let (mut last, mut told) = (Instant::now(), false);
         loop {
-            tokio::time::sleep(EVERY).await;
+            watch_list.next_query(EVERY).await;
             let ours = watch_list.get().places;
             let first = ours.keys().filter(|place| place.partition == 0);
             let topics: Vec<Arc<str>> = first.map(|place| Arc::clone(&place.topic)).collect();

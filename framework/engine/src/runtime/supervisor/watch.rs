@@ -19,6 +19,10 @@ use crate::runtime::supervisor::new_topics::NewTopic;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 
 const EVERY: Duration = Duration::from_secs(1);
+/// A sink is idle once all its partitions have been running for this long without a commit.
+const IDLE_AFTER: Duration = Duration::from_secs(30);
+/// An idle sink waits this many times longer between its queries to the database.
+const IDLE_FACTOR: u32 = 5;
 /// A warning is logged after this long without topic metadata or topic ids.
 const BLIND_AFTER: Duration = Duration::from_secs(15);
 /// The timeout of one request. A request that hangs is abandoned, and the next one tries again.
@@ -62,6 +66,10 @@ pub(crate) struct WatchList {
     pub(crate) places: HashMap<TopicPartition, Option<i64>>,
     /// The partitions that have committed no transaction since the previous tick.
     pub(crate) quiet: HashMap<TopicPartition, KnownRow>,
+    /// Whether a partition is not running. It may wait for an operator, whose command should act quickly.
+    pub(crate) has_waiting_partition: bool,
+    /// Since when all partitions have been running at the same offsets.
+    pub(crate) unchanged_since: Option<Instant>,
 }
 
 /// What the supervisor last knew about an offset row.
@@ -73,8 +81,28 @@ pub(crate) struct KnownRow {
 }
 
 impl SharedWatchList {
-    pub(crate) fn set(&self, look: WatchList) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = look;
+    pub(crate) fn set(&self, mut list: WatchList) {
+        let mut current = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if !list.has_waiting_partition && list.places == current.places {
+            list.unchanged_since = current.unchanged_since.or_else(|| Some(Instant::now()));
+        }
+        *current = list;
+    }
+
+    /// Waits until a periodic query to the database is due. That is after `interval`, or after a multiple of
+    /// it while the sink is idle.
+    pub(crate) async fn next_query(&self, interval: Duration) {
+        for _ in 0..IDLE_FACTOR {
+            tokio::time::sleep(interval).await;
+            if !self.is_idle(Instant::now()) {
+                break;
+            }
+        }
+    }
+
+    fn is_idle(&self, now: Instant) -> bool {
+        let since = self.0.lock().unwrap_or_else(PoisonError::into_inner).unchanged_since;
+        since.is_some_and(|since| now >= since + IDLE_AFTER)
     }
 
     pub(crate) fn get(&self) -> WatchList {
@@ -185,7 +213,7 @@ async fn poll_rows<S: Store>(
     to_supervisor: &UnboundedSender<BackgroundTaskResult>,
 ) {
     while !to_supervisor.is_closed() {
-        tokio::time::sleep(EVERY).await;
+        watch_list.next_query(EVERY).await;
         let quiet = watch_list.get().quiet;
         if quiet.is_empty() {
             continue;
@@ -211,6 +239,19 @@ async fn poll_rows<S: Store>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_commit_or_a_waiting_partition_ends_the_idle_period() {
+        let list = SharedWatchList::default();
+        for (offset, has_waiting_partition, becomes_idle) in
+            [(1, false, false), (1, false, true), (2, false, false), (2, false, true), (2, true, false)]
+        {
+            let places = [(TopicPartition::new("t", 0), Some(offset))].into();
+            list.set(WatchList { places, has_waiting_partition, ..WatchList::default() });
+            assert!(!list.is_idle(Instant::now()));
+            assert_eq!(list.is_idle(Instant::now() + IDLE_AFTER), becomes_idle);
+        }
+    }
 
     #[test]
     fn only_an_id_that_was_told_once_is_missed() {

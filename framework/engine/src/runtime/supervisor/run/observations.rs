@@ -16,6 +16,7 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn update_watch_list(&mut self) {
         let mut look = WatchList { topics: self.subscription.topics(), ..WatchList::default() };
         for (place, partition) in self.partitions.iter() {
+            look.has_waiting_partition |= !matches!(partition.lifecycle, PartitionState::Running { .. });
             look.places.insert(place.clone(), partition.stored);
             if !self.active.remove(place) && partition.is_settled() {
                 let known = KnownRow { fence: partition.seen, stored: partition.stored };
