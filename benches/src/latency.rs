@@ -1,4 +1,4 @@
-//! A steady flow of orders with the default settings, and how long each takes from its producer to its row, by Postgres' commit times.
+//! The time from the producer to the commit for a steady flow of orders, without pacing.
 
 use std::path::Path;
 
@@ -86,6 +86,7 @@ impl Rate {
             .await;
         let config = format!(
             "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\ngroup = {topic:?}\n\
+             batch.linger = '5 ms'\n\
              target = {{ kind = \"postgres\", url = {:?} }}\ntable = {{ table = \"orders\", columns = {{ appended = \"timestamp\" }} }}\n",
             kafka.bootstrap(),
             schema.url()

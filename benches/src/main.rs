@@ -12,6 +12,7 @@ mod formats;
 mod insert;
 mod keyed;
 mod latency;
+mod live_load;
 mod loads;
 mod pairs;
 mod peers;
@@ -140,6 +141,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
         figures.push(peers::measure(kafka().await, &postgres, peer, rows * 5 / 2).await);
     }
     figures.extend(latency::measure(&postgres, asked).await);
+    if asked.wants(live_load::NAME) || asked.wants("live_load_snapshot") {
+        figures.extend(live_load::measure(kafka().await, &postgres, asked.base.as_deref()).await);
+    }
     for change in keyed::ASKED.iter().filter(|change| asked.wants(change.name)) {
         figures.push(change.measure(kafka().await, &postgres, rows, asked.rounds()).await);
     }

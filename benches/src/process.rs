@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use oncesink_test_support::process::{Launch, Process, sibling};
+use oncesink_test_support::process::{Launch, Process, program};
 use oncesink_test_support::scrape::Http;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -22,9 +22,9 @@ pub(crate) struct Watched {
     pub(crate) metrics: BTreeMap<String, f64>,
 }
 
-/// The command that was built with this program.
+/// The command that was built with this program, unless `ONCESINK_TEST_COMMAND` names another.
 pub(crate) fn built() -> PathBuf {
-    sibling("oncesink")
+    program()
 }
 
 /// The Cargo profile of that command, which is the name of the folder that it was built in.

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 43] = [
+pub(crate) const NAMES: &[&str] = &[
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -18,6 +18,8 @@ pub(crate) const NAMES: [&str; 43] = [
     "p99_at_1000",
     "p50_at_20000",
     "p99_at_20000",
+    "live_load",
+    "live_load_snapshot",
     "upsert_new",
     "upsert_existing",
     "delete",
