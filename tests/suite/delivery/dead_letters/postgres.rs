@@ -103,7 +103,7 @@ async fn c119_a_null_character_is_a_dead_letter_in_the_transaction_of_the_record
         pipeline
             .schema
             .execute(&format!(
-                "DROP TABLE \"{topic}\"; CREATE TABLE \"{topic}\" (id int PRIMARY KEY, note text)",
+                "DROP TABLE \"{topic}\"; CREATE TABLE \"{topic}\" (id int PRIMARY KEY, note text, began timestamptz DEFAULT now())",
                 topic = pipeline.topic
             ))
             .await;
@@ -133,8 +133,8 @@ async fn c119_a_null_character_is_a_dead_letter_in_the_transaction_of_the_record
         let transactions: i64 = pipeline
             .schema
             .value(&format!(
-                "SELECT count(DISTINCT xmin::text) FROM (SELECT xmin FROM \"{}\" UNION ALL SELECT xmin FROM oncesink_dead_letters
-                 UNION ALL SELECT xmin FROM kafka_offsets) AS written",
+                "SELECT count(DISTINCT began) FROM (SELECT began FROM \"{}\" UNION ALL SELECT first_seen FROM oncesink_dead_letters
+                 UNION ALL SELECT updated_at FROM kafka_offsets) AS written",
                 pipeline.topic
             ))
             .await;
