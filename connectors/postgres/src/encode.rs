@@ -142,8 +142,8 @@ struct Encoder<'c> {
     block: BlockBuilder<'c>,
     /// For the OID of each table, the number of staging tables that it has used.
     staged: HashMap<u32, usize>,
-    /// The OIDs of the tables that have had [`Changes::updates`]. An upsert that was merged into such an update
-    /// does not create its row.
+    /// The OIDs of the tables that have had [`Changes::updates`]. An upsert that was merged into such an
+    /// update does not create its row.
     updated: HashSet<u32>,
     plan: EncodedBatch,
 }

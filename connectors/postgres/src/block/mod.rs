@@ -1,8 +1,9 @@
 //! Runs many single-row steps in order on the server, in a fixed number of round trips.
 //!
 //! A PL/pgSQL block has one statement for each kind of step, and loops over a *program*, which is an array of
-//! integers. Each step in it is the number of a statement, followed by the place of each of its values. A block
-//! cannot have parameters, so the program and the values are bound to cursors, from which the block reads them.
+//! integers. Each step in it is the number of a statement, followed by the place of each of its values. A
+//! block cannot have parameters, so the program and the values are bound to cursors, from which the block
+//! reads them.
 //!
 //! Invariants: the values of records are only ever binary parameters or variables, never SQL text. Nothing
 //! remains in the session, and no privileges on tables are needed beyond those of the steps.
@@ -30,7 +31,8 @@ pub(crate) struct Block {
     /// The element type of each array of values.
     pools: Vec<String>,
     statements: Vec<StepStatement>,
-    /// The steps that can make a record bad, in the order of the program. A step has one entry for each record.
+    /// The steps that can make a record bad, in the order of the program. A step has one entry for each
+    /// record.
     sources: Vec<StepSource>,
     /// Whether a rejected record is rolled back and reported, instead of failing the block.
     is_by_record: bool,

@@ -57,7 +57,8 @@ impl Block {
                     );
                     let doing = format!("{} {}{objects}", action.keywords(), table.display());
                     let failure = error.classify().context(&doing);
-                    // The source of a failure marks it as unexplained, and then the framework must examine it.
+                    // The source of a failure marks it as unexplained, and then the framework must examine
+                    // it.
                     if failure.class != Class::BadRecord || failure.source.is_some() {
                         return Err(failure);
                     }
@@ -84,8 +85,8 @@ impl Block {
     }
 }
 
-/// Returns whether the input function of a type may report this state. PostGIS reports a malformed geometry as
-/// an internal error, and ltree reports a malformed path as a syntax error.
+/// Returns whether the input function of a type may report this state. PostGIS reports a malformed geometry
+/// as an internal error, and ltree reports a malformed path as a syntax error.
 pub(crate) fn may_come_from_parsing(state: &str) -> bool {
     state == "XX000"
         || (state != "42501" && ["22", "3F", "42", "54"].iter().any(|class| state.starts_with(class)))

@@ -1,8 +1,8 @@
 //! Collects the values of a block, and binds them to cursors.
 //!
-//! The cursor `oncesink_values` has one row: the program, the subscripts at which its records end, and a *pool*
-//! for each type, which is an array of all values of that type. An array cannot be an element of another, so
-//! each array is a row of the cursor `oncesink_arrays`, which has a column for each type.
+//! The cursor `oncesink_values` has one row: the program, the subscripts at which its records end, and a
+//! *pool* for each type, which is an array of all values of that type. An array cannot be an element of
+//! another, so each array is a row of the cursor `oncesink_arrays`, which has a column for each type.
 
 use crate::catalog::{ColumnType, ScalarType};
 use crate::statement::{self, BinaryParameter, BoundStatement, StatementReuse};

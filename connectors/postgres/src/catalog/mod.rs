@@ -68,8 +68,8 @@ pub struct Table {
     pub(crate) row_security: bool,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// Whether a constraint between rows of this table is checked at the end of a statement, as a foreign key to
-    /// the table itself is. Rows can then be valid together, but not one at a time.
+    /// Whether a constraint between rows of this table is checked at the end of a statement, as a foreign key
+    /// to the table itself is. Rows can then be valid together, but not one at a time.
     pub(crate) checks_rows_together: bool,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
     pub(crate) may_lock: bool,

@@ -104,8 +104,8 @@ impl Action {
 }
 
 /// Returns the statements that apply an action to a whole group of rows, or `None` if it can only be applied
-/// row by row. `nth` distinguishes several writes to one table in the same transaction, so that none reads the
-/// rows that another has staged.
+/// row by row. `nth` distinguishes several writes to one table in the same transaction, so that none reads
+/// the rows that another has staged.
 pub(crate) fn for_group(
     target: &WriteTarget<Table>,
     merge: &MergeRules,

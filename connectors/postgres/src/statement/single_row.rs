@@ -1,7 +1,7 @@
 //! Builds the PL/pgSQL statements that write one row, whose values are in variables.
 //!
-//! Invariant: rows with different columns share a statement only if it has the same effect for each of them as
-//! a statement that names just its own columns.
+//! Invariant: rows with different columns share a statement only if it has the same effect for each of them
+//! as a statement that names just its own columns.
 
 use oncesink_sql::plan::{MergeRules, Mode, WriteTarget};
 
