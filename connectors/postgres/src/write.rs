@@ -47,6 +47,9 @@ pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(
 /// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
 /// encoded.
 pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch) -> Result<Findings, SinkError> {
+    // A block may contain custom SQL.
+    let needs_guard =
+        tx.needs_guard || plan.operations.iter().any(|step| matches!(step, Operation::Block(_)));
     let (mut now, mut findings) = (None, Findings::default());
     for (nth, operation) in plan.operations.iter().enumerate() {
         match operation {
@@ -79,6 +82,7 @@ pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch) -> Result<Findings, S
     };
     check_unaltered(plan, &now)?;
     check_omissions(tx, plan).await?;
+    tx.needs_guard = needs_guard || now.iter().any(|table| table.may_defer);
     Ok(findings)
 }
 

@@ -145,14 +145,8 @@ impl TestDatabaseServer for Schema {
     type Foreign = PgConnection;
     const DEMANDS_TLS: &'static str = "&sslmode=require";
     const SOME_TOKEN: &'static str = "gen_random_uuid()";
-    const CALLS: &'static [&'static str] = &[
-        "pg_backend_pid",
-        "BEGIN",
-        "pg_catalog.pg_attribute",
-        "SET last_offset",
-        "RELEASE SAVEPOINT",
-        "ROLLBACK",
-    ];
+    const CALLS: &'static [&'static str] =
+        &["pg_backend_pid", "BEGIN", "pg_catalog.pg_attribute", "SET last_offset", "ROLLBACK"];
     const SETTLES: &'static [&'static str] = &["FOR UPDATE OF o", "SET owner_epoch"];
 
     async fn execute_unguarded(&self, sql: &str) {

@@ -69,6 +69,27 @@ async fn on_mysql(name: &str) {
     count(name, "MySQL", database.url(), false).await;
 }
 
+/// The round trips are BEGIN, the offsets, the rows, the table's definition and COMMIT. A table that can defer
+/// a check needs one more.
+#[tokio::test]
+async fn a_small_transaction_takes_five_round_trips_on_postgres() {
+    for (constraint, expected) in [("UNIQUE", 5), ("UNIQUE DEFERRABLE INITIALLY DEFERRED", 6)] {
+        let schema = Servers::shared().await.postgres().schema("small").await;
+        schema.execute(&format!("CREATE TABLE shop (id int {constraint})")).await;
+        let proxy = DelayProxy::start(schema.url(), Duration::ZERO);
+        let topics = ["shop".to_owned()].into();
+        let settings = Settings { url: proxy.url(), is_pooled: false, mappings: "", topics, partitions: 1 };
+        let mut writer = Writer::start(&settings).await.unwrap();
+        let mut totals = Vec::new();
+        for id in 0..2 {
+            let (place, value) = (TopicPartition::new("shop", 0), Some(format!("{{\"id\":{id}}}")));
+            writer.write(&[Message { place, key: String::new(), value, header: None }]).await.unwrap();
+            totals.push(proxy.round_trips());
+        }
+        assert_eq!((totals[1] - totals[0], schema.count("shop").await), (expected, 2), "{constraint}");
+    }
+}
+
 macro_rules! tests {
     ($($name:ident),+ $(,)?) => {
         mod postgres {

@@ -91,6 +91,7 @@ const SIMILAR: &str = "
 pub(crate) const FINGERPRINTS: &str = "
     SELECT f.* FROM pg_catalog.unnest((SELECT $1::oid[])) AS t (oid), LATERAL (
     SELECT n.nspname::text AS schema, c.relname::text AS name,
+           c.relkind <> 'r' OR c.relhastriggers OR c.relhasrules OR c.relhassubclass AS may_defer,
            c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text
                || CASE WHEN c.relhasrules THEN
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
@@ -106,7 +107,7 @@ pub(crate) const FINGERPRINTS: &str = "
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relkind, n.nspname) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relkind, n.nspname, may_defer) f";
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
@@ -225,6 +226,8 @@ pub(crate) struct TableFingerprint {
     schema: String,
     name: String,
     fingerprint: String,
+    /// Whether a write can leave work for COMMIT. Deferrable constraints are implemented as triggers.
+    pub(crate) may_defer: bool,
 }
 
 impl TableFingerprint {
@@ -234,6 +237,7 @@ impl TableFingerprint {
             schema: row.try_get("schema")?,
             name: row.try_get("name")?,
             fingerprint: row.try_get("fingerprint")?,
+            may_defer: row.try_get("may_defer")?,
         })
     }
 

@@ -23,12 +23,16 @@ type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 pub struct Tx {
     session: Session,
     savepoint: String,
+    /// Whether a statement may have failed, ended the transaction or deferred a check. Every use of the
+    /// connection sets this. Only code that knows all effects of its statements restores the earlier value.
+    pub(crate) needs_guard: bool,
 }
 
 impl Tx {
     /// Returns the connection for running statements. If you send COMMIT or ROLLBACK through it, the
     /// framework detects that and stops the sink.
     pub fn sql(&mut self) -> &mut PgConnection {
+        self.needs_guard = true;
         &mut self.session.connection
     }
 
@@ -67,13 +71,13 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
     let begin = format!("{settings}{}{free_names}; SAVEPOINT {savepoint}", session.id.mark());
     session.was_used = true;
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
-    Ok(Tx { session, savepoint })
+    Ok(Tx { session, savepoint, needs_guard: false })
 }
 
 /// Advances all offsets in one statement. A row is updated only if it has our fence and the expected offset,
 /// and is not paused.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-    let names = tx.names();
+    let (names, needed_guard) = (tx.names(), tx.needs_guard);
     let statement = format!(
         "UPDATE {} AS o
          SET last_offset = w.to_offset,
@@ -107,6 +111,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         .fetch_all(tx.sql())
         .await
         .map_err(|error| Failure::from(error).context("advance"))?;
+    tx.needs_guard = needed_guard;
     let mut matched = by_partition(&moved, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
 }
@@ -131,6 +136,9 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
         return Err(Failure::fatal(
             "the connector left a transaction of its own open inside the sink's transaction",
         ));
+    }
+    if !tx.needs_guard {
+        return Ok(());
     }
     let guard = format!("RELEASE SAVEPOINT {}; SET CONSTRAINTS ALL IMMEDIATE", tx.savepoint);
     let guarded = match tx.sql().execute(&*guard).await {

@@ -49,13 +49,8 @@ async fn leave_out(pipeline: &TestPipeline, store: &Postgres) -> Vec<(i32, i64)>
 
 async fn fault(dice: &mut Dice, pipeline: &TestPipeline, proxy: &Proxy, process: &mut Process) {
     let cut = dice.of(&[Action::CutBefore, Action::CutAfter]);
-    let statement = dice.of(&[
-        "BEGIN",
-        "SET last_offset",
-        "RELEASE SAVEPOINT",
-        "pg_catalog.pg_attribute",
-        "FOR UPDATE OF o",
-    ]);
+    let statement =
+        dice.of(&["BEGIN", "SET last_offset", "may_defer", "pg_catalog.pg_attribute", "FOR UPDATE OF o"]);
     match dice.throw(9) {
         0 | 1 => proxy.arm(Point::CommitOf(pipeline.topic.clone()), cut),
         2 => proxy.arm(Point::Commit, cut),

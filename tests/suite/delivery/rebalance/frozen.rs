@@ -107,7 +107,7 @@ async fn c121_frozen_in_mid_copy() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c121_frozen_between_statements() {
-    let point = Point::Statement("RELEASE SAVEPOINT".into());
+    let point = Point::Statement("FROM STDIN".into());
     let (pipeline, proxy, frozen) = owner::<Schema>("between", |_| (point, Action::Hold)).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     frozen.freeze();

@@ -40,7 +40,7 @@ async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
     pipeline.sink_lines = "writers = 1".to_owned();
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
-    proxy.arm(Point::Statement("RELEASE SAVEPOINT".into()), Action::Hold);
+    proxy.arm(Point::Statement("SET last_offset".into()), Action::Hold);
     let process = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.held == 1).await;
     process.terminate();
@@ -87,7 +87,7 @@ async fn a_second_signal_aborts<P: TestDatabaseServer>() {
     let mut pipeline = pipeline::<P>("abort", 2).await;
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
-    proxy.arm(Point::Statement("RELEASE SAVEPOINT".into()), Action::StallBefore);
+    proxy.arm(Point::CommitOf("SET last_offset".into()), Action::StallBefore);
     let process = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.stalls == 1).await;
     process.terminate();

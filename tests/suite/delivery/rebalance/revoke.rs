@@ -121,7 +121,7 @@ async fn a_killed_owners_open_transaction_does_not_hold_up_the_next_one() {
     pipeline.produce(2_000).await;
     let proxy = Proxy::start(pipeline.schema.url());
     // The server does not learn of the kill: the proxy stands between.
-    proxy.arm(Point::Statement("RELEASE SAVEPOINT".into()), Action::StallBefore);
+    proxy.arm(Point::CommitOf("SET last_offset".into()), Action::StallBefore);
     let first = pipeline.run_through(proxy.url());
     proxy.wait_for(|seen| seen.stalls == 1).await;
     first.kill9();
