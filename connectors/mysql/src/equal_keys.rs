@@ -14,6 +14,7 @@ use sqlx::Row;
 use crate::catalog::{Collation, ColumnType, Table};
 use crate::sink::{BatchChanges, TableChanges};
 use crate::store::Tx;
+use crate::store::script::Command;
 
 /// The target size of one query in bytes. It is below any usable value of `max_allowed_packet`.
 const QUERY_BYTES: usize = 256 * 1024;
@@ -32,29 +33,30 @@ pub(crate) async fn find(
     // Handle all writes to a target together, because keys from different writes may turn out equal.
     let uncertain: BTreeSet<usize> =
         plan.work.iter().filter(|work| is_uncertain(work)).map(|work| work.target).collect();
-    for index in uncertain {
-        let target = &targets[index];
-        let keys = keys(plan, index, target);
-        let mut alike = alike(tx, target, &keys).await?;
-        while !alike.is_empty() {
-            let pairs: Vec<[&Vec<u8>; 2]> = alike.iter().flat_map(|keys| with_first(keys)).collect();
-            let mut equal = equal(tx, target, &pairs).await?.into_iter();
-            // Keys that differ from the first may still equal each other, so they stay for another round.
-            for keys in &mut alike {
-                let first = keys.remove(0);
-                keys.retain(|key| match equal.next() {
-                    Some(true) => {
-                        same.add(index, key, first);
-                        false
-                    }
-                    _ => true,
-                });
-            }
-            alike.retain(|keys| keys.len() > 1);
+    let mut all: Vec<_> =
+        uncertain.into_iter().map(|index| (index, keys(plan, index, &targets[index]))).collect();
+    all.retain(|(_, keys)| keys.len() > 1);
+    let mut alike = alike(tx, targets, &all).await?;
+    while !alike.is_empty() {
+        let mut equal = equal(tx, targets, &alike).await?.into_iter();
+        // Keys that differ from the first may still equal each other, so they stay for another round.
+        for (index, keys) in &mut alike {
+            let first = keys.remove(0);
+            keys.retain(|key| match equal.next() {
+                Some(true) => {
+                    same.add(*index, key, first);
+                    false
+                }
+                _ => true,
+            });
         }
+        alike.retain(|(_, keys)| keys.len() > 1);
     }
     Ok(same)
 }
+
+/// Keys that may be equal, with the index of their target.
+type Candidates<'k> = (usize, Vec<&'k Vec<u8>>);
 
 /// Pairs the first key with each of the others.
 fn with_first<'k>(keys: &[&'k Vec<u8>]) -> Vec<[&'k Vec<u8>; 2]> {
@@ -103,54 +105,66 @@ fn keys(plan: &BatchChanges, index: usize, target: &WriteTarget<Table>) -> Vec<V
 /// group.
 async fn alike<'k>(
     tx: &mut Tx,
-    target: &WriteTarget<Table>,
-    keys: &'k [Vec<u8>],
-) -> Result<Vec<Vec<&'k Vec<u8>>>, SinkError> {
-    if keys.len() < 2 {
-        return Ok(Vec::new());
+    targets: &[WriteTarget<Table>],
+    all: &'k [(usize, Vec<Vec<u8>>)],
+) -> Result<Vec<Candidates<'k>>, SinkError> {
+    let mut commands = Vec::new();
+    for (index, keys) in all {
+        let rows: Vec<[&Vec<u8>; 1]> = keys.iter().map(|key| [key]).collect();
+        commands.extend(queries(&targets[*index], &digest(&targets[*index], weights(keys)), &rows));
     }
-    let rows: Vec<[&Vec<u8>; 1]> = keys.iter().map(|key| [key]).collect();
-    let digests: Vec<Vec<u8>> = evaluate(tx, target, &digest(target, weights(keys)), &rows).await?;
-    let mut alike: HashMap<Vec<u8>, Vec<&Vec<u8>>> = HashMap::new();
-    for (key, digest) in keys.iter().zip(digests) {
-        alike.entry(digest).or_default().push(key);
+    let mut digests = evaluate::<Vec<u8>>(tx, &commands).await?.into_iter();
+    let mut candidates = Vec::new();
+    for (index, keys) in all {
+        let mut alike: HashMap<Vec<u8>, Vec<&Vec<u8>>> = HashMap::new();
+        for (key, digest) in keys.iter().zip(&mut digests) {
+            alike.entry(digest).or_default().push(key);
+        }
+        candidates.extend(alike.into_values().filter(|keys| keys.len() > 1).map(|keys| (*index, keys)));
     }
-    Ok(alike.into_values().filter(|keys| keys.len() > 1).collect())
+    Ok(candidates)
 }
 
-/// Asks the server whether the two keys of each pair are equal. The weights are not enough, because some
-/// collations give different characters the same weight.
+/// Asks the server whether the first key of each group equals each of the others. The weights are not enough,
+/// because some collations give different characters the same weight.
 async fn equal(
     tx: &mut Tx,
-    target: &WriteTarget<Table>,
-    pairs: &[[&Vec<u8>; 2]],
+    targets: &[WriteTarget<Table>],
+    candidates: &[Candidates<'_>],
 ) -> Result<Vec<bool>, SinkError> {
-    let columns = texts(target).map(|(nth, collation)| {
-        let [one, other] = [0, 1].map(|key| collated(&alias(key, nth), collation));
-        format!("{one} = {other}")
-    });
-    let equal = columns.collect::<Vec<_>>().join(" AND ");
-    let answers: Vec<Option<i64>> = evaluate(tx, target, &equal, pairs).await?;
+    let mut commands = Vec::new();
+    for groups in candidates.chunk_by(|one, next| one.0 == next.0) {
+        let target = &targets[groups[0].0];
+        let columns = texts(target).map(|(nth, collation)| {
+            let [one, other] = [0, 1].map(|key| collated(&alias(key, nth), collation));
+            format!("{one} = {other}")
+        });
+        let pairs: Vec<[&Vec<u8>; 2]> = groups.iter().flat_map(|(_, keys)| with_first(keys)).collect();
+        commands.extend(queries(target, &columns.collect::<Vec<_>>().join(" AND "), &pairs));
+    }
+    let answers: Vec<Option<i64>> = evaluate(tx, &commands).await?;
     Ok(answers.into_iter().map(|equal| equal == Some(1)).collect())
 }
 
-/// Has the server evaluate an expression for each row of keys.
-async fn evaluate<T, const KEYS: usize>(
-    tx: &mut Tx,
+/// Runs queries, and returns the first column of all their rows.
+async fn evaluate<T>(tx: &mut Tx, commands: &[Command<'_>]) -> Result<Vec<T>, sqlx::Error>
+where
+    T: for<'r> sqlx::Decode<'r, sqlx::MySql>,
+{
+    let replies = tx.run(commands).await.all()?;
+    replies.iter().flat_map(|reply| &reply.rows).map(|row| row.try_get_unchecked(0)).collect()
+}
+
+/// Returns the queries that evaluate an expression for each row of keys.
+fn queries<const KEYS: usize>(
     target: &WriteTarget<Table>,
     expression: &str,
     rows: &[[&Vec<u8>; KEYS]],
-) -> Result<Vec<T>, SinkError>
-where
-    T: for<'r> sqlx::Decode<'r, sqlx::MySql> + sqlx::Type<sqlx::MySql>,
-{
+) -> Vec<Command<'static>> {
     let places = (0..KEYS).flat_map(|key| (0..target.key.len()).map(move |nth| (key, nth)));
     let columns = places.map(|(key, nth)| format!("{} LONGTEXT PATH '$[{key}][{nth}]'", alias(key, nth)));
-    let sql = format!(
-        "SELECT {expression} FROM JSON_TABLE(CONVERT(? USING utf8mb4), '$[*]' COLUMNS (n FOR ORDINALITY, {})) AS k ORDER BY n",
-        columns.collect::<Vec<_>>().join(", ")
-    );
-    let mut answers = Vec::with_capacity(rows.len());
+    let columns = columns.collect::<Vec<_>>().join(", ");
+    let mut queries = Vec::new();
     let mut asked = String::new();
     let mut rows = rows.iter().peekable();
     while let Some(row) = rows.next() {
@@ -167,12 +181,12 @@ where
             continue;
         }
         asked.push(']');
-        for answer in sqlx::query(&sql).bind(&asked).fetch_all(tx.sql()).await? {
-            answers.push(answer.try_get_unchecked(0)?);
-        }
+        queries.push(Command::query(format!(
+            "SELECT {expression} FROM JSON_TABLE('{asked}', '$[*]' COLUMNS (n FOR ORDINALITY, {columns})) AS k ORDER BY n"
+        )));
         asked.clear();
     }
-    Ok(answers)
+    queries
 }
 
 /// Returns the alias of one column of one key in the query.
@@ -180,12 +194,11 @@ fn alias(key: usize, nth: usize) -> String {
     format!("k{key}_{nth}")
 }
 
-/// Returns a number of weights that is enough for the longest key, since a character has at most 18. It is
-/// rounded up to a power of two, so that prepared statements can be reused.
+/// Returns a number of weights that is enough for the longest key, since a character has at most 18.
 fn weights(keys: &[Vec<u8>]) -> usize {
     const OF_A_CHARACTER: usize = 18;
     let longest = keys.iter().map(Vec::len).max().unwrap_or_default();
-    (longest * OF_A_CHARACTER).next_power_of_two()
+    longest * OF_A_CHARACTER
 }
 
 /// Returns the text columns of a key, each with its position in the key and its collation.

@@ -3,9 +3,9 @@
 //!
 //! The configuration ([`oncesink_sql::plan::ConfiguredTableMappings`]) and the catalog give a mapping for
 //! each topic. [`Sink::encode`] turns a batch into rows of the exact values that will be stored, and
-//! [`Sink::write`] binds them to a small set of prepared statements. No part of a record ever becomes SQL
-//! text. Neither the connector nor the server silently changes a value: a value that its column cannot hold
-//! makes the record a bad record.
+//! [`Sink::write`] sends them in an ordered script. No part of a record can become SQL syntax. Neither the
+//! connector nor the server silently changes a value: a value that its column cannot hold makes the record a
+//! bad record.
 //!
 //! [`Sink::encode`]: oncesink_engine::Sink::encode
 //! [`Sink::write`]: oncesink_engine::Sink::write
@@ -24,7 +24,6 @@ mod value;
 
 mod custom_sql;
 mod equal_keys;
-mod statement;
 mod verify;
 mod write;
 

@@ -86,8 +86,8 @@ impl Database for Mysql {
     ) -> Result<Written, SinkError> {
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;
         if same.is_empty() {
-            return write::write(tx, batch, plan).await;
+            return write::write(tx, batch, mappings, &same, plan).await;
         }
-        write::write(tx, batch, &BatchChanges::new(mappings, batch, &same)?).await
+        write::write(tx, batch, mappings, &same, &BatchChanges::new(mappings, batch, &same)?).await
     }
 }

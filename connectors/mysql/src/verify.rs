@@ -113,7 +113,8 @@ impl VerifiableDatabase for Mysql {
         );
         tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
         table.readable = true;
-        table.definition = catalog::locked_definition(tx, &table).await?;
+        let replies = tx.run(&catalog::definition_commands(&table)).await.all()?;
+        table.definition = catalog::definition_in(&replies)?;
         options.adapt(&mut table.columns);
         Ok((table, facts))
     }

@@ -8,9 +8,10 @@
 mod charset;
 pub(crate) mod declared;
 mod kind;
+mod omissions;
 mod read;
 mod triggers;
-mod unique;
+pub(crate) mod unique;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
@@ -22,7 +23,7 @@ pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
-pub(crate) use read::{RequiredOperations, locked_definition, read, vacancy};
+pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
 pub(crate) use unique::UniqueIndex;
 
 use crate::quote;
@@ -57,6 +58,7 @@ pub struct Table {
     pub(crate) auto_increment: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
+    pub(crate) omissions: omissions::Omissions,
     /// Whether our account may read the table.
     pub(crate) readable: bool,
     /// The unique indexes, including the primary key.
@@ -73,6 +75,11 @@ impl Table {
     /// Returns the qualified and quoted name of the table.
     pub(crate) fn sql(&self) -> String {
         format!("{}.{}", quote::identifier(&self.schema), quote::identifier(&self.name))
+    }
+
+    /// Returns whether this is a temporary table, which only a verification writes to.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.definition.starts_with("CREATE TEMPORARY")
     }
 
     /// Returns the type of a column, if the sink can write it.

@@ -10,9 +10,11 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
 use super::kind::CatalogColumnType;
+use super::omissions::Omissions;
 use super::triggers::{self, SqlOperation};
 use super::{ColumnType, Table, UniqueIndex};
 use crate::quote;
+use crate::store::script::{Command, Reply};
 use crate::store::{Tx, replication};
 use crate::value::WireType;
 
@@ -155,6 +157,7 @@ pub(crate) async fn read(
     for row in &rows {
         add_column(&mut table, row, filled > 0, &session)?;
     }
+    table.omissions = Omissions::of(&table);
     read_unique(tx, &mut table).await?;
     table.cascades = cascades(tx, &table).await?;
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
@@ -201,18 +204,22 @@ fn grantee(account: &str) -> String {
     account.split('@').map(quote::identifier).collect::<Vec<_>>().join("@")
 }
 
-/// Locks a table's metadata until the end of the transaction, and returns its definition. A statement that
-/// affects no rows takes the lock in the same round trip. If the account may not read the table, that
+/// Returns the statements that lock a table's metadata until the end of the transaction, and show its
+/// definition. A statement that affects no rows takes the lock. If the account may not read the table, that
 /// statement is an EXPLAIN of an INSERT.
-pub(crate) async fn locked_definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
+pub(crate) fn definition_commands<'v>(table: &Table) -> [Command<'v>; 2] {
     let name = table.sql();
     let hold = if table.readable {
         format!("SELECT 1 FROM {name} LIMIT 0")
     } else {
         format!("EXPLAIN INSERT INTO {name} () VALUES ()")
     };
-    let rows = tx.sql().fetch_all(&*format!("{hold}; SHOW CREATE TABLE {name}")).await?;
-    let row = rows.last().ok_or(sqlx::Error::RowNotFound)?;
+    [Command::new(hold), Command::query(format!("SHOW CREATE TABLE {name}"))]
+}
+
+/// Returns the definition from the replies to [`definition_commands`].
+pub(crate) fn definition_in(replies: &[Reply]) -> Result<String, sqlx::Error> {
+    let row = replies.last().and_then(|reply| reply.rows.first()).ok_or(sqlx::Error::RowNotFound)?;
     Ok(without_counter(row.try_get_unchecked(1)?))
 }
 
@@ -323,7 +330,7 @@ fn refuse_unfit(table: &Table, relation: &MySqlRow) -> Result<(), SinkError> {
 /// Rejects a table that is hidden by a temporary table of the same name. Statements would use the temporary
 /// one, but the catalog shows the permanent one.
 fn refuse_shadow(table: &Table) -> Result<(), SinkError> {
-    if !table.definition.starts_with("CREATE TEMPORARY") {
+    if !table.is_temporary() {
         return Ok(());
     }
     Err(unfit(

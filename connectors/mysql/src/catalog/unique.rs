@@ -1,8 +1,8 @@
 //! Checks the configured key against the table's unique indexes.
 //!
 //! Invariant: rows are written by key only if a unique index covers exactly the key's columns, without
-//! prefixes. ON DUPLICATE KEY UPDATE cannot name its index, so no other unique index may be able to match a
-//! row with a different key. An operator can accept such an index by name.
+//! prefixes. ON DUPLICATE KEY UPDATE cannot name its index, so the statement must guard against any other
+//! unique index that can match a row with a different key, unless an operator has accepted it by name.
 
 use oncesink_sql::plan::{self, Mode};
 
@@ -120,22 +120,30 @@ pub(super) fn check_accepted(
             )),
         };
     }
+    // The statement can tell which index has matched only by comparing whole columns.
+    match table.unique.iter().find(|index| accepted.contains(&index.name) && !index.is_whole()) {
+        Some(index) if has_other(table, key, accepted) => Err(format!(
+            "accept_unique_indexes: index {} of table {display} has a prefix or an expression, so a match on it \
+             cannot be told from a conflict on another index. Remove it from the list, or list all unique \
+             indexes ({})",
+            index.name,
+            indexes(table)
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether an index that is not accepted can match a row with a different key.
+pub(crate) fn has_other(table: &Table, key: &[usize], accepted: &[String]) -> bool {
     let names: Vec<&str> = table.names(key).collect();
     // A conflict on an index that contains the whole key can only be with the row that has this key.
-    let other = table.unique.iter().find(|index| !index.covers(&names) && !accepted.contains(&index.name));
-    let Some(index) = other else { return Ok(()) };
-    let (what, otherwise) = match mode {
-        Mode::Upsert => ("change", "\"update\" or \"insert\""),
-        _ => ("be skipped because of", "\"insert\""),
-    };
-    Err(format!(
-        "table {display} has another unique index, {}: a record that conflicts with a row on that index \
-         would {what} that row, whatever its key. DROP INDEX {}, or set mode = {otherwise}, or accept it: \
-         accept_unique_indexes = [{:?}]",
-        index.display(),
-        quote::identifier(&index.name),
-        index.name
-    ))
+    table.unique.iter().any(|index| !index.covers(&names) && !accepted.contains(&index.name))
+}
+
+/// Returns the columns of each accepted index.
+pub(crate) fn accepted_columns<'t>(table: &'t Table, accepted: &[String]) -> Vec<Vec<&'t str>> {
+    let indexes = table.unique.iter().filter(|index| accepted.contains(&index.name));
+    indexes.map(|index| index.columns.iter().flatten().map(String::as_str).collect()).collect()
 }
 
 fn indexes(table: &Table) -> String {

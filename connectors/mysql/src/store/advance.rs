@@ -8,25 +8,25 @@ use std::fmt::Write;
 
 use oncesink_engine::store::Step;
 use oncesink_engine::{Failure, TopicPartition};
-use sqlx::Executor;
 use uuid::Uuid;
 
 use super::frozen_sessions;
 use super::names::literal;
 use super::partition_lists::{by_topic, list, place};
+use super::script::Command;
 use super::tx::Tx;
 
-/// Advances all offsets in sorted order, with one statement for every 200 partitions of a topic.
+/// Advances all offsets in sorted order in one script, with one statement for every 200 partitions of a topic.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let mark = frozen_sessions::mark(&tx.session_id(), &Uuid::new_v4().simple().to_string());
     tx.places.extend(steps.iter().map(|step| step.place.clone()));
     let lists = by_topic(steps, |step| &step.place);
-    let mut matched = 0;
-    for (topic, steps) in &lists {
-        let statement = statement(&tx.names.offsets, group, topic, steps, &mark);
-        let done = tx.connection().execute(&*statement).await;
-        matched += done.map_err(|error| Failure::from(error).context("advance"))?.rows_affected();
-    }
+    let commands: Vec<Command<'_>> = lists
+        .iter()
+        .map(|(topic, steps)| Command::new(statement(&tx.names.offsets, group, topic, steps, &mark)))
+        .collect();
+    let replies = tx.run(&commands).await.all().map_err(|error| Failure::from(error).context("advance"))?;
+    let matched: u64 = replies.iter().map(|reply| reply.matched).sum();
     if matched == steps.len() as u64 {
         return Ok(vec![true; steps.len()]);
     }
@@ -75,7 +75,7 @@ async fn marked(
     lists: &[(String, Vec<&Step>)],
     mark: &str,
 ) -> Result<HashSet<TopicPartition>, Failure> {
-    let mut moved = HashSet::new();
+    let mut commands = Vec::new();
     for (topic, steps) in lists {
         let query = format!(
             "SELECT topic, partition_id FROM {} WHERE consumer_group = {} AND topic = {topic} AND partition_id IN ({}) AND holder = '{mark}'",
@@ -83,11 +83,10 @@ async fn marked(
             literal(group),
             list(steps.iter().map(|step| step.place.partition))
         );
-        for row in tx.connection().fetch_all(&*query).await? {
-            moved.insert(place(&row)?);
-        }
+        commands.push(Command::query(query));
     }
-    Ok(moved)
+    let replies = tx.run(&commands).await.all()?;
+    Ok(replies.iter().flat_map(|reply| &reply.rows).map(place).collect::<Result<_, _>>()?)
 }
 
 /// Formats a record's timestamp if it is in the supported range of `datetime`, the years 1000 to 9999 without

@@ -54,7 +54,7 @@ fn classify_server_error(error: &MySqlDatabaseError) -> Failure {
     classify_error(error.number(), error.code().unwrap_or_default(), error.message())
 }
 
-pub(super) fn classify_error(number: u16, state: &str, text: &str) -> Failure {
+pub(crate) fn classify_error(number: u16, state: &str, text: &str) -> Failure {
     let (class, suspicion) = class(number, state, text);
     let location = ErrorLocation::parse(text);
     let message = match condition(number, state) {
@@ -193,7 +193,7 @@ fn class(number: u16, state: &str, text: &str) -> (Class, Option<SuspectedCause>
 }
 
 /// Returns whether an error number means invalid data. The SQLSTATEs of these errors differ between servers.
-pub(super) fn is_data(number: u16) -> bool {
+pub(crate) fn is_data(number: u16) -> bool {
     matches!(
         number,
         1048 | 1062

@@ -13,6 +13,7 @@ use std::fmt;
 
 use oncesink_engine::{Class, DataError, Failure, Reason, SuspectedCause};
 use sqlx::error::{DatabaseError, ErrorKind};
+use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 
 use super::classify;
@@ -20,6 +21,8 @@ use super::classify;
 /// Makes the server keep as many warnings as it can. With the default of 64 or 1,024, duplicates could hide
 /// later warnings.
 const KEEP_ALL: &str = "SET SESSION max_error_count = 65535";
+pub(crate) const COUNT_WARNINGS: &str = "SHOW COUNT(*) WARNINGS";
+pub(crate) const WARNINGS: &str = "SHOW WARNINGS";
 const WORD: &[u8] = b"ignore";
 
 /// Returns whether the word IGNORE appears anywhere in a statement. A false match inside a string only costs
@@ -47,17 +50,31 @@ pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<()
 /// Returns the first hidden error of the last statement, other than a duplicate key. Lost warnings are an
 /// error too.
 pub(super) async fn check_warnings(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
-    let rows = connection.fetch_all("SHOW COUNT(*) WARNINGS; SHOW WARNINGS").await?;
-    let Some((count, warnings)) = rows.split_first() else { return Err(sqlx::Error::RowNotFound) };
-    for warning in warnings {
-        let (level, number, text): (String, String, String) =
-            (warning.try_get_unchecked(0)?, warning.try_get_unchecked(1)?, warning.try_get_unchecked(2)?);
-        // A note would not have been an error without IGNORE either.
-        if let Some(hidden) = number.parse().ok().filter(|_| level != "Note").and_then(|n| hidden(n, &text)) {
-            return Err(sqlx::Error::Database(Box::new(hidden)));
+    let rows = connection.fetch_all(&*format!("{COUNT_WARNINGS}; {WARNINGS}")).await?;
+    let (count, warnings) = rows.split_at_checked(1).ok_or(sqlx::Error::RowNotFound)?;
+    find_hidden(count, warnings)
+}
+
+/// Returns the number and the text of each warning. It leaves out notes, which are never errors.
+pub(crate) fn parse_warnings(rows: &[MySqlRow]) -> Result<Vec<(u16, &str)>, sqlx::Error> {
+    let mut warnings = Vec::new();
+    for row in rows {
+        if row.try_get_unchecked::<&str, _>(0)? != "Note" {
+            // The server may cut a quoted value in the middle of a character.
+            warnings.push((row.try_get_unchecked(1)?, row.try_get_unchecked(2).unwrap_or_default()));
         }
     }
-    let count: String = count.try_get_unchecked(0)?;
+    Ok(warnings)
+}
+
+/// Like [`check_warnings`], for the rows of [`COUNT_WARNINGS`] and [`WARNINGS`].
+pub(crate) fn find_hidden(count: &[MySqlRow], warnings: &[MySqlRow]) -> Result<(), sqlx::Error> {
+    if let Some(hidden) =
+        parse_warnings(warnings)?.into_iter().find_map(|(number, text)| hidden(number, text))
+    {
+        return Err(sqlx::Error::Database(Box::new(hidden)));
+    }
+    let count: String = count.first().ok_or(sqlx::Error::RowNotFound)?.try_get_unchecked(0)?;
     if count.parse::<usize>().is_ok_and(|count| count <= warnings.len()) {
         return Ok(());
     }

@@ -32,10 +32,12 @@ pub(crate) mod replication;
 pub use replication::requires_primary_key;
 mod row_size;
 
+pub(crate) mod script;
 mod sql;
 pub use sql::SqlExecutor;
 mod tx;
 pub use tx::Tx;
+pub(crate) use tx::checkpoint::Checkpoint;
 
 mod advance;
 mod claim;
@@ -54,7 +56,7 @@ mod storage;
 #[doc(hidden)]
 pub use storage::{TableDurability, storage_of};
 
-mod classify;
+pub(crate) mod classify;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

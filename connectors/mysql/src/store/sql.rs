@@ -17,6 +17,7 @@ use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
 use super::ignored;
+use super::script::{self, Command, Replies};
 
 /// Runs a connector's statements in an open transaction. Use it as in `sqlx::query(..).execute(tx.sql())`, or
 /// with any of the `fetch` methods.
@@ -60,6 +61,35 @@ impl SqlExecutor {
 
     pub(super) fn into_connection(self) -> MySqlConnection {
         self.connection
+    }
+
+    /// See [`super::Tx::run`].
+    pub(super) async fn run(&mut self, limit: usize, commands: &[Command<'_>]) -> Replies {
+        let was_open = std::mem::replace(&mut self.tracker.open, true);
+        let replies = script::run(&mut self.connection, limit, commands).await;
+        self.tracker.open = was_open;
+        if let Some(error) = &replies.error {
+            self.note_error(error);
+        }
+        replies
+    }
+
+    /// See [`ignored::keep_warnings`].
+    pub(crate) async fn keep_warnings(&mut self) -> Result<(), sqlx::Error> {
+        ignored::keep_warnings(&mut self.connection).await
+    }
+
+    /// Records an error, which prevents the commit.
+    pub(crate) fn note_error(&mut self, error: &sqlx::Error) {
+        self.tracker.note(error);
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.tracker.failed.is_some()
+    }
+
+    pub(super) fn forget_error(&mut self) {
+        self.tracker.failed = None;
     }
 
     /// Returns a failure if the connector ignored an error or left a result unread.

@@ -8,7 +8,10 @@
 //! transaction, and any statement after a deadlock. We also compare the server's count of rolled-back
 //! statements, which reveals an error that a procedure has ignored.
 //!
-//! Invariant: COMMIT is sent once, only by [`commit`], and never after a statement has failed.
+//! Invariant: COMMIT is sent once, only by [`commit`], and never after a statement has failed, unless the
+//! transaction has returned to an earlier checkpoint.
+
+pub(super) mod checkpoint;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,6 +22,7 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
 use uuid::Uuid;
 
+use super::script::{Command, Replies};
 use super::server::ServerInfo;
 use super::session::{Session, SessionId};
 use super::sql::SqlExecutor;
@@ -75,6 +79,12 @@ impl Tx {
     /// Returns the name of the database that contains the offsets table.
     pub fn database(&self) -> &str {
         &self.names.schema
+    }
+
+    /// Runs statements in as few round trips as possible, until one fails. The caller is responsible for the
+    /// errors that IGNORE hides.
+    pub(crate) async fn run(&mut self, commands: &[Command<'_>]) -> Replies {
+        self.sql.run(self.server.max_allowed_packet, commands).await
     }
 
     /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.

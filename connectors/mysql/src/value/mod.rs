@@ -9,6 +9,7 @@
 pub(crate) mod any;
 mod document;
 mod label;
+mod literal;
 mod network;
 mod number;
 mod text;

@@ -27,13 +27,17 @@ pub struct MergeRules {
     /// The version column. A stored row whose version is greater than that of the change is not modified.
     /// Text versions are compared as in [`text_version`].
     pub version: Option<usize>,
+    /// The unique indexes besides the key through which a write may match a row.
+    #[doc(hidden)]
+    pub accepted_indexes: Vec<String>,
     /// The columns that are computed by SQL expressions.
     pub(crate) expressions: Vec<crate::expression::ColumnExpression>,
 }
 
 impl MergeRules {
     pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
-        let mut merge = Self::default();
+        let accepted_indexes = mapping.section.config.accept_unique_indexes.clone();
+        let mut merge = Self { accepted_indexes, ..Self::default() };
         for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {
             let column = column_of(&*mapping.table, "columns", name)?;
             let why = if mapping.converters[column].is_number() {

@@ -74,17 +74,6 @@ fn rows() -> Vec<Row> {
             table: UPSERT,
             ..row("no key", "", &["key = (seq)", "no unique index on exactly these columns"])
         },
-        Row {
-            table: UPSERT,
-            ..row(
-                "another unique index",
-                "ALTER TABLE @t ADD UNIQUE INDEX k (seq), ADD UNIQUE INDEX other (partition_id)",
-                &[
-                    "@d.@t has another unique index, other (partition_id)",
-                    "accept_unique_indexes = [\"other\"]",
-                ],
-            )
-        },
         row("no tables of ours", "DROP TABLE kafka_offsets", &["kafka_offsets", "no such table", "migrate"]),
         row(
             "a newer version",

@@ -12,9 +12,9 @@ async fn with_table<P: TestDatabase>(definition: &str) -> TestPipeline<P> {
 }
 
 /// Runs `check` for an upsert by this key. Returns what it says about the target, or `None` if all is well.
-async fn problem<P: TestDatabase>(pipeline: &mut TestPipeline<P>, key: &str, more: &str) -> Option<String> {
+async fn problem<P: TestDatabase>(pipeline: &mut TestPipeline<P>, key: &str) -> Option<String> {
     pipeline.sink_lines =
-        format!("table = {{ mode = 'upsert', key = {key}, key_from = 'value', delete = 'none'{more} }}");
+        format!("table = {{ mode = 'upsert', key = {key}, key_from = 'value', delete = 'none' }}");
     let (code, lines) = pipeline.command(&["check", "--json"]).run(PATIENCE).await;
     let text: String = lines.into_iter().map(|line| line.text).collect();
     let report: serde_json::Value = serde_json::from_str(&text).expect(&text);
@@ -29,19 +29,18 @@ async fn follow<P: TestDatabase>(pipeline: &TestPipeline<P>, advice: &str) {
 
 async fn the_advised_index_can_be_created_beside_a_primary_key<P: TestDatabase>() {
     let mut pipeline = with_table::<P>("(id integer PRIMARY KEY, code varchar(20) NOT NULL)").await;
-    let advice = problem(&mut pipeline, "['code']", "").await.unwrap();
+    let advice = problem(&mut pipeline, "['code']").await.unwrap();
     follow(&pipeline, &advice).await;
-    let accepted = if P::KIND == "mysql" { ", accept_unique_indexes = ['PRIMARY']" } else { "" };
-    assert_eq!(problem(&mut pipeline, "['code']", accepted).await, None);
+    assert_eq!(problem(&mut pipeline, "['code']").await, None);
 }
 
 async fn the_advised_key_works<P: TestDatabase>(partitioning: &str) {
     let mut pipeline =
         with_table::<P>(&format!("(code varchar(20) NOT NULL, made date NOT NULL) {partitioning}")).await;
-    let advice = problem(&mut pipeline, "['code']", "").await.unwrap();
+    let advice = problem(&mut pipeline, "['code']").await.unwrap();
     assert!(advice.contains(r#"set key = ["code", "made"]"#), "{advice}");
     follow(&pipeline, &advice).await;
-    assert_eq!(problem(&mut pipeline, "['code', 'made']", "").await, None);
+    assert_eq!(problem(&mut pipeline, "['code', 'made']").await, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -50,7 +49,7 @@ async fn a_partitioned_table_on_postgres_gets_a_key_that_works() {
 
     the_advised_key_works::<Schema>("PARTITION BY RANGE (made)").await;
     let mut pipeline = with_table::<Schema>("(code text NOT NULL) PARTITION BY LIST (lower(code))").await;
-    let advice = problem(&mut pipeline, "['code']", "").await.unwrap();
+    let advice = problem(&mut pipeline, "['code']").await.unwrap();
     assert!(advice.contains("partitioned by an expression") && !advice.contains("CREATE"), "{advice}");
 }
 

@@ -18,7 +18,7 @@ cases!(
     two_topics_write_one_table_by_one_key,
     two_modes_write_one_table_in_one_transaction,
     two_thousand_keys_twice_in_one_batch,
-    rows_that_change_places_under_a_unique_index but mysql "a table with a second unique index is refused unless `accept_unique_indexes` lists it",
+    rows_that_change_places_under_a_unique_index,
     another_unique_index_that_was_accepted_leads_to_its_row only mysql "an upsert matches only on its key, so a conflict on another index is a bad record",
 );
 
@@ -319,7 +319,7 @@ fn rows_that_change_places_under_a_unique_index() -> Case {
     })
 }
 
-/// What the refusal at the start is for: with the index accepted by its name, a record meets whatever row stands in its way.
+/// If an index is accepted by name, a record changes the row that it matches on that index.
 fn another_unique_index_that_was_accepted_leads_to_its_row() -> Case {
     Case::new(
         "CREATE TABLE t (id integer PRIMARY KEY, place integer, v integer, UNIQUE other (place)); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0)",

@@ -69,6 +69,10 @@ const COLUMNS: &[(&str, &str, &str, &str)] = &[
     ("ts", "timestamp(6) null", r#""2038-01-19T03:14:07.999999Z""#, "'2038-01-19 03:14:07.999999'"),
     ("ts_first", "timestamp null", r#""1970-01-01T02:00:01+02:00""#, "'1970-01-01 00:00:01'"),
     ("ye", "year", "2155", "2155"),
+    ("ye_zero", "year", "0", "0"),
+    ("en_digit", "enum('2','1')", r#""1""#, "'1'"),
+    ("f_max", "float", "3.4028235e38", "3.4028234663852886e38"),
+    ("ti_long", "time(2)", r#""-800:00:00.25""#, "'-800:00:00.25'"),
     ("ye_first", "year", "\"1901\"", "1901"),
     ("en", "enum('a','it''s','b\\\\c','')", r#""it's""#, "'it''s'"),
     ("en_empty", "enum('a','')", r#""""#, "''"),
@@ -122,6 +126,15 @@ async fn check(mode: &str, rows: usize) {
     let values: Vec<_> = (0..rows).map(|n| format!("{{\"n\":{n},{values}}}")).collect();
     let written = fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(written.total().records, rows);
+    if matches!(mode, "upsert" | "update") {
+        // The first rows omit every other column, and share a statement with rows that set them.
+        let half = |n: usize| {
+            let fields = columns.iter().skip(n % 2).step_by(2).filter(|column| column.1 != "point");
+            let fields: String = fields.map(|(name, _, value, _)| format!(",\"{name}\":{value}")).collect();
+            format!("{{\"n\":{n}{fields}}}")
+        };
+        fixture.write(&sink, &mut batch(&Vec::from_iter((0..rows.min(20)).map(half)))).await.unwrap();
+    }
     assert_eq!(fixture.database.count("t").await, rows as i64);
     for (name, sort, value, _) in columns {
         // Text and numbers by their bytes, whatever a collation says.
@@ -141,21 +154,22 @@ async fn check(mode: &str, rows: usize) {
 #[tokio::test]
 async fn inserted_few_and_many() {
     check("insert", 3).await;
-    check("insert", 611).await;
+    check("insert", 1111).await;
 }
 
 #[tokio::test]
 async fn upserted_few_and_many() {
     check("upsert", 3).await;
-    check("upsert", 611).await;
+    check("upsert", 1111).await;
 }
 
 #[tokio::test]
 async fn updated() {
-    check("update", 11).await;
+    check("update", 3).await;
+    check("update", 611).await;
 }
 
 #[tokio::test]
 async fn ignored_where_they_are_and_inserted_where_not() {
-    check("insert-ignore", 611).await;
+    check("insert-ignore", 1111).await;
 }

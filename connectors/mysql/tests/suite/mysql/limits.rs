@@ -45,7 +45,7 @@ async fn c021_statements_are_cut_below_the_packet_limit_within_one_transaction_o
 
 #[tokio::test]
 async fn c049_statements_are_cut_by_the_places_that_one_may_have_on_mysql() {
-    const ROWS: usize = 700;
+    const ROWS: usize = 1100;
     const COLUMNS: usize = 300;
     let columns: Vec<_> = (1..COLUMNS).map(|nth| format!("c{nth} int")).collect();
     let table = format!("CREATE TABLE t (id int PRIMARY KEY, {})", columns.join(", "));
@@ -77,5 +77,5 @@ async fn statements_of_a_batch_have_few_shapes_that_stay_prepared_on_mysql() {
     }
     let row = tx.sql().fetch_one("SHOW SESSION STATUS LIKE 'Com_stmt_prepare'").await.unwrap();
     let prepared: String = row.try_get_unchecked(1).unwrap();
-    assert_eq!(prepared, "4", "500, 100, 10 and 1 rows");
+    assert_eq!(prepared, "1", "only the statement for 1,000 rows is prepared");
 }

@@ -96,12 +96,6 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
         ("\"j\"", ".j is json: oncesink cannot tell reliably whether two values of this type are equal"),
         ("\"p\"", ".p is point"),
         ("\"ID\"", "has no column \"ID\""),
-        // A key that could be written by, but not beside the others.
-        (
-            "\"plain\"",
-            "has another unique index, PRIMARY (id): a record that conflicts with a row on that index would change that row, whatever its key",
-        ),
-        ("\"b\",\"a\"", "another unique index, PRIMARY (id)"),
     ] {
         let refusal = fixture.refusal(&upsert(key), "t").await;
         assert!(refusal.contains(says), "{key}: {refusal}");
@@ -109,7 +103,7 @@ async fn a_key_needs_an_index_on_exactly_its_columns_on_mysql() {
 }
 
 #[tokio::test]
-async fn another_unique_index_is_refused_unless_it_is_accepted_by_name_on_mysql() {
+async fn another_unique_index_can_be_accepted_by_name_on_mysql() {
     let fixture = Fixture::new(
         "accepted",
         "CREATE TABLE t (id int PRIMARY KEY, code varchar(20), n int, UNIQUE INDEX by_code (code), UNIQUE INDEX wider (id, n));
@@ -119,16 +113,8 @@ async fn another_unique_index_is_refused_unless_it_is_accepted_by_name_on_mysql(
     let keys = r#""key":["id"],"key_from":"value""#;
     let at = |mode: &str, more: &str| format!(r#"{{"table":{{"mode":"{mode}",{keys}{more}}}}}"#);
     let delete = r#","delete":"none""#;
-    for (mode, does) in [("upsert", "change that row"), ("insert-ignore", "be skipped because of that row")] {
+    for mode in ["upsert", "insert-ignore"] {
         let more = if mode == "upsert" { delete } else { "" };
-        let refusal = fixture.refusal(&at(mode, more), "t").await;
-        assert!(refusal.contains("has another unique index, by_code (code)"), "{refusal}");
-        assert!(refusal.contains(does), "{refusal}");
-        assert!(refusal.contains("accept it: accept_unique_indexes = [\"by_code\"]"), "{refusal}");
-        assert!(
-            !refusal.contains("wider (id, n): "),
-            "what contains the key leads to no other row: {refusal}"
-        );
         let accepting = format!(r#"{more},"accept_unique_indexes":["by_code"]"#);
         fixture.open(&at(mode, &accepting), &["t"]).await.unwrap();
         let unknown = format!(r#"{more},"accept_unique_indexes":["by_code","by_cod"]"#);

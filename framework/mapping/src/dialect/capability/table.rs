@@ -15,9 +15,7 @@ pub const fn mode(mode: Mode) -> CapabilityRow {
         Mode::Insert | Mode::Update => row(Yes, Yes, Yes),
         Mode::Upsert => row(
             With("BEFORE INSERT triggers also fire for rows that already exist"),
-            With(
-                "ON DUPLICATE KEY UPDATE matches on any unique index, so a table with a second unique index is refused unless you list that index in `accept_unique_indexes`. BEFORE INSERT triggers also fire for rows that already exist",
-            ),
+            With("BEFORE INSERT triggers also fire for rows that already exist"),
             With("BEFORE INSERT triggers also fire for rows that already exist"),
         ),
         Mode::InsertIgnore => row(

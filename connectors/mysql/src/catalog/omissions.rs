@@ -1,0 +1,51 @@
+//! Finds the columns that a statement can name for a row that omits them, with the same result as if it did
+//! not name them. Rows with different sets of such columns can share a statement.
+
+use oncesink_sql::plan::dialect::MYSQL;
+use oncesink_sql::verify::definition;
+
+use super::Table;
+use crate::quote;
+
+/// How an omitted value can be written for each column of a table.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Omissions {
+    accepts_default: Vec<bool>,
+    can_keep: Vec<bool>,
+}
+
+impl Omissions {
+    /// Reads the defaults from the table's definition.
+    pub(super) fn of(table: &Table) -> Self {
+        let items = definition::items(&table.definition, &MYSQL);
+        let rules = table.columns.iter().zip(&table.kinds).map(|(column, kind)| {
+            let name = quote::identifier(&column.name);
+            let Some(words) = items.iter().find(|words| words.first() == Some(&&*name)) else {
+                return (false, false);
+            };
+            let accepts_default = match definition::word_after(words, "DEFAULT") {
+                // Any other expression may read a column that the statement has not assigned yet.
+                Some(default) => {
+                    definition::is_literal(default, &MYSQL)
+                        || default.eq_ignore_ascii_case("CURRENT_TIMESTAMP")
+                }
+                // A trigger may fill a NOT NULL column, but the keyword would fail before that.
+                None => !words.contains(&"NOT"),
+            };
+            // Any assignment suppresses ON UPDATE CURRENT_TIMESTAMP.
+            (accepts_default, kind.is_some() && !words.contains(&"UPDATE"))
+        });
+        let (accepts_default, can_keep) = rules.unzip();
+        Self { accepts_default, can_keep }
+    }
+
+    /// Returns whether the keyword DEFAULT in an INSERT is the same as omitting the column.
+    pub(crate) fn accepts_default(&self, column: usize) -> bool {
+        self.accepts_default.get(column) == Some(&true)
+    }
+
+    /// Returns whether assigning the column to itself in an update is the same as omitting it.
+    pub(crate) fn can_keep(&self, column: usize) -> bool {
+        self.can_keep.get(column) == Some(&true)
+    }
+}

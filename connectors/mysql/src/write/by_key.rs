@@ -1,0 +1,153 @@
+//! Builds the statements that find, update and delete rows by their keys.
+//!
+//! Invariant: the rows of one statement have distinct keys.
+
+use super::script::Form;
+use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
+use super::steps::{Operation, Row, all_columns};
+use crate::sink::TableChanges;
+
+/// Returns the maximum number of keys in one statement.
+pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
+    let merge = work.changes.merge();
+    match operation {
+        Operation::Delete if merge.version.is_none() && work.key.len() == 1 => 500,
+        // CASE would convert the results of an expression to a common type.
+        Operation::Update if merge.has_expressions() => 1,
+        // The server goes through the whole list for each row.
+        _ => 64,
+    }
+}
+
+impl<'p> SqlBuilder<'p> {
+    /// Appends a query that locks the rows, and returns the position of each one that exists.
+    pub(super) fn find(&mut self, rows: &[Row<'p>]) {
+        let table = self.work.table.sql();
+        self.push("SELECT ");
+        self.position(rows);
+        write!(self, " FROM {table}");
+        self.filter(rows, None);
+        self.push(" FOR UPDATE");
+    }
+
+    /// Appends a statement that locks a row, and stores in `@oncesink_count` whether it exists.
+    pub(super) fn count(&mut self, row: Row<'p>) {
+        let table = self.work.table.sql();
+        write!(self, "SET @oncesink_count = (SELECT COUNT(*) FROM {table}");
+        self.filter(&[row], None);
+        self.push(" FOR UPDATE)");
+    }
+
+    /// Appends a DELETE. A key without a row is not an error.
+    pub(super) fn delete(&mut self, rows: &[Row<'p>], form: Form) {
+        let work = self.work;
+        write!(self, "DELETE {}FROM {}", form.modifier(), work.table.sql());
+        self.filter(rows, work.changes.merge().version);
+    }
+
+    /// Appends an UPDATE. Each row must set some column besides its key.
+    pub(super) fn update(&mut self, rows: &[Row<'p>], form: Form) {
+        let work = self.work;
+        let (table, merge) = (&*work.table, work.changes.merge());
+        let mut changed = all_columns(work, rows);
+        changed.retain(|column| !work.key.contains(column));
+        write!(self, "UPDATE {}{} SET ", form.modifier(), table.sql());
+        self.list(", ", changed.iter().copied(), |sql, column| {
+            let (name, is_sum) = (name(table, column), merge.sums.contains(&column));
+            let new_value = |sql: &mut Self, row| {
+                if is_sum {
+                    write!(sql, "COALESCE({name}, 0) + ");
+                }
+                sql.operand(row, column);
+            };
+            write!(sql, "{name} = ");
+            match rows {
+                [row] if is_sum => new_value(sql, *row),
+                [row] => sql.value(*row, column),
+                _ => {
+                    sql.case(rows.iter().copied().filter(|row| row.sets(work, column)), new_value);
+                    write!(sql, " ELSE {} END", branch(table, column, &name));
+                }
+            }
+        });
+        self.filter(rows, merge.version_among(&changed));
+    }
+
+    /// Appends a WHERE clause that selects the rows with these keys, unless they have a newer version.
+    pub(super) fn filter(&mut self, rows: &[Row<'p>], version: Option<usize>) {
+        let TableChanges { table, key, .. } = self.work;
+        let text_version = version.filter(|version| is_text(table, *version));
+        self.push(" WHERE (");
+        match (&key[..], version.filter(|_| text_version.is_none())) {
+            ([column], None) => {
+                write!(self, "{} IN (", name(table, *column));
+                self.list(",", rows, |sql, row| sql.operand(*row, *column));
+                self.push(")");
+            }
+            (_, version) => self.list(" OR ", rows, |sql, row| {
+                sql.has_key(*row);
+                if let Some(version) = version {
+                    let mut new = Self::new(sql.work, false);
+                    new.operand(*row, version);
+                    write!(sql, " AND {}", not_older(table, version, &new.command.text));
+                }
+            }),
+        }
+        self.push(")");
+        // The condition on a text version is too long to repeat for each row.
+        if let Some(version) = text_version {
+            write!(
+                self,
+                " AND (SELECT {} FROM (",
+                not_older(table, version, "oncesink_new.oncesink_version")
+            );
+            self.list(" UNION ALL ", rows.iter().enumerate(), |sql, (nth, row)| {
+                write!(sql, "SELECT {nth} AS oncesink_position, ");
+                sql.operand(*row, version);
+                sql.push(" AS oncesink_version");
+            });
+            self.push(") AS oncesink_new WHERE oncesink_new.oncesink_position = ");
+            self.position(rows);
+            self.push(")");
+        }
+    }
+
+    /// Appends an expression for the position of a stored row's key among these rows.
+    fn position(&mut self, rows: &[Row<'p>]) {
+        if rows.len() == 1 {
+            return self.push("0");
+        }
+        let mut nth = 0;
+        self.case(rows.iter().copied(), |sql, _| {
+            write!(sql, "{nth}");
+            nth += 1;
+        });
+        self.push(" END");
+    }
+
+    /// Appends a CASE, without its END, that has one branch for the key of each row.
+    fn case(&mut self, rows: impl Iterator<Item = Row<'p>>, mut result: impl FnMut(&mut Self, Row<'p>)) {
+        let TableChanges { table, key, .. } = self.work;
+        self.push("CASE");
+        if let [column] = key[..] {
+            write!(self, " {}", name(table, column));
+        }
+        for row in rows {
+            self.push(" WHEN ");
+            match key[..] {
+                [column] => self.operand(row, column),
+                _ => self.has_key(row),
+            }
+            self.push(" THEN ");
+            result(self, row);
+        }
+    }
+
+    fn has_key(&mut self, row: Row<'p>) {
+        let TableChanges { table, key, .. } = self.work;
+        self.list(" AND ", key, |sql, column| {
+            write!(sql, "{} = ", name(table, *column));
+            sql.operand(row, *column);
+        });
+    }
+}

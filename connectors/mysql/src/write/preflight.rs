@@ -1,0 +1,106 @@
+//! Asks the server in one round trip whether the tables are unaltered, and how it would look up lists of keys.
+//!
+//! Invariant: this runs before any row is written, because a non-transactional engine would keep the row. The
+//! metadata locks that it takes block ALTER, so the server reads our values by the expected definitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use oncesink_engine::{Class, Failure};
+use oncesink_sql::plan::Table as _;
+use sqlx::mysql::MySqlRow;
+use sqlx::{Column as _, Row as _};
+
+use super::by_key;
+use super::script::Form;
+use super::sql_builder::{SqlBuilder, name};
+use super::steps::{Operation, Step, all_columns};
+use crate::catalog::{self, Table};
+use crate::store::Tx;
+use crate::store::script::Command;
+
+/// For fewer keys than this, separate statements are cheaper than asking for a plan.
+const EXPLAINED_KEYS_MIN: usize = 4;
+
+/// The targets and operations for which the server looks up a list of keys in an index. In a small table it
+/// prefers a scan, which waits for every row that another transaction has locked. Each key then needs a
+/// statement of its own.
+pub(super) type IndexedOperations = BTreeSet<(usize, Operation)>;
+
+/// Fails if a table was altered. Otherwise returns the operations that can take lists of keys.
+pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOperations, Failure> {
+    let targets: BTreeMap<usize, &Table> =
+        steps.iter().map(|step| (step.work.target, &*step.work.table)).collect();
+    let mut tables: Vec<&Table> = targets.into_values().filter(|table| table.statement.is_none()).collect();
+    tables.sort_by_key(|table| (&table.schema, &table.name));
+    tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
+    let mut commands: Vec<_> = tables.iter().flat_map(|table| catalog::definition_commands(table)).collect();
+    let (first_plan, mut explained) = (commands.len(), Vec::new());
+    for ((target, operation), step) in longest_key_lists(steps) {
+        if let Some(command) = explain(step, operation).filter(|it| it.fits(tx.server().max_allowed_packet)) {
+            commands.push(command);
+            explained.push((target, operation));
+        }
+    }
+
+    let replies = tx.run(&commands).await;
+    for (table, replies) in tables.iter().zip(replies.succeeded.chunks_exact(2)) {
+        if catalog::definition_in(replies)? != table.definition {
+            let message = format!("table {} was altered", table.display());
+            return Err(Failure { session_alive: true, ..Failure::new(Class::StaleCatalog, message) });
+        }
+    }
+    let mut indexed = IndexedOperations::new();
+    for (operation, plan) in explained.into_iter().zip(replies.all()?.into_iter().skip(first_plan)) {
+        if uses_index(plan.rows.first().ok_or(sqlx::Error::RowNotFound)?)? {
+            indexed.insert(operation);
+        }
+    }
+    Ok(indexed)
+}
+
+/// Returns the step with the most keys for each target and operation, because it is the likeliest to scan.
+fn longest_key_lists<'s, 'p>(steps: &'s [Step<'p>]) -> BTreeMap<(usize, Operation), &'s Step<'p>> {
+    let mut longest = BTreeMap::new();
+    for step in steps.iter().filter(|step| step.rows.len() >= EXPLAINED_KEYS_MIN) {
+        let preceding = (step.operation == Operation::Update).then_some(Operation::Find);
+        for operation in preceding.into_iter().chain([step.operation]) {
+            let known = longest.entry((step.work.target, operation)).or_insert(step);
+            if step.rows.len() > known.rows.len() {
+                *known = step;
+            }
+        }
+    }
+    longest
+}
+
+/// Returns the EXPLAIN for the first keys of a step, if the operation looks up keys.
+fn explain<'p>(step: &Step<'p>, operation: Operation) -> Option<Command<'p>> {
+    let work = step.work;
+    let rows = step.rows.chunks(by_key::keys_max(work, operation)).next()?;
+    let mut sql = SqlBuilder::new(work, false);
+    // The session or the server may have another default format.
+    sql.push("EXPLAIN FORMAT=TRADITIONAL ");
+    match operation {
+        Operation::Find => sql.find(rows),
+        Operation::Delete => sql.delete(rows, Form::default()),
+        Operation::Update => {
+            // The plan does not depend on the new values, which can be large.
+            let column =
+                all_columns(work, &step.rows).into_iter().find(|column| !work.key.contains(column))?;
+            write!(sql, "UPDATE {} SET {} = NULL", work.table.sql(), name(&work.table, column));
+            sql.filter(rows, None);
+        }
+        Operation::Truncate | Operation::Insert | Operation::Custom => return None,
+    }
+    Some(sql.command)
+}
+
+/// Reads the access type from a row of EXPLAIN. The position of that column differs between servers.
+fn uses_index(plan: &MySqlRow) -> Result<bool, sqlx::Error> {
+    const BY_KEY: [&str; 5] = ["range", "const", "eq_ref", "ref", "system"];
+    let place = plan.columns().iter().position(|column| column.name() == "type");
+    let access: Option<&str> =
+        plan.try_get_unchecked(place.ok_or_else(|| sqlx::Error::ColumnNotFound("type".into()))?)?;
+    // No access type means that no row matches, so none would be locked.
+    Ok(access.is_none_or(|access| BY_KEY.contains(&access)))
+}

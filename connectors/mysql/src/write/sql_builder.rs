@@ -1,0 +1,136 @@
+//! Assembles one statement from SQL fragments and the values of rows.
+//!
+//! Invariant: the text contains only quoted catalog names, the expressions from the configuration,
+//! placeholders and the literals of [`EncodedParameter::append_literal`].
+
+use std::fmt::{self, Write};
+
+use oncesink_sql::plan::dialect::MYSQL_TEXT_FUNCTIONS;
+use oncesink_sql::plan::text_version;
+
+use super::steps::Row;
+use crate::catalog::{ColumnType, Table};
+use crate::sink::TableChanges;
+use crate::store::script::Command;
+use crate::value::EncodedParameter;
+use crate::{custom_sql, quote};
+
+pub(super) struct SqlBuilder<'p> {
+    pub(super) work: &'p TableChanges,
+    pub(super) command: Command<'p>,
+    /// Whether the values to store are bound as parameters. Keys in conditions are always literals.
+    binds: bool,
+}
+
+impl<'p> SqlBuilder<'p> {
+    pub(super) fn new(work: &'p TableChanges, binds: bool) -> Self {
+        Self { work, command: Command::query(""), binds }
+    }
+
+    pub(super) fn push(&mut self, text: &str) {
+        self.command.text.push_str(text);
+    }
+
+    /// Makes `write!` work without a result, since writing to a String cannot fail.
+    pub(super) fn write_fmt(&mut self, text: fmt::Arguments<'_>) {
+        let _ = self.command.text.write_fmt(text);
+    }
+
+    /// Appends items with a separator between them.
+    pub(super) fn list<T>(
+        &mut self,
+        separator: &str,
+        items: impl IntoIterator<Item = T>,
+        mut append: impl FnMut(&mut Self, T),
+    ) {
+        for (nth, item) in items.into_iter().enumerate() {
+            if nth > 0 {
+                self.push(separator);
+            }
+            append(self, item);
+        }
+    }
+
+    /// Appends a value to store in a column.
+    pub(super) fn cell(&mut self, column: usize, cell: Option<&'p [u8]>) {
+        let value = EncodedParameter { wire: self.work.table.wires[column], cell };
+        if self.binds {
+            self.push("?");
+            self.command.parameters.push(value);
+        } else {
+            value.append_literal(&mut self.command.text);
+        }
+    }
+
+    /// Appends what a row stores in a column, which is its value or the column's expression.
+    pub(super) fn value(&mut self, row: Row<'p>, column: usize) {
+        let Some(expression) = self.work.changes.merge().expression(column) else {
+            return self.cell(column, row.cell(column));
+        };
+        let text = expression.sql(|parameter| {
+            let start = self.command.text.len();
+            self.parameter(row, parameter);
+            self.command.text.split_off(start)
+        });
+        self.push(&text);
+    }
+
+    /// Appends a parameter of an expression or a custom statement. MySQL does not report the types of
+    /// parameters, so each one is cast to the type that its value has.
+    pub(super) fn parameter(&mut self, row: Row<'p>, column: usize) {
+        let cell = row.cell(column);
+        let (type_name, bytes) = custom_sql::typed(&self.work.table, column, cell);
+        self.push(" CAST(");
+        self.cell(column, cell.and(Some(bytes)));
+        write!(self, " AS {type_name})");
+    }
+
+    /// Appends a value to compare or combine with its column. Decimals and documents are sent as text and
+    /// must be cast. The server would otherwise convert the column's value to a double or a text.
+    pub(super) fn operand(&mut self, row: Row<'_>, column: usize) {
+        let table = &self.work.table;
+        let cast = match table.kind(column) {
+            Some(ColumnType::Decimal { bounds, .. }) => {
+                Some(format!("DECIMAL({},{})", bounds.precision, bounds.scale))
+            }
+            Some(ColumnType::Json { native: true }) => Some("JSON".to_owned()),
+            _ => None,
+        };
+        if cast.is_some() {
+            self.push("CAST(");
+        }
+        let value = EncodedParameter { wire: table.wires[column], cell: row.cell(column) };
+        value.append_literal(&mut self.command.text);
+        if let Some(cast) = cast {
+            write!(self, " AS {cast})");
+        }
+    }
+}
+
+/// Returns the quoted name of a column.
+pub(super) fn name(table: &Table, column: usize) -> String {
+    quote::identifier(&table.columns[column].name)
+}
+
+/// Adapts a column's value for a branch of IF or CASE, where a bit field would become the text of its number.
+pub(super) fn branch(table: &Table, column: usize, value: &str) -> String {
+    match table.kind(column) {
+        Some(ColumnType::Bits(_)) => format!("{value} + 0"),
+        _ => value.to_owned(),
+    }
+}
+
+/// Returns the condition that the version `new` is not older than the stored one.
+pub(super) fn not_older(table: &Table, column: usize, new: &str) -> String {
+    let stored = name(table, column);
+    let is_older = if is_text(table, column) {
+        text_version::greater_in_sql(MYSQL_TEXT_FUNCTIONS, &format!("{}.{stored}", table.sql()), new)
+    } else {
+        format!("{stored} > {new}")
+    };
+    format!("({is_older}) IS NOT TRUE")
+}
+
+pub(super) fn is_text(table: &Table, column: usize) -> bool {
+    matches!(table.kind(column), Some(ColumnType::Text(_)))
+}
