@@ -4,7 +4,7 @@
 use oncesink_sql::plan::dialect::MYSQL;
 use oncesink_sql::verify::definition;
 
-use super::Table;
+use super::{ColumnType, Table};
 use crate::quote;
 
 /// How an omitted value can be written for each column of a table.
@@ -32,8 +32,15 @@ impl Omissions {
                 // A trigger may fill a NOT NULL column, but the keyword would fail before that.
                 None => !words.contains(&"NOT"),
             };
+            let is_copied_exactly = match kind {
+                // Labels are copied as text, in which an empty label looks like none.
+                Some(ColumnType::Enum(labels) | ColumnType::Set(labels)) => {
+                    !labels.iter().any(String::is_empty)
+                }
+                kind => kind.is_some(),
+            };
             // Any assignment suppresses ON UPDATE CURRENT_TIMESTAMP.
-            (accepts_default, kind.is_some() && !words.contains(&"UPDATE"))
+            (accepts_default, is_copied_exactly && !words.contains(&"UPDATE"))
         });
         let (accepts_default, can_keep) = rules.unzip();
         Self { accepts_default, can_keep }

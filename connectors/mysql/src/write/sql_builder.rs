@@ -112,10 +112,15 @@ pub(super) fn name(table: &Table, column: usize) -> String {
     quote::identifier(&table.columns[column].name)
 }
 
-/// Adapts a column's value for a branch of IF or CASE, where a bit field would become the text of its number.
+/// Adapts a column's value for a branch of IF or CASE, so that it cannot change on the way.
 pub(super) fn branch(table: &Table, column: usize, value: &str) -> String {
     match table.kind(column) {
+        // A bit field would become the text of its number.
         Some(ColumnType::Bits(_)) => format!("{value} + 0"),
+        // MariaDB would silently turn a stored zero date into NULL. As a text, it causes an error.
+        Some(ColumnType::Date | ColumnType::Datetime(_) | ColumnType::Timestamp { .. }) => {
+            format!("CONCAT({value})")
+        }
         _ => value.to_owned(),
     }
 }

@@ -127,9 +127,14 @@ async fn check(mode: &str, rows: usize) {
     let written = fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(written.total().records, rows);
     if matches!(mode, "upsert" | "update") {
-        // The first rows omit every other column, and share a statement with rows that set them.
+        // The first rows omit every other column, and share a statement with rows that set them. Spatial
+        // columns and empty labels would prevent that.
         let half = |n: usize| {
-            let fields = columns.iter().skip(n % 2).step_by(2).filter(|column| column.1 != "point");
+            let fields = columns
+                .iter()
+                .skip(n % 2)
+                .step_by(2)
+                .filter(|column| !["nothing", "en", "en_empty"].contains(&column.0));
             let fields: String = fields.map(|(name, _, value, _)| format!(",\"{name}\":{value}")).collect();
             format!("{{\"n\":{n}{fields}}}")
         };
