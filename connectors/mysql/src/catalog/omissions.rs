@@ -24,10 +24,10 @@ impl Omissions {
                 return (false, false);
             };
             let accepts_default = match definition::word_after(words, "DEFAULT") {
-                // Any other expression may read a column that the statement has not assigned yet.
+                // An expression with a quoted name may read a column that the statement has not assigned yet.
                 Some(default) => {
                     definition::is_literal(default, &MYSQL)
-                        || default.eq_ignore_ascii_case("CURRENT_TIMESTAMP")
+                        || !words[1..].iter().any(|word| word.contains('`'))
                 }
                 // A trigger may fill a NOT NULL column, but the keyword would fail before that.
                 None => !words.contains(&"NOT"),

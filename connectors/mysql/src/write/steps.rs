@@ -1,14 +1,13 @@
 //! Flattens the changes of a batch into an ordered list of operations on rows.
 //!
 //! Invariant: the rows of one stage are in key order, whatever columns they have, so that transactions with
-//! the same keys wait for each other instead of deadlocking.
+//! the same keys wait for each other instead of deadlocking. Rows without a key are in record order.
 
 use std::borrow::Cow;
 
 use oncesink_sql::plan::{Mode, RecordPosition, RowGroup, SelectedRows};
 
 use crate::sink::TableChanges;
-use crate::value;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Operation {
@@ -40,6 +39,14 @@ pub(super) struct Row<'p> {
 }
 
 impl<'p> Row<'p> {
+    fn new((chosen, nth): (SelectedRows<'p>, usize)) -> Self {
+        Self {
+            group: chosen.group,
+            index: chosen.rows[nth],
+            sources: chosen.sources.get(nth).map_or(&[], Vec::as_slice),
+        }
+    }
+
     /// Returns the value of a column, or `None` if it is NULL or omitted.
     pub(super) fn cell(self, column: usize) -> Option<&'p [u8]> {
         self.group.cells(self.index).nth(self.group.columns.binary_search(&column).ok()?).flatten()
@@ -104,21 +111,13 @@ pub(super) fn from_changes<'p>(all: impl IntoIterator<Item = &'p TableChanges>) 
         let mut add = |operation, rows| append(&mut steps, Step { work, operation, rows });
         add(Operation::Find, rows_of(changes.changed_before_deletes()).collect());
         add(Operation::Delete, rows_of(changes.deletes()).collect());
-        add(Operation::Update, in_key_order(work, changes.updates()));
+        add(Operation::Update, changes.each_update().into_iter().map(Row::new).collect());
         let operation = match work.mode {
             _ if work.table.statement.is_some() => Operation::Custom,
             Mode::Update => Operation::Update,
             _ => Operation::Insert,
         };
-        // Without a key, rows from different groups can conflict, and the first record must win.
-        if operation == Operation::Insert && changes.in_order().next().is_some() {
-            add(
-                operation,
-                changes.in_order().map(|(group, index)| Row { group, index, sources: &[] }).collect(),
-            );
-        } else {
-            add(operation, in_key_order(work, changes.groups()));
-        }
+        add(operation, changes.each_row().into_iter().map(Row::new).collect());
     }
     steps
 }
@@ -136,25 +135,5 @@ fn append<'p>(steps: &mut Vec<Step<'p>>, step: Step<'p>) {
 }
 
 fn rows_of(chosen: SelectedRows<'_>) -> impl Iterator<Item = Row<'_>> {
-    chosen.rows.iter().enumerate().map(move |(nth, index)| Row {
-        group: chosen.group,
-        index: *index,
-        sources: chosen.sources.get(nth).map_or(&[], Vec::as_slice),
-    })
-}
-
-/// Merges groups, each of which is sorted by key, into the same order.
-fn in_key_order<'p>(work: &TableChanges, groups: impl Iterator<Item = SelectedRows<'p>>) -> Vec<Row<'p>> {
-    let mut rows: Vec<Row<'p>> = groups.flat_map(rows_of).collect();
-    let key_part = |row: &Row<'_>, column: usize| {
-        let mut form = Vec::new();
-        if let Some((kind, cell)) = work.table.kind(column).zip(row.cell(column)) {
-            value::key_form(kind, cell, &mut form);
-        }
-        (form.len(), form)
-    };
-    if !work.key.is_empty() && rows.chunk_by(Row::has_same_columns).nth(1).is_some() {
-        rows.sort_by_cached_key(|row| Vec::from_iter(work.key.iter().map(|column| key_part(row, *column))));
-    }
-    rows
+    (0..chosen.len()).map(move |nth| Row::new((chosen, nth)))
 }

@@ -95,10 +95,10 @@ async fn c165_round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
     assert_eq!(schema.count("t").await, from);
 }
 
-/// One statement more for each 500 rows, which are the most of one.
+/// One INSERT holds up to 1,000 rows.
 #[tokio::test]
-async fn c165_round_trips_grow_by_one_for_each_500_rows_on_mysql() {
-    const ROWS: i64 = 500;
+async fn c165_round_trips_grow_by_one_for_each_1000_rows_on_mysql() {
+    const ROWS: i64 = 1000;
     let database = Servers::shared().await.mysql().await.database("trips").await;
     database.execute("CREATE TABLE t (id bigint PRIMARY KEY, v bigint)").await;
     let proxy = Proxy::start(database.url());
