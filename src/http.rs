@@ -19,7 +19,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
-use oncesink::metrics::{LIST, LiveMetricsSource, MetricKind, RELAY_METRICS};
+use oncesink::metrics::LiveMetricsSource;
 use tokio::net::TcpListener;
 
 use self::first_zero::{FirstScrapeZero, SCRAPER};
@@ -41,10 +41,8 @@ pub(crate) fn recorder() -> Result<PrometheusHandle, CliError> {
 
 fn builder() -> Result<PrometheusBuilder, BuildError> {
     let mut builder = PrometheusBuilder::new();
-    for metric in LIST.iter().chain(RELAY_METRICS) {
-        if let MetricKind::Histogram(bounds) = metric.kind {
-            builder = builder.set_buckets_for_metric(Matcher::Full(metric.name.to_owned()), bounds)?;
-        }
+    for (name, bounds) in oncesink::metrics::buckets() {
+        builder = builder.set_buckets_for_metric(Matcher::Full(name.to_owned()), bounds)?;
     }
     Ok(builder)
 }

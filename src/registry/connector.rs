@@ -242,19 +242,6 @@ fn config_source<S: OperableStore, K: Sink<S>>(sink: &SinkSection) -> ConfigSour
     Arc::new(move || section.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string())))
 }
 
-/// Tells a running sink up to which offset `resume --dead-letter` lets it save bad records as dead letters.
-struct StoreDeadLetterRanges<S>(Arc<S>);
-
-#[async_trait]
-impl<S: OperableStore> DeadLetterRangeSource for StoreDeadLetterRanges<S> {
-    async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
-        match self.0.controls() {
-            Some(controls) => controls.dead_letter_ranges().await,
-            None => Ok(HashMap::new()),
-        }
-    }
-}
-
 /// Observes a store that knows only the offsets of its own consumer group.
 struct SingleGroupObserver<S> {
     store: S,

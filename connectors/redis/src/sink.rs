@@ -90,6 +90,7 @@ impl RedisSink {
 #[async_trait]
 impl Sink<EntryStore<Redis>> for RedisSink {
     const KIND: &'static str = "redis";
+    const IS_BUILT_IN: bool = true;
     const STATEMENTS: Statements = Statements::Known;
     type Config = RedisConfig;
 

@@ -30,6 +30,8 @@ pub use clients::diagnose;
 pub use clients::{kafka, schemas};
 pub use model::accounting::{Counts, Written};
 pub use model::batch::{Batch, Encoded, Part, RecordIter, Slice, SliceBuilder, SliceEnd};
+#[doc(hidden)]
+pub use model::custom_sink;
 pub use model::dead_letter::DeadLetter;
 #[doc(hidden)]
 pub use model::error::FailureCause;
@@ -39,7 +41,7 @@ pub use model::preview::{Account, FieldPathMatch, MappingSummary, Origin, Previe
 pub use model::preview::{FieldPathMatch as Met, MappingSummary as Outlook};
 pub use model::record::{Headers, Record, TopicPartition};
 pub use model::settings::{BatchLimits, SinkSettings};
-pub use model::sink::{Sink, Statements};
+pub use model::sink::{Isolation, Sink, Statements};
 #[doc(hidden)]
 pub use model::suspicion::SuspectedCause;
 pub use model::topics::{Pattern, Topics};

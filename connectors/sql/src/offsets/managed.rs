@@ -6,10 +6,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::store::EventRow;
-use oncesink_engine::tables::{GroupTargetTable, Managed, TableAlteration, TableOwners, Tables};
+use oncesink_engine::store::controls::EventFilter;
+use oncesink_engine::tables::{
+    CONNECTOR_EVENT, GroupTargetTable, Managed, TableAlteration, TableOwners, Tables,
+};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::events::write_event;
+use super::events::{recent_events, write_event};
 use super::{SqlStore, SqlTransaction, table_owners};
 
 // This name was released, and must keep working.
@@ -78,6 +81,16 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
 
     async fn owners(&self, configured: &[(String, String)]) -> Result<TableOwners, Failure> {
         table_owners::owners(self.0, configured).await
+    }
+
+    async fn other_writer(&self, topic: &str, target: &str) -> Result<Option<String>, Failure> {
+        table_owners::other_writer(self.0, topic, target).await
+    }
+
+    async fn connector(&self) -> Result<Option<String>, Failure> {
+        let mut filter = EventFilter::of_group(Some(self.0.group()));
+        filter.kinds.push(CONNECTOR_EVENT.to_owned());
+        Ok(recent_events(self.0, &filter, 1).await?.pop().map(|event| event.reason))
     }
 
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {

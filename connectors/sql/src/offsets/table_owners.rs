@@ -33,6 +33,22 @@ pub(super) async fn owners<S: SqlStore>(
     Ok(owners)
 }
 
+/// See [`Tables::other_writer`](oncesink_engine::tables::Tables::other_writer).
+pub(super) async fn other_writer<S: SqlStore>(
+    store: &S,
+    topic: &str,
+    target: &str,
+) -> Result<Option<String>, Failure> {
+    let mut transaction = store.begin_read().await?;
+    let configured = [(topic.to_owned(), target.to_owned())];
+    let (_, others) = offsets_of_shared_topics(store.group(), &mut transaction, &configured).await?;
+    store.finish(transaction).await?;
+    let has_target = |other: &GroupOffset| {
+        other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
+    };
+    Ok(others.into_iter().find(has_target).map(|other| other.group))
+}
+
 async fn read(
     group: &str,
     transaction: &mut impl SqlTransaction,

@@ -40,6 +40,7 @@ pub struct SqlOutbox<S> {
 #[async_trait]
 impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
     const KIND: &'static str = S::TEMPLATES.kind;
+    const IS_BUILT_IN: bool = true;
     const STATEMENTS: Statements = Statements::Known;
     type Config = OutboxTableConfig;
 

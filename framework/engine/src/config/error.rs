@@ -118,6 +118,13 @@ impl ConfigError {
         Self { problems: vec![ConfigProblem { at: at.clone(), message: message.into() }] }
     }
 
+    /// Returns the errors without file names and line numbers, for a configuration that was made in code.
+    #[doc(hidden)]
+    pub fn without_locations(&self) -> String {
+        Vec::from_iter(self.problems.iter().map(|problem| escape_controls(problem.message.chars())))
+            .join("\n")
+    }
+
     /// Returns one line for each error.
     pub fn lines(&self) -> impl Iterator<Item = String> + '_ {
         self.problems.iter().map(ToString::to_string)

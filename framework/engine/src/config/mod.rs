@@ -19,6 +19,7 @@ mod http;
 mod kafka;
 mod layers;
 mod librdkafka;
+mod limits;
 mod located;
 mod loops;
 mod redact;
@@ -35,6 +36,7 @@ mod target;
 mod tests;
 mod text;
 mod tree;
+mod validate;
 mod with_topics;
 
 use std::path::Path;
@@ -143,6 +145,19 @@ impl Config {
         environment: &Environment,
         known: &SupportedKindsAndProperties<'_>,
     ) -> Result<Self, ConfigError> {
+        Self::parse_with(text, name, environment, known, false)
+    }
+
+    /// Parses like [`Config::parse`]. With `any_kind`, a sink of an unknown kind gets the store that its URL
+    /// belongs to, which is enough for the commands that write no records.
+    #[doc(hidden)]
+    pub fn parse_with(
+        text: &str,
+        name: &str,
+        environment: &Environment,
+        known: &SupportedKindsAndProperties<'_>,
+        any_kind: bool,
+    ) -> Result<Self, ConfigError> {
         let mut problems = ConfigProblems::default();
         let layers = ConfigLayers::read(text, name, environment, &mut problems)?;
         let root = layers.tree(environment, &mut problems);
@@ -164,8 +179,12 @@ impl Config {
         let http = http::read(SectionReader::new(section(http, "http"), &mut problems));
         let directory = Path::new(name).parent().unwrap_or(Path::new(""));
         let mut read = Vec::new();
-        for (sink, node) in SectionReader::new(section(sinks, "sinks"), &mut problems).rest() {
-            read.extend(sink::read(&sink, node, known.kinds, directory, &mut problems));
+        for (sink, mut node) in SectionReader::new(section(sinks, "sinks"), &mut problems).rest() {
+            let lacks_connector = any_kind && target::replace_unknown_kind(&mut node, known.kinds).is_some();
+            if let Some(mut sink) = sink::read(&sink, node, known.kinds, directory, &mut problems) {
+                sink.target.lacks_connector = lacks_connector;
+                read.push(sink);
+            }
         }
         for (relay, node) in SectionReader::new(section(relays, "relays"), &mut problems).rest() {
             if read.iter().any(|sink| sink.name == relay) {

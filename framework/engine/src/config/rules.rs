@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::error::ConfigProblems;
+use super::error::{ConfigProblems, Location};
 use super::sink::SinkSection;
 use crate::model::settings::payload_limit;
 use crate::util::units::show_bytes;
@@ -23,36 +23,43 @@ pub(crate) fn check(sinks: &[SinkSection], problems: &mut ConfigProblems) {
                 ),
             );
         }
-        memory(sink, problems);
+        let batch = sink.places.batch_bytes.as_ref().map(|at| (sink.batch.bytes, at));
+        memory(&sink.name, sink.writers, (sink.memory, &sink.places.memory), batch, problems);
     }
 }
 
-fn memory(sink: &SinkSection, problems: &mut ConfigProblems) {
-    let writers = i64::try_from(sink.writers).unwrap_or(i64::MAX);
-    let limit = payload_limit(sink.memory, writers);
-    let needed = |payload: u64| show_bytes(payload * 3 * sink.writers as u64);
-    let name = &sink.name;
+/// Checks that the memory is enough for the writers, and for `batch.bytes` if that was set.
+pub(super) fn memory(
+    name: &str,
+    writers: usize,
+    (memory, memory_at): (u64, &Location),
+    batch: Option<(u64, &Location)>,
+    problems: &mut ConfigProblems,
+) {
+    let writers = i64::try_from(writers).unwrap_or(i64::MAX);
+    let limit = payload_limit(memory, writers);
+    let needed = |payload: u64| show_bytes(payload * 3 * writers as u64);
     let plural = if writers == 1 { "" } else { "s" };
     if limit < LEAST_PAYLOAD {
         problems.add(
-            &sink.places.memory,
+            memory_at,
             format!(
                 "sinks.{name}.memory: {} is too small for {writers} writer{plural}, at least {} is needed",
-                show_bytes(sink.memory),
+                show_bytes(memory),
                 needed(LEAST_PAYLOAD)
             ),
         );
-    } else if let Some(at) = &sink.places.batch_bytes
-        && sink.batch.bytes > limit
+    } else if let Some((batch_bytes, at)) = batch
+        && batch_bytes > limit
     {
         problems.add(
             at,
             format!(
                 "sinks.{name}.batch.bytes: {} does not fit memory = {:?} with {writers} writer{plural}, \
                  because each writer needs room for three batches; set memory to at least {}",
-                show_bytes(sink.batch.bytes),
-                show_bytes(sink.memory),
-                needed(sink.batch.bytes)
+                show_bytes(batch_bytes),
+                show_bytes(memory),
+                needed(batch_bytes)
             ),
         );
     }

@@ -8,7 +8,7 @@ use super::choice::OptionalFeature;
 use super::error::Location;
 use super::kafka::KafkaSection;
 use super::section::{self, SectionReader};
-use super::tree::ConfigTable;
+use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::util::secret::Secret;
 
 /// The options of the connection. A sink may have further ones.
@@ -84,6 +84,7 @@ pub struct TargetSection {
     /// The definition of the sink's kind.
     known: Option<SinkKind>,
     cluster: Option<KafkaSection>,
+    pub(super) lacks_connector: bool,
     pub(crate) own: ConfigTable,
     pub(crate) at: Location,
 }
@@ -105,6 +106,12 @@ impl TargetSection {
     /// Returns the `[kafka]` section, if the target is that cluster.
     pub fn cluster(&self) -> Option<&KafkaSection> {
         self.cluster.as_ref()
+    }
+
+    /// Returns whether the configured connector is in another program. `kind` then selects only the store.
+    #[doc(hidden)]
+    pub fn lacks_connector(&self) -> bool {
+        self.lacks_connector
     }
 
     pub(crate) fn set_cluster(&mut self, kafka: &KafkaSection) {
@@ -183,6 +190,7 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
     Some(TargetSection {
         known: known.copied(),
         cluster: None,
+        lacks_connector: false,
         kind: kind?,
         url: url?,
         password,
@@ -192,6 +200,20 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         own,
         at: section.at.clone(),
     })
+}
+
+/// Replaces the unknown kind of a sink with the first kind that accepts its URL, and returns that kind.
+pub(super) fn replace_unknown_kind(sink: &mut ConfigNode, kinds: &[SinkKind]) -> Option<&'static str> {
+    let Value::Table(sink) = &mut sink.value else { return None };
+    let Value::Table(target) = &mut sink.get_mut("target")?.value else { return None };
+    let name = section::text(target.get("kind")?).ok()?;
+    if kinds.iter().any(|kind| kind.name == name) {
+        return None;
+    }
+    let (scheme, _) = section::text(target.get("url")?).ok()?.split_once(':')?;
+    let replacement = kinds.iter().find(|kind| kind.schemes.contains(&scheme))?.name;
+    target.get_mut("kind")?.value = Value::Text(replacement.into());
+    Some(replacement)
 }
 
 fn to_kafka(mut section: SectionReader<'_>, kind: &SinkKind) -> TargetSection {
@@ -216,6 +238,7 @@ fn to_kafka(mut section: SectionReader<'_>, kind: &SinkKind) -> TargetSection {
         pooler: false,
         known: Some(*kind),
         cluster: None,
+        lacks_connector: false,
         own: section.rest(),
         at: section.at.clone(),
     }

@@ -87,6 +87,9 @@ pub enum FailureCause {
     /// The error number that a MySQL or MariaDB server sent.
     #[error("server error {0}")]
     ErrorNumber(u16),
+    /// A query that must return a row returned none.
+    #[error("no row")]
+    RowNotFound,
 }
 
 impl Failure {
@@ -372,7 +375,7 @@ impl BadRecord {
     /// The code of a record that matches no section of the configuration.
     pub const UNKNOWN_RECORD: &'static str = "unknown_record";
 
-    /// Iterates over every code that [`BadRecord::code`] can return.
+    /// Iterates over every code that [`BadRecord::code`] can return, except those that handlers define.
     pub fn codes() -> impl Iterator<Item = &'static str> {
         Reason::ALL.into_iter().map(Reason::code).chain(Self::FINER.map(|(code, _)| code))
     }
@@ -389,7 +392,8 @@ impl BadRecord {
     pub fn code(&self) -> &'static str {
         let finer =
             Self::FINER.iter().find(|(code, of)| *of == self.reason && self.message.starts_with(code));
-        finer.map_or(self.reason.code(), |(code, _)| code)
+        let own = || super::rejection_code::find(&self.message);
+        finer.map(|(code, _)| *code).or_else(own).unwrap_or(self.reason.code())
     }
 }
 

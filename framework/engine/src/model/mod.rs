@@ -4,6 +4,7 @@
 pub(crate) mod accounting;
 pub(crate) mod batch;
 pub(crate) mod commit_refusal;
+pub mod custom_sink;
 pub(crate) mod dead_letter;
 pub(crate) mod error;
 pub mod inbox;
@@ -11,6 +12,7 @@ pub(crate) mod outbox;
 pub mod position;
 pub(crate) mod preview;
 pub(crate) mod record;
+mod rejection_code;
 pub(crate) mod schemas;
 pub(crate) mod settings;
 pub(crate) mod sink;

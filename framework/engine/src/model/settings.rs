@@ -40,7 +40,8 @@ pub struct SinkSettings {
     pub memory: u64,
     /// How long a graceful stop waits for the transactions in flight.
     pub drain: Duration,
-    /// The timeout of one statement. The client-side timeout is five seconds longer.
+    /// The timeout of one statement. A whole call of [`Sink::write`](crate::Sink::write) may take five seconds
+    /// longer.
     pub timeout: Duration,
     /// What to do if a stored offset is below the log start offset.
     pub on_expired: OnExpired,
@@ -91,6 +92,19 @@ impl SinkSettings {
             Err(error) => Err(format!("kafka: {key:?}: {error}")),
         };
         self.kafka.iter().map(read).collect()
+    }
+
+    /// Checks that a store was created for the consumer group of these settings.
+    #[doc(hidden)]
+    pub fn require_group(&self, group_of_store: &str) -> Result<(), Failure> {
+        if *self.group == *group_of_store {
+            return Ok(());
+        }
+        Err(Failure::configuration(format!(
+            "sinks.{}.group is {:?}, but the store was created for group {group_of_store:?}; create the store \
+             with settings.group",
+            self.name, self.group
+        )))
     }
 
     /// Parses the list of topics and patterns.

@@ -24,6 +24,19 @@ pub enum Statements {
     Foreign,
 }
 
+/// The isolation level of the transactions in which a sink writes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Isolation {
+    /// Another transaction can change a row between a read and a write. A sink that reads before it writes
+    /// must lock what it reads, for example with `SELECT ... FOR UPDATE`.
+    #[default]
+    ReadCommitted,
+    /// Concurrent transactions have the same result as if they had run one after the other. The framework
+    /// retries a transaction that conflicts with another one.
+    Serializable,
+}
+
 /// Writes the rows of a batch into the transaction that also moves the stored offsets.
 ///
 /// The framework calls these methods on a writer's connection, in this order:
@@ -44,6 +57,9 @@ pub enum Statements {
 /// The [`crate::Class`] of a failure decides what the framework does. Report a record that is known to be bad
 /// as [`SinkError::Bad`], with its partition and offset. If the server reports a data error without naming
 /// the record, return a failure of class `BadRecord`, and the framework bisects the batch to find it.
+///
+/// `write` may return at the first record that it rejects. If it reports several records together, it must
+/// have judged each in the order of the batch, without the effects of the rejected records before it.
 #[async_trait]
 pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// The value of `kind` in `[sinks.<name>.target]` that selects this sink.
@@ -52,6 +68,11 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// The kind of statements that [`open`](Sink::open) and [`write`](Sink::write) run. Use
     /// [`Statements::Known`] only if all statements have a known form and the sink returns every error.
     const STATEMENTS: Statements = Statements::Foreign;
+
+    /// Whether the sink comes with oncesink. Such a sink writes in bulk, reports all rejected records
+    /// together and implements [`holds_rows`](Sink::holds_rows). None of this is assumed of a custom sink.
+    #[doc(hidden)]
+    const IS_BUILT_IN: bool = false;
 
     /// The options in `[sinks.<name>.target]` other than those of the connection. An unknown option is
     /// rejected, and the error suggests the most similar one. A sink that also accepts `[sinks.<name>.table]`
@@ -69,6 +90,12 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     #[doc(hidden)]
     fn statements_on(_store: &S) -> Statements {
         Self::STATEMENTS
+    }
+
+    /// Returns [`Sink::IS_BUILT_IN`]. It exists for the same reason as [`Sink::kind_on`].
+    #[doc(hidden)]
+    fn is_built_in_on(_store: &S) -> bool {
+        Self::IS_BUILT_IN
     }
 
     /// Creates the sink and inspects its target in `tx`, which is rolled back afterwards. `topics` are the
@@ -101,13 +128,20 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Self::STATEMENTS
     }
 
+    /// Returns the isolation level for [`write`](Sink::write). A sink that reads rows without locking them,
+    /// and decides from them what to write, needs [`Isolation::Serializable`].
+    fn isolation(&self) -> Isolation {
+        Isolation::ReadCommitted
+    }
+
     /// Returns the readable name of the target that receives a topic's rows, such as a table name. Together
     /// with the sink's name, it identifies the sink.
     fn target(&self, topic: &str) -> String;
 
     /// Returns whether a topic's target already has rows before this sink has written any. Reading the topic
     /// from the start could then duplicate them. This is not called if the configuration has
-    /// `into_rows = "accept"`. The default suits sinks for which writing a record twice is harmless.
+    /// `into_rows = "accept"`. Whatever this returns, a first start is refused if another consumer group has
+    /// written the topic to the same [`target`](Sink::target).
     ///
     /// # Errors
     ///

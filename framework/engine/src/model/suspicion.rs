@@ -20,6 +20,10 @@ pub enum SuspectedCause {
     /// The row needs an object that does not exist, such as a partition of its table. The record is never
     /// bad, because the object may still be created.
     MissingObject,
+    /// A custom sink cannot write the record yet. The record is never bad, and is retried.
+    NotReady,
+    /// The code of a custom sink has failed or panicked. The record may be valid, so its partition stops.
+    SinkFailed,
 }
 
 struct SuspectedCauseMarker {

@@ -18,6 +18,10 @@ use crate::{Class, Failure, command_hints};
 #[doc(hidden)]
 pub use self::TableAlteration as Alteration;
 
+/// The kind of the event that records which connector a consumer group uses.
+#[doc(hidden)]
+pub const CONNECTOR_EVENT: &str = "connector";
+
 /// A table that a sink may create or add columns to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Managed {
@@ -79,6 +83,19 @@ pub trait Tables: Send + Sync {
     async fn owners(&self, configured: &[(String, String)]) -> Result<TableOwners, Failure> {
         let _ = configured;
         Ok(TableOwners::default())
+    }
+
+    /// Returns another consumer group that has written this topic to this target.
+    #[doc(hidden)]
+    async fn other_writer(&self, topic: &str, target: &str) -> Result<Option<String>, Failure> {
+        let _ = (topic, target);
+        Ok(None)
+    }
+
+    /// Returns the reason of the group's latest [`CONNECTOR_EVENT`].
+    #[doc(hidden)]
+    async fn connector(&self) -> Result<Option<String>, Failure> {
+        Ok(None)
     }
 
     /// Records that these groups fill these tables.

@@ -132,6 +132,7 @@ impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
 #[async_trait]
 impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
     const KIND: &'static str = D::DIALECT.kind;
+    const IS_BUILT_IN: bool = true;
     const STATEMENTS: Statements = Statements::Known;
     type Config = C;
 

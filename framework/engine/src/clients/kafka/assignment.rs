@@ -60,14 +60,14 @@ pub(super) fn answer_revoke(client: &SharedClient, revoked: &[TopicPartition]) {
 
 /// Answers a revocation with an empty list. A closing client must make no other call. This answer may end
 /// librdkafka's group handler, and a later query of the assignment would wait forever.
-pub(super) fn answer_revoke_with_nothing(client: &SharedClient) {
+pub(super) fn answer_revoke_with_nothing(client: &BaseConsumer<CallbackContext>) {
     if let Err(error) = client.incremental_unassign(&TopicPartitionList::new()) {
         tracing::warn!(%error, "a partition revocation could not be acknowledged");
     }
 }
 
 /// Answers an assignment with an empty list and makes no other call, as a closing client requires.
-pub(super) fn answer_assign_with_nothing(client: &SharedClient) {
+pub(super) fn answer_assign_with_nothing(client: &BaseConsumer<CallbackContext>) {
     if let Err(error) = client.incremental_assign(&TopicPartitionList::new()) {
         tracing::warn!(%error, "a partition assignment could not be acknowledged");
     }

@@ -39,7 +39,7 @@ impl ConsumerThread {
         let deadline = deadline.max(Instant::now() + LEAVE_MIN);
         let (done, left) = mpsc::channel();
         let leaving = move || {
-            let clean = self.leave(deadline) && self.drop_client();
+            let clean = self.leave(deadline);
             let _ = done.send(clean);
         };
         // If the thread cannot start, the closure is dropped, but `ManuallyDrop` protects the client in it.
@@ -68,28 +68,6 @@ impl ConsumerThread {
         }
     }
 
-    /// Leaves the group and closes the consumer.
-    fn leave(&self, deadline: Instant) -> bool {
-        if self.client.client().fatal_error().is_some() {
-            // After a fatal error librdkafka refuses to close, so the client can only be dropped.
-            return true;
-        }
-        if let Err(error) = self.client.close_queue() {
-            tracing::warn!(%error, "the consumer could not be closed");
-            return false;
-        }
-        while !self.client.closed() {
-            if Instant::now() >= deadline {
-                return false;
-            }
-            self.answer_everything();
-            // librdkafka sends no wake-up when the close completes.
-            self.wake.wait(Duration::from_millis(5));
-            self.wake.clear();
-        }
-        true
-    }
-
     /// Answers all pending rebalances with an empty list, because nothing is assigned any more.
     fn answer_everything(&self) {
         loop {
@@ -110,17 +88,24 @@ impl ConsumerThread {
         }
     }
 
-    /// Drops the closed client. Returns `false` if a remaining handle keeps it alive.
-    fn drop_client(self) -> bool {
-        let Self { client, queue, queues, .. } = self;
+    /// Leaves the group by dropping the client. rdkafka closes a consumer when it is dropped, and logs an error
+    /// if it is already closed. Returns `false` if a remaining handle keeps the client alive.
+    fn leave(self, deadline: Instant) -> bool {
+        self.client.context().begin_closing();
+        self.answer_everything();
+        let Self { mut client, queue, queues, .. } = self;
         drop(queue);
         drop(queues);
-        match Arc::try_unwrap(client) {
-            Ok(client) => {
-                drop(ManuallyDrop::into_inner(client));
-                true
+        while Instant::now() < deadline {
+            match Arc::try_unwrap(client) {
+                Ok(client) => {
+                    drop(ManuallyDrop::into_inner(client));
+                    return true;
+                }
+                Err(shared) => client = shared,
             }
-            Err(_) => false,
+            std::thread::sleep(Duration::from_millis(5));
         }
+        false
     }
 }

@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -40,6 +41,7 @@ pub(super) enum CallbackEvent {
 pub(super) struct CallbackContext {
     notes: Mutex<VecDeque<CallbackEvent>>,
     warned: RecentWarnings,
+    is_closing: AtomicBool,
 }
 
 impl CallbackContext {
@@ -49,6 +51,11 @@ impl CallbackContext {
 
     fn note(&self, note: CallbackEvent) {
         self.notes().push_back(note);
+    }
+
+    /// Makes the callback answer all later rebalances itself, with an empty list.
+    pub(super) fn begin_closing(&self) {
+        self.is_closing.store(true, Ordering::Relaxed);
     }
 
     /// Removes and returns the oldest event.
@@ -91,6 +98,14 @@ impl ConsumerContext for CallbackContext {
     /// Records a rebalance. The default implementation would assign the partitions without our stored
     /// offsets.
     fn rebalance(&self, consumer: &BaseConsumer<Self>, code: RDKafkaRespErr, list: &mut TopicPartitionList) {
+        if self.is_closing.load(Ordering::Relaxed) {
+            return match code {
+                RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS => {
+                    super::assignment::answer_assign_with_nothing(consumer)
+                }
+                _ => super::assignment::answer_revoke_with_nothing(consumer),
+            };
+        }
         let noted = catch_unwind(AssertUnwindSafe(|| {
             let places = places(list);
             match code {

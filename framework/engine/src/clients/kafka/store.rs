@@ -164,6 +164,10 @@ impl Store for Kafka {
         Ok(Session { letter_room: self.room_for_letters().await? })
     }
 
+    fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+        settings.require_group(&self.group)
+    }
+
     async fn verify(&self) -> Result<String, Failure> {
         if let Some(letters) = &self.0.letters {
             self.output(letters).await?;

@@ -209,7 +209,8 @@ impl Part {
     }
 
     /// Splits the part before the record at `offset`. The left piece ends at exactly that offset.
-    pub(crate) fn before(&self, offset: i64) -> Option<(Self, Self)> {
+    #[doc(hidden)]
+    pub fn before(&self, offset: i64) -> Option<(Self, Self)> {
         Some(self.cut(self.index_of(offset)?, offset))
     }
 
@@ -226,6 +227,19 @@ impl Part {
     pub(crate) fn only(&self, offset: i64) -> Option<Self> {
         let (_, rest) = self.before(offset)?;
         Some(rest.cut(rest.first + 1, after(offset)).0)
+    }
+
+    /// Returns the slice that holds the records.
+    #[doc(hidden)]
+    pub fn slice(&self) -> &Arc<Slice> {
+        &self.slice
+    }
+
+    /// Makes a bad record one of the records to write again.
+    pub(crate) fn take_back(&mut self, offset: i64) {
+        if self.bad.contains_key(&offset) {
+            Arc::make_mut(&mut self.bad).remove(&offset);
+        }
     }
 
     pub(crate) fn lookups(&self) -> &SchemaLookups {

@@ -8,16 +8,36 @@ use std::sync::{PoisonError, RwLock};
 
 use sqlx::error::DatabaseError;
 
-use crate::model::error::{Class, DataError, Failure, Reason, SinkError};
+use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
 use crate::model::store::operator_rules::CommandError;
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
+        let failure = Self::of_driver(&error);
+        // Only the errors of a connection are kept, because the others may quote a record.
+        let is_of_connection = !failure.session_alive && error.as_database_error().is_none();
+        if is_of_connection { failure.with_source(error) } else { failure }
+    }
+}
+
+impl Failure {
+    /// Classifies an error that the server sent.
+    #[doc(hidden)]
+    pub fn of_server(error: &(dyn DatabaseError + 'static)) -> Self {
+        answered(error)
+    }
+
+    /// Classifies a borrowed error of the driver.
+    #[doc(hidden)]
+    pub fn of_driver(error: &sqlx::Error) -> Self {
         match error {
-            sqlx::Error::Database(error) => answered(&*error),
+            sqlx::Error::Database(error) => answered(&**error),
+            sqlx::Error::RowNotFound => {
+                let failure = Self::new(Class::StaleCatalog, error.to_string());
+                Self { session_alive: true, ..failure.with_source(FailureCause::RowNotFound) }
+            }
             // Our own call is wrong, or no longer fits the catalog. The session is unaffected.
-            error @ (sqlx::Error::RowNotFound
-            | sqlx::Error::TypeNotFound { .. }
+            error @ (sqlx::Error::TypeNotFound { .. }
             | sqlx::Error::ColumnIndexOutOfBounds { .. }
             | sqlx::Error::ColumnNotFound(_)
             | sqlx::Error::ColumnDecode { .. }
@@ -35,9 +55,9 @@ impl From<sqlx::Error> for Failure {
                 failure.session_alive = true;
                 failure
             }
-            error @ sqlx::Error::Configuration(_) => Self::fatal(error.to_string()).with_source(error),
+            error @ sqlx::Error::Configuration(_) => Self::fatal(error.to_string()),
             // A connection reset, or a TLS, DNS or protocol error, has no SQLSTATE and keeps its own message.
-            error => Self::new(Class::Transient, error.to_string()).with_source(error),
+            error => Self::new(Class::Transient, error.to_string()),
         }
     }
 }

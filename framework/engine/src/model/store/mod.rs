@@ -15,7 +15,8 @@ use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::SeenIds;
 use crate::model::record::TopicPartition;
-use crate::model::sink::Statements;
+use crate::model::settings::SinkSettings;
+use crate::model::sink::{Isolation, Sink, Statements};
 
 #[cfg(feature = "sqlx")]
 mod driver;
@@ -75,6 +76,13 @@ pub trait Store: Send + Sync + 'static {
     type SessionId: Clone + Send + Sync + fmt::Debug + 'static;
     /// An open transaction, which owns its connection.
     type Tx: Send + Sync + 'static;
+
+    /// Checks that the store was created for these settings, and takes over those that concern it.
+    #[doc(hidden)]
+    fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+        let _ = settings;
+        Ok(())
+    }
 
     /// Opens a session on a writable server. The store applies its own connect timeout.
     async fn connect(&self) -> Result<Self::Session, Failure>;
@@ -186,6 +194,22 @@ pub trait Store: Send + Sync + 'static {
     /// Begins a transaction. The pinned session settings and the savepoint for [`guard`](Store::guard) are
     /// sent in the same round trip. `statements` says what kind of statements the sink will run.
     async fn begin(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure>;
+
+    /// Begins a transaction like [`begin`](Store::begin), at the level [`Isolation::Serializable`].
+    ///
+    /// # Errors
+    /// The default implementation returns `Fatal`.
+    async fn begin_serializable(&self, session: Self::Session) -> Result<Self::Tx, Failure> {
+        let _ = session;
+        Err(Failure::fatal("the sink needs serializable transactions, but its store does not support them"))
+    }
+
+    /// Returns whether a serializable transaction has failed because of a concurrent one. It is then retried
+    /// with fewer records, and the failure is logged only if it keeps occurring.
+    fn is_conflict(&self, failure: &Failure) -> bool {
+        let _ = failure;
+        false
+    }
 
     /// Moves all offsets in one statement, for the rows that have the step's fence and expected offset.
     /// Returns whether each step matched. The steps are sorted by partition.
@@ -309,5 +333,18 @@ pub trait Store: Send + Sync + 'static {
     async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
         let _ = (held, why);
         Ok(())
+    }
+}
+
+/// Begins the transaction in which a sink writes a batch.
+#[doc(hidden)]
+pub async fn begin_for<S: Store, K: Sink<S>>(
+    store: &S,
+    sink: &K,
+    session: S::Session,
+) -> Result<S::Tx, Failure> {
+    match sink.isolation() {
+        Isolation::ReadCommitted => store.begin(session, sink.statements()).await,
+        Isolation::Serializable => store.begin_serializable(session).await,
     }
 }

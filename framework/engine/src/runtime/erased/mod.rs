@@ -27,7 +27,7 @@ pub(crate) struct ErasedConnector {
 impl ErasedConnector {
     pub(crate) fn new<S: Store, K: Sink<S>>(store: Arc<S>, config: ConfigSource<K::Config>) -> Self {
         Self {
-            store: Arc::new(ErasedStore::new(store, K::KIND, K::STATEMENTS)),
+            store: Arc::new(ErasedStore::new::<S, K>(store)),
             config: Arc::new(move || config().map(ErasedConfig::new::<S, K>)),
         }
     }

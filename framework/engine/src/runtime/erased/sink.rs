@@ -10,10 +10,11 @@ use super::store::{ErasedHandle, ErasedStore};
 use super::wrong_connector;
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
+use crate::model::custom_sink::{catch_async_panic, catch_panic};
 use crate::model::error::{Failure, SinkError};
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
-use crate::model::sink::{Sink, Statements};
+use crate::model::sink::{Isolation, Sink, Statements};
 use crate::model::store::Store;
 use crate::model::tables::{Foreseen, Managed};
 
@@ -80,6 +81,7 @@ impl ErasedSink {
 #[async_trait]
 trait OpenSink: Any + Send + Sync {
     fn statements(&self) -> Statements;
+    fn isolation(&self) -> Isolation;
     fn target(&self, topic: &str) -> String;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     fn origin(&self, topic: &str) -> Option<Origin>;
@@ -101,6 +103,10 @@ struct TypedSink<S, K>(K, PhantomData<S>);
 impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
     fn statements(&self) -> Statements {
         self.0.statements()
+    }
+
+    fn isolation(&self) -> Isolation {
+        self.0.isolation()
     }
 
     fn target(&self, topic: &str) -> String {
@@ -150,11 +156,13 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        self.0.encode(batch)
+        let encode = || self.0.encode(batch);
+        if K::IS_BUILT_IN { encode() } else { catch_panic(K::KIND, encode)? }
     }
 
     async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError> {
-        self.0.write(tx.get_mut(), batch).await
+        let write = self.0.write(tx.get_mut(), batch);
+        if K::IS_BUILT_IN { write.await } else { catch_async_panic(K::KIND, write).await }
     }
 }
 
@@ -167,6 +175,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn kind_on(store: &ErasedStore) -> &'static str {
         store.sink_kind
+    }
+
+    fn is_built_in_on(store: &ErasedStore) -> bool {
+        store.is_sink_built_in
     }
 
     fn statements_on(store: &ErasedStore) -> Statements {
@@ -188,6 +200,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn statements(&self) -> Statements {
         self.0.statements()
+    }
+
+    fn isolation(&self) -> Isolation {
+        self.0.isolation()
     }
 
     fn target(&self, topic: &str) -> String {

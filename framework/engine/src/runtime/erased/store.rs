@@ -12,7 +12,8 @@ use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
-use crate::model::sink::Statements;
+use crate::model::settings::SinkSettings;
+use crate::model::sink::{Sink, Statements};
 use crate::model::store::membership::SharedGroupMembership;
 use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::{
@@ -51,11 +52,17 @@ pub(crate) struct ErasedStore {
     store: Box<dyn Store<Session = ErasedHandle, SessionId = ErasedSessionId, Tx = ErasedHandle>>,
     pub(super) sink_kind: &'static str,
     pub(super) sink_statements: Statements,
+    pub(super) is_sink_built_in: bool,
 }
 
 impl ErasedStore {
-    pub(super) fn new<S: Store>(store: Arc<S>, sink_kind: &'static str, sink_statements: Statements) -> Self {
-        Self { store: Box::new(BoxingStore { store }), sink_kind, sink_statements }
+    pub(super) fn new<S: Store, K: Sink<S>>(store: Arc<S>) -> Self {
+        Self {
+            store: Box::new(BoxingStore { store }),
+            sink_kind: K::KIND,
+            sink_statements: K::STATEMENTS,
+            is_sink_built_in: K::IS_BUILT_IN,
+        }
     }
 }
 
@@ -99,6 +106,14 @@ macro_rules! forward_store {
 
             async fn may_begin(&self, target: &str) -> Result<(), Failure> {
                 self.store.may_begin(target).await
+            }
+
+            fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+                self.store.apply_settings(settings)
+            }
+
+            fn is_conflict(&self, failure: &Failure) -> bool {
+                self.store.is_conflict(failure)
             }
 
             fn is_volatile(&self) -> bool {
@@ -213,6 +228,10 @@ forward_store!(impl<S> for BoxingStore<S> {
         self.store.begin(unbox(session.value), statements).await.map(ErasedHandle::transaction::<S>)
     }
 
+    async fn begin_serializable(&self, session: ErasedHandle) -> Result<ErasedHandle, Failure> {
+        self.store.begin_serializable(unbox(session.value)).await.map(ErasedHandle::transaction::<S>)
+    }
+
     async fn advance(&self, tx: &mut ErasedHandle, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         self.store.advance(tx.get_mut(), steps).await
     }
@@ -257,6 +276,10 @@ forward_store!(impl for ErasedStore {
 
     async fn begin(&self, session: ErasedHandle, statements: Statements) -> Result<ErasedHandle, Failure> {
         self.store.begin(session, statements).await
+    }
+
+    async fn begin_serializable(&self, session: ErasedHandle) -> Result<ErasedHandle, Failure> {
+        self.store.begin_serializable(session).await
     }
 
     async fn advance(&self, tx: &mut ErasedHandle, steps: &[Step]) -> Result<Vec<bool>, Failure> {

@@ -5,11 +5,14 @@
 //! that has moved to another process must disappear at once, or sums across processes would be wrong.
 //!
 //! Those series are read as a snapshot from [`LiveMetricsSource`]. [`render`] and [`render_sinks`] format
-//! them as text, to be appended to the output of a Prometheus exporter.
+//! them as text, to be appended to the output of a Prometheus exporter. Alternatively,
+//! [`SinkTask::record_gauges`](crate::SinkTask::record_gauges) sends them through the facade too.
 //!
 //! Invariant: every metric that is emitted is in [`LIST`] or [`RELAY_METRICS`]. A test of the command
 //! compares a scrape with them.
 
+mod gauges;
+pub(crate) use gauges::GaugeRecorder;
 mod list;
 pub use list::{LIST, Metric, MetricKind, describe, names};
 mod partitions;
@@ -27,6 +30,15 @@ pub use self::{
 };
 
 pub(crate) mod emit;
+
+/// Returns the name and the bucket bounds of each histogram. Give them to the exporter before installing it,
+/// because the dashboard needs these buckets.
+pub fn buckets() -> impl Iterator<Item = (&'static str, &'static [f64])> {
+    LIST.iter().chain(RELAY_METRICS).filter_map(|metric| match metric.kind {
+        MetricKind::Histogram(bounds) => Some((metric.name, bounds)),
+        _ => None,
+    })
+}
 
 /// Returns all metrics, grouped by subject.
 #[doc(hidden)]

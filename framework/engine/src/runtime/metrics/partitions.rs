@@ -76,7 +76,7 @@ type GaugeValue = fn(&PartitionMetrics) -> Option<f64>;
 
 /// The name, help text and value of each per-partition gauge. They all have the labels group, topic and
 /// partition.
-const GAUGES: [(&str, &str, GaugeValue); 8] = [
+pub(super) const GAUGES: [(&str, &str, GaugeValue); 8] = [
     ("oncesink_lag_records", "High watermark minus stored offset.", |p| p.lag_records.map(not_negative)),
     ("oncesink_lag_readable_records", "Last stable offset minus stored offset.", |p| {
         p.lag_readable_records.map(not_negative)
@@ -103,7 +103,7 @@ const GAUGES: [(&str, &str, GaugeValue); 8] = [
     ("oncesink_buffered_records", "Records read and not yet committed.", |p| Some(p.buffered_records as f64)),
 ];
 
-const STATE: (&str, &str) = (
+pub(super) const STATE: (&str, &str) = (
     "oncesink_partition_state",
     "1 for the series whose state label is the current state of the partition: claiming, running, blocked, \
      stopped, paused (by an operator), refused or elsewhere (assigned to another consumer).",

@@ -23,9 +23,9 @@ pub struct SinkMetrics {
     pub standstills: Vec<(&'static str, usize)>,
 }
 
-const UP: (&str, &str) =
+pub(super) const UP: (&str, &str) =
     ("oncesink_sink_up", "1 while the sink as a whole is working; when it is 0, /readyz gives the reason.");
-const STANDSTILLS: (&str, &str) = (
+pub(super) const STANDSTILLS: (&str, &str) = (
     "oncesink_standstills",
     "Problems that currently prevent progress, by cause: kafka (the brokers do not answer), login \
      (authentication to Kafka fails), group (the sink cannot join its group), topic (a topic is missing or \

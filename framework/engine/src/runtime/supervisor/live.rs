@@ -58,6 +58,8 @@ pub struct LiveSink {
     waiting_events: Mutex<Option<u64>>,
     joined: AtomicBool,
     ended: AtomicBool,
+    /// Whether the future that ran the sink was dropped or has panicked.
+    abandoned: AtomicBool,
     /// The sink's first partition, which is the only one of a relay's ledger. Only a relay subscribes to it.
     pub(crate) held: watch::Sender<Option<RunningPartition>>,
 }
@@ -86,6 +88,7 @@ impl LiveSink {
             waiting_events: Mutex::default(),
             joined: AtomicBool::new(false),
             ended: AtomicBool::new(false),
+            abandoned: AtomicBool::new(false),
             held: watch::Sender::new(None),
         }
     }
@@ -245,6 +248,11 @@ impl LiveSink {
         stall_table.raise_stall(StallScope::Sink, StallCause::Ended, "", &why, Instant::now());
     }
 
+    /// Records that nobody runs the sink any more, although it was not asked to stop.
+    pub(crate) fn abandon(&self) {
+        self.abandoned.store(true, Ordering::Relaxed);
+    }
+
     /// Returns whether a partition has records that were read but are not committed yet.
     pub(crate) fn holds(&self, place: &TopicPartition) -> bool {
         self.held(place, None).0 > 0
@@ -286,7 +294,18 @@ impl LiveSink {
         }
     }
 
+    fn require_runner(&self) -> Result<(), String> {
+        if self.abandoned.load(Ordering::Relaxed) {
+            return Err(format!(
+                "{}: ended, because the future that ran it was dropped or has panicked",
+                self.name
+            ));
+        }
+        Ok(())
+    }
+
     fn healthy_at(&self, now: Instant) -> Result<(), String> {
+        self.require_runner()?;
         let heartbeat = *self.heartbeat.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(heartbeat) = heartbeat else { return Ok(()) };
         let slowest = heartbeat.slowest.max(now.saturating_duration_since(heartbeat.at));
@@ -329,7 +348,7 @@ impl LiveMetricsSource for LiveSink {
     }
 
     fn sink_series(&self) -> Vec<SinkMetrics> {
-        if self.ended.load(Ordering::Relaxed) {
+        if self.ended.load(Ordering::Relaxed) && !self.abandoned.load(Ordering::Relaxed) {
             return Vec::new();
         }
         let now = Instant::now();
@@ -365,6 +384,7 @@ impl LiveSink {
 
     /// Checks readiness. A sink is ready if some of its partitions make progress, even if others are stalled.
     fn ready_at(&self, now: Instant) -> Result<(), String> {
+        self.require_runner()?;
         if self.ended.load(Ordering::Relaxed) {
             return Ok(());
         }

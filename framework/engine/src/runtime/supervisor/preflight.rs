@@ -6,6 +6,7 @@
 //! with `until_end` does not wait for a table to be fixed.
 
 mod brokers;
+mod connector;
 mod emptied;
 mod filled_targets;
 mod matches;
@@ -19,6 +20,8 @@ use std::sync::Arc;
 
 pub(crate) use self::brokers::cluster_id;
 use self::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
+use self::connector::check_connector;
+pub(crate) use self::connector::refuse_other_connector;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
 use self::matches::{PatternMatches, WritableTopics};
@@ -125,6 +128,8 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     config: &ConfigSource<K::Config>,
     live: Option<&LiveSink>,
 ) -> Result<StartupCheckReport, Failure> {
+    settings.validate()?;
+    store.apply_settings(settings)?;
     let seen_ids = settings.dedupe.as_ref().map(|_| inbox::of(&**store)).transpose()?;
     let wait = live.is_some();
     let retry = StartupRetry { live, until_end: settings.until_end };
@@ -236,6 +241,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         let refuse = || refuse_conflicts(settings, &**store, &monitor, sink, &opened.tables, wait);
         retry.wait(AwaitedService::Database, refuse).await?;
     }
+    retry.wait(AwaitedService::Database, || check_connector::<S, K>(store, settings, wait)).await?;
     let sink = opened.sink.map(Arc::new);
     let samples = match &sink {
         Some(sink) if wait => samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?,

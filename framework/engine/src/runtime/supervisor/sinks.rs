@@ -5,6 +5,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tracing::Instrument;
 
 use crate::clients::schemas::Schemas;
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
@@ -15,6 +17,7 @@ use crate::model::settings::{BadRecordsMax, SinkSettings};
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
+use crate::runtime::metrics::GaugeRecorder;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
@@ -38,17 +41,41 @@ pub enum SinkOutcome {
     Fatal(Failure),
 }
 
+impl SinkOutcome {
+    /// Converts the outcome into a result, so that a program can end with an error.
+    ///
+    /// # Errors
+    /// Fails for every outcome except `Stopped` and `Reached`.
+    pub fn into_result(self) -> Result<(), Failure> {
+        match self {
+            Self::Stopped | Self::Reached => Ok(()),
+            Self::Short(places) => {
+                let places = Vec::from_iter(places.iter().map(ToString::to_string)).join(", ");
+                Err(Failure::fatal(format!("these partitions stopped before their end: {places}")))
+            }
+            Self::DrainPassed => {
+                Err(Failure::fatal("the shutdown deadline passed while a COMMIT was unanswered"))
+            }
+            Self::Refused(failure) | Self::Fatal(failure) => Err(failure),
+        }
+    }
+}
+
 /// A sink that is ready to run.
 pub struct SinkTask {
     name: Arc<str>,
     live: Arc<LiveSink>,
     settings: SinkConfig,
+    records_gauges: bool,
     start: Box<dyn FnOnce(SinkConfig, watch::Receiver<bool>) -> SinkFuture + Send>,
 }
 
 impl SinkTask {
     /// Creates the task for a sink that writes through `store`. `config` is called for every new connection,
     /// so that secrets are read again.
+    ///
+    /// The settings get the same checks as a configuration file. If they fail, the sink ends as
+    /// [`SinkOutcome::Refused`].
     pub fn new<S: Store, K: Sink<S>>(
         settings: SinkSettings,
         store: Arc<S>,
@@ -65,7 +92,7 @@ impl SinkTask {
         let start = Box::new(move |settings, shutdown| -> SinkFuture {
             Box::pin(supervise::<_, ErasedSink>(settings, store, config, shared, shutdown))
         });
-        Self { name, live, settings, start }
+        Self { name, live, settings, records_gauges: false, start }
     }
 
     /// Creates the task for a sink of a configuration file, with every setting of its section. The
@@ -79,6 +106,17 @@ impl SinkTask {
         let config: ConfigSource<K::Config> = Arc::new(move || {
             section.sink_config::<K::Config>().map_err(|error| Failure::configuration(error.to_string()))
         });
+        Self::from_section_with::<S, K>(kafka, sink, store, config)
+    }
+
+    /// Does the same as [`SinkTask::from_section`], with another source for the connector's configuration.
+    #[doc(hidden)]
+    pub fn from_section_with<S: Store, K: Sink<S>>(
+        kafka: &KafkaSection,
+        sink: &SinkSection,
+        store: Arc<S>,
+        config: ConfigSource<K::Config>,
+    ) -> Self {
         Self::from_config(SinkConfig::from_section(kafka, sink), ErasedConnector::new::<S, K>(store, config))
     }
 
@@ -127,6 +165,14 @@ impl SinkTask {
     #[must_use]
     pub fn schemas(mut self, schemas: Schemas) -> Self {
         self.settings.schemas = schemas;
+        self
+    }
+
+    /// Sends the lag and the other gauges of the sink and its partitions to the program's `metrics` recorder,
+    /// once a second. Do not also append the output of [`render`](crate::metrics::render) to a scrape.
+    #[must_use]
+    pub fn record_gauges(mut self) -> Self {
+        self.records_gauges = true;
         self
     }
 
@@ -184,40 +230,66 @@ fn log_end(name: &str, ended: &SinkOutcome, others: usize) {
     }
 }
 
+/// The sinks of one call of [`run`]. If it is dropped, those that have not ended stop in the background.
+/// Aborting their tasks instead would leave their watchers running.
+struct RunningSinks {
+    tasks: JoinSet<(Arc<str>, Arc<LiveSink>, SinkOutcome)>,
+    unfinished: Vec<Arc<LiveSink>>,
+    stop: watch::Sender<bool>,
+}
+
+impl Drop for RunningSinks {
+    fn drop(&mut self) {
+        self.unfinished.iter().for_each(|live| live.abandon());
+        self.stop.send_replace(true);
+        self.tasks.detach_all();
+    }
+}
+
 /// Runs sinks until `shutdown` completes, or until each has ended by itself. It needs a multi-threaded tokio
 /// runtime, because the transactions run on it. Each writer also has a thread of its own.
+///
+/// Check each outcome, for example with [`SinkOutcome::into_result`]. If the future is dropped, the sinks stop
+/// in the background and report that they are not ready. Sinks run in the caller's tracing span.
 pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Vec<(Arc<str>, SinkOutcome)> {
     let (stop, stopped) = watch::channel(false);
-    let mut running = tokio::task::JoinSet::new();
-    for sink in sinks {
-        let (name, live) = (Arc::clone(&sink.name), Arc::clone(&sink.live));
-        let ended = (sink.start)(sink.settings, stopped.clone());
-        running.spawn(async move {
-            let ended = ended.await;
+    let mut running =
+        RunningSinks { tasks: JoinSet::new(), unfinished: sinks.iter().map(SinkTask::live).collect(), stop };
+    for SinkTask { name, live, settings, records_gauges, start } in sinks {
+        let ended = start(settings, stopped.clone());
+        let task = async move {
+            let mut gauges = records_gauges.then(|| GaugeRecorder::new(live.clone()));
+            let ended = match &mut gauges {
+                Some(gauges) => gauges.record_during(ended).await,
+                None => ended.await,
+            };
             live.end(&ended);
-            (name, ended)
-        });
+            gauges.iter_mut().for_each(GaugeRecorder::record);
+            (name, live, ended)
+        };
+        running.tasks.spawn(task.in_current_span());
     }
     let mut results: Vec<(Arc<str>, SinkOutcome)> = Vec::new();
     tokio::pin!(shutdown);
     let mut is_stopping = false;
     loop {
         tokio::select! {
-            next = running.join_next() => match next {
-                Some(Ok((name, ended))) => {
-                    log_end(&name, &ended, running.len());
+            next = running.tasks.join_next() => match next {
+                Some(Ok((name, live, ended))) => {
+                    running.unfinished.retain(|other| !Arc::ptr_eq(other, &live));
+                    log_end(&name, &ended, running.tasks.len());
                     results.push((name, ended));
                 }
                 Some(Err(error)) => {
                     let ended = SinkOutcome::Fatal(Failure::fatal(format!("a sink's task ended: {error}")));
-                    log_end("a sink", &ended, running.len());
+                    log_end("a sink", &ended, running.tasks.len());
                     results.push(("".into(), ended));
                 }
                 None => return results,
             },
             () = &mut shutdown, if !is_stopping => {
                 is_stopping = true;
-                let _ = stop.send(true);
+                running.stop.send_replace(true);
             }
         }
     }

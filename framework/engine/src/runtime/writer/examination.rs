@@ -177,7 +177,7 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
             }
             Err(TransactionOutcome::RolledBack(failure)) => match failure.suspicion() {
                 Some((SuspectedCause::Unexplained, code)) => Ok(SingleRecordResult::Failed(code.to_owned())),
-                Some((SuspectedCause::MissingObject, _)) => Ok(SingleRecordResult::Irrelevant),
+                Some(_) => Ok(SingleRecordResult::Irrelevant),
                 None if failure.class == Class::BadRecord => Ok(SingleRecordResult::Irrelevant),
                 None => Err(ExaminationAborted),
             },

@@ -17,6 +17,8 @@ mod bad;
 mod outcomes;
 use bad::BadRecordStreak;
 mod in_doubt;
+mod rejections;
+use rejections::RecordPosition;
 mod size_limit;
 use size_limit::SizeLimit;
 mod suspect;
@@ -80,6 +82,12 @@ pub(crate) struct WriterState {
     /// The releases to acknowledge when the running transaction has ended.
     leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
     size_limit: SizeLimit,
+    /// The number of records that the sink is expected to write in time and without a conflict.
+    records_max: Option<usize>,
+    /// The bad records of the current batch that were judged on top of uncommitted records.
+    provisional: BTreeSet<RecordPosition>,
+    /// The first partition whose uncommitted records were dropped since the last transaction began.
+    dropped: Option<TopicPartition>,
 }
 
 impl WriterState {
@@ -101,6 +109,11 @@ impl WriterState {
     /// Returns the number of records that a transaction may hold, if larger ones have failed.
     pub(crate) fn size_limit(&self) -> Option<usize> {
         self.size_limit.records()
+    }
+
+    /// Limits the number of records in the following transactions.
+    pub(crate) fn set_records_max(&mut self, records_max: Option<usize>) {
+        self.records_max = records_max;
     }
 
     /// During a back-off, returns the parts that will be retried after it.
@@ -199,6 +212,7 @@ impl WriterState {
             self.partition_states.remove(place);
             effects.push(WriterEffect::Discard { place: place.clone() });
         }
+        self.note_dropped(place);
         let mut in_transaction = false;
         for (index, run) in self.queue.iter_mut().enumerate() {
             let answer_pending =
@@ -247,6 +261,7 @@ impl WriterState {
 
     fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
         self.size_limit.begin_batch();
+        self.provisional.clear();
         let mut together = Vec::new();
         for mut part in parts {
             let Some(partition_state) = self.partition_states.get_mut(part.topic_partition()) else {
@@ -290,6 +305,7 @@ impl WriterState {
             self.phase = WriterPhase::Idle;
         }
         if self.phase != WriterPhase::SettleBackingOff {
+            self.retract_after_dropped();
             self.apply_size_limit();
         }
         let Some(run) = self.queue.front() else {
@@ -309,10 +325,10 @@ impl WriterState {
 
     /// Cuts the next transaction down to the size limit.
     fn apply_size_limit(&mut self) {
-        let Some(limit) = self.size_limit.records() else { return };
+        let Some(limit) = self.size_limit.records().into_iter().chain(self.records_max).min() else { return };
         let Some(mut run) = self.queue.pop_front() else { return };
         let rest = run.split_off(limit);
-        if rest.is_some() {
+        if rest.is_some() && self.size_limit.records().is_some() {
             // Larger transactions have failed before, so one timeout is enough to halve this one.
             run.overdue = run.overdue.max(OVERDUE_MAX - 1);
         }

@@ -10,12 +10,13 @@ use std::time::{Duration, Instant};
 
 use crate::model::accounting::{TopicCounts, Written};
 use crate::model::commit_refusal::CommitRefusal;
+use crate::model::custom_sink::classify_missing_row;
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
 use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
 use crate::model::sink::Sink;
-use crate::model::store::Store;
+use crate::model::store::{Store, begin_for};
 use crate::runtime::writer::attempt::WriteAttempt;
 
 /// How long a rollback may take before its connection is closed instead.
@@ -90,7 +91,7 @@ pub(crate) async fn transaction<S: Store, K: Sink<S>>(
 ) -> (TransactionOutcome, Option<S::Session>) {
     let store = &attempt.store;
     let id = S::session_id(&session);
-    let mut tx = match attempt.call("BEGIN", store.begin(session, sink.statements())).await {
+    let mut tx = match attempt.call("BEGIN", begin_for(&**store, sink, session)).await {
         Ok(Ok(tx)) => tx,
         Ok(Err(failure)) => return (TransactionOutcome::RolledBack(failure.context("BEGIN")), None),
         Err(outcome) => return (outcome, abandon(store, id)),
@@ -126,7 +127,7 @@ pub(super) async fn trial<S: Store, K: Sink<S>>(
 ) -> (Result<Vec<TopicCounts>, TransactionOutcome>, Option<S::Session>) {
     let store = &attempt.store;
     let id = S::session_id(&session);
-    let mut tx = match attempt.call("BEGIN", store.begin(session, sink.statements())).await {
+    let mut tx = match attempt.call("BEGIN", begin_for(&**store, sink, session)).await {
         Ok(Ok(tx)) => tx,
         Ok(Err(failure)) => return (Err(TransactionOutcome::RolledBack(failure.context("BEGIN"))), None),
         Err(outcome) => return (Err(outcome), abandon(store, id)),
@@ -205,11 +206,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
         let began = Instant::now();
         self.note_ids(tx, ids).await?;
-        let written = match self
-            .call("write", sink.write(tx, &self.batch))
-            .await
-            .map_err(TransactionAbortReason::Dropped)?
-        {
+        let written = self.call("write", sink.write(tx, &self.batch)).await;
+        took.write = began.elapsed();
+        let written = match written.map_err(TransactionAbortReason::Dropped)? {
             _ if are_unfetched(self.batch.parts()) => {
                 return Err(TransactionAbortReason::Write(TransactionOutcome::SchemasMissing));
             }
@@ -218,6 +217,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 return Err(TransactionAbortReason::Write(TransactionOutcome::Bad(records)));
             }
             Err(SinkError::Failed(failure)) => {
+                let failure =
+                    if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
                 return Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(
                     self.during("write", failure),
                 )));

@@ -27,6 +27,7 @@ use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::{self, TablePreparation};
+use crate::runtime::supervisor::preflight::refuse_other_connector;
 use crate::runtime::supervisor::refuse_swapped;
 use crate::runtime::writer::{ConfigSource, open_on};
 use crate::util::back_off::back_off;
@@ -124,6 +125,8 @@ pub(super) struct PartitionReplay<K> {
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn all(&mut self) -> Result<(), Failure> {
+        self.store.apply_settings(self.settings)?;
+        self.timed(refuse_other_connector::<S, K>(self.store, self.settings)).await?;
         if let Some(dedupe) = self.dedupe {
             self.timed(inbox::require_same_paths(&**self.store, &self.settings.name, dedupe, true)).await?;
         }

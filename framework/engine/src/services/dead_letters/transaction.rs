@@ -10,6 +10,7 @@ use super::replay::{DeadLetterReplay, PartitionReplay};
 use super::{DeadLetterContent, DeadLetterFilter, NotReplayedReason, REPLAYED, records};
 use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
+use crate::model::custom_sink::{catch_async_panic, catch_panic, classify_missing_row};
 use crate::model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
 use crate::model::inbox::{self, BatchEventIds, DedupePlan};
 use crate::model::position::{Interval, after};
@@ -17,7 +18,7 @@ use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::{Sink, Statements};
-use crate::model::store::Store;
+use crate::model::store::{Store, begin_for};
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Writes dead letters in order. If the server rejects one without identifying it, it is found by
@@ -48,6 +49,14 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                     continue;
                 }
             };
+            // The rejection may depend on the earlier dead letters, so they are committed first.
+            if let [only] = &bad[..]
+                && let Some(index @ 1..) = letters.iter().position(|letter| letter.offset == only.offset)
+                && !K::IS_BUILT_IN
+            {
+                waiting.extend([letters.split_off(index), letters]);
+                continue;
+            }
             let mut bad: HashMap<i64, NotReplayedReason> =
                 bad.into_iter().map(|bad| (bad.offset, NotReplayedReason::StillBad(Box::new(bad)))).collect();
             let before = letters.len();
@@ -117,7 +126,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         // The loop is needed because a sink may look up its schemas only while it writes.
         loop {
             let records = Vec::from_iter(batch.records());
-            let encoded = self.schemas.answer(&records, || pass.sink.encode(&batch)).await??;
+            let encode = || catch_panic(K::KIND, || pass.sink.encode(&batch)).map_err(as_data_error);
+            let encoded = self.schemas.answer(&records, encode).await???;
             batch.set_encoded(encoded);
             let written = self.apply_encoded(pass, &batch, dedupe_plan).await;
             if !are_unfetched(batch.parts()) {
@@ -133,7 +143,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
-        let mut tx = self.begin(pass.sink.statements()).await?;
+        let session = self.connect().await?;
+        let mut tx = self.timed(begin_for(&**self.store, &pass.sink, session)).await?;
         let written = match self.take(pass, &mut tx, &offsets).await.map_err(own_table_failure)? {
             true => self
                 .rows(&pass.sink, &mut tx, batch, dedupe_plan)
@@ -202,9 +213,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 return Err(inbox::overtaken().into());
             }
         }
-        let written = self.timed(sink.write(tx, batch)).await.map_err(|error| match error {
+        let write = catch_async_panic(K::KIND, sink.write(tx, batch));
+        let written = self.timed(write).await.map_err(|error| match error {
             SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.certain(refused)),
-            SinkError::Failed(failure) => as_data_error(failure).into(),
+            SinkError::Failed(failure) => as_data_error(classify_missing_row(failure)).into(),
         })?;
         self.timed(self.store.guard(tx)).await.map_err(as_data_error)?;
         written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {

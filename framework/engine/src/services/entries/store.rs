@@ -101,6 +101,10 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         self.target.is_volatile()
     }
 
+    fn apply_settings(&self, settings: &crate::model::settings::SinkSettings) -> Result<(), Failure> {
+        settings.require_group(&self.entries.group)
+    }
+
     fn other_groups(&self) -> Option<&dyn OtherGroups> {
         Some(&self.entries)
     }

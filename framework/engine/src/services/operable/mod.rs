@@ -9,18 +9,23 @@ mod kafka;
 #[doc(hidden)]
 pub mod observer;
 
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use async_trait::async_trait;
 
 use self::observer::StoreObserver;
-use crate::config::{Environment, OptionalFeature, SinkSection};
+use crate::config::{Environment, OptionalFeature, SinkKind, SinkSection};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
-use crate::model::store::controls::OperatorControls;
+use crate::model::sink::Sink;
+use crate::model::store::controls::{DeadLetterRangeSource, OperatorControls};
 use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, ResetTarget, StatusRow, StoreCheckReport,
     StoreCheckWithCause, other_log,
 };
 use crate::model::store::{Store, TopicIdentity};
+use crate::runtime::supervisor::SinkTask;
 use crate::services::dead_letters::ReplayOperations;
 use crate::services::entries::TargetCheck;
 
@@ -195,6 +200,43 @@ pub trait OperableStore: Store + Sized {
             return Err(CommandError::Refused(why));
         }
         Ok(moves)
+    }
+}
+
+impl SinkKind {
+    /// Describes the sink `K` on the store `S`, for [`Config::parse`](crate::config::Config::parse).
+    pub fn of<S: OperableStore, K: Sink<S>>() -> Self {
+        Self {
+            name: K::KIND,
+            schemes: S::SCHEMES,
+            example: S::EXAMPLE,
+            check_url: S::check_url,
+            one_writer: S::ONE_WRITER,
+            refuses: S::refuses,
+        }
+    }
+}
+
+impl SinkTask {
+    /// Lets the sink follow `resume --dead-letter`, if its store supports that command.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn controlled_through<S: OperableStore>(self, store: Arc<S>) -> Self {
+        let has_controls = store.controls().is_some();
+        self.dead_letter_ranges(has_controls.then(|| Arc::new(StoreDeadLetterRanges(store)) as _))
+    }
+}
+
+/// Tells a running sink up to which offset `resume --dead-letter` lets it save bad records as dead letters.
+struct StoreDeadLetterRanges<S>(Arc<S>);
+
+#[async_trait]
+impl<S: OperableStore> DeadLetterRangeSource for StoreDeadLetterRanges<S> {
+    async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
+        match self.0.controls() {
+            Some(controls) => controls.dead_letter_ranges().await,
+            None => Ok(HashMap::new()),
+        }
     }
 }
 

@@ -87,6 +87,7 @@ pub(super) struct VerifiedOutbox<K> {
 #[async_trait]
 impl<S: Store, K: Outbox<S>> Sink<S> for VerifiedOutbox<K> {
     const KIND: &'static str = K::KIND;
+    const IS_BUILT_IN: bool = true;
     const STATEMENTS: Statements = K::STATEMENTS;
     type Config = VerifiedConfig;
 

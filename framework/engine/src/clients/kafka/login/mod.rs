@@ -45,7 +45,12 @@ pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Native
 ) -> KafkaResult<AuthenticatedClient<T>> {
     let login = TokenLogin::read(&|key| config.get(key));
     let login = login.map_err(|mistake| KafkaError::ClientCreation(mistake.to_string()))?;
-    let (client, handle) = WithTokenHandle::new(for_librdkafka(config).create_with_context(context)?);
+    let client = for_librdkafka(config).create_with_context(context).map_err(|error| match error {
+        // This error would print the value, which can be a password under a misspelled name.
+        KafkaError::ClientConfig(_, description, ..) => KafkaError::ClientCreation(description),
+        other => other,
+    })?;
+    let (client, handle) = WithTokenHandle::new(client);
     let refresher = login.map(TokenRefresher::shared).transpose();
     let refresher = refresher.map_err(|error| KafkaError::ClientCreation(error.to_string()))?;
     if let Some(refresher) = &refresher {

@@ -47,6 +47,7 @@ pub struct TopicSink(TopicConfig);
 #[async_trait]
 impl Sink<Kafka> for TopicSink {
     const KIND: &'static str = "kafka";
+    const IS_BUILT_IN: bool = true;
     type Config = TopicConfig;
 
     async fn open(config: TopicConfig, topics: &[String], tx: &mut Tx) -> Result<Self, SinkError> {

@@ -106,8 +106,35 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
                 settings.group, settings.start
             )));
         }
+        if !holds && !K::is_built_in_on(store) {
+            looking = None;
+            for topic in &topics {
+                if past.contains(topic) {
+                    refuse_other_writer(settings, &**store, topic, table).await?;
+                }
+            }
+        }
     }
     Ok(())
+}
+
+/// Refuses the first start of a custom sink whose target another group has written. Such a sink may be unable
+/// to tell whether its target has rows.
+async fn refuse_other_writer<S: Store>(
+    settings: &SinkConfig,
+    store: &S,
+    topic: &str,
+    target: &str,
+) -> Result<(), Failure> {
+    let Some(tables) = store.tables() else { return Ok(()) };
+    let Some(other) = tables.other_writer(topic, target).await? else { return Ok(()) };
+    let (name, group) = (&settings.name, &settings.group);
+    Err(Failure::configuration(format!(
+        "sinks.{name}: consumer group {other:?} already writes topic {topic} to the target {target:?}, so group \
+         {group:?} would apply its records a second time. If the sink was renamed, use the old name. If this \
+         sink writes something else, give it another target. To apply the records again on purpose, set \
+         sinks.{name}.into_rows = \"accept\""
+    )))
 }
 
 /// Asks about each topic in `past`, because one target can be a template that depends on the topic.

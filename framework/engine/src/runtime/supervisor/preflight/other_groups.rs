@@ -34,7 +34,7 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
         let is_running = async { monitor.members(group).await.is_ok_and(|count| count > 0) };
         if !settings.into_rows
             && (has_written || is_running.await)
-            && would_duplicate(store, sink, topic).await?
+            && (!K::is_built_in_on(store) || would_duplicate(store, sink, topic).await?)
         {
             let name = &settings.name;
             return Err(Failure::configuration(format!(

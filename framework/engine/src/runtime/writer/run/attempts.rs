@@ -20,7 +20,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let attempt =
             WriteAttempt { reread: std::mem::take(&mut self.reread), ..self.new_attempt(batch, steps) };
         let connection = self.connection.take();
-        self.attempt = Some(self.runtime.spawn(attempt.run(connection)));
+        self.attempt = Some(self.runtime.spawn(attempt.run(connection).in_current_span()));
     }
 
     pub(super) fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<S, K> {

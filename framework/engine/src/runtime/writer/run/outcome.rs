@@ -11,11 +11,13 @@ use crate::model::record::Record;
 
 /// A commit conflict is normal, so only a longer series of them is reported as a failure of the database.
 const UNREPORTED_CONFLICTS: u32 = 5;
+/// The same for serializable transactions, which are halved after each conflict.
+const UNREPORTED_SERIALIZATION_FAILURES: u32 = 10;
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     pub(super) fn ended(&mut self, ended: Result<EndedAttempt<S, K>, tokio::task::JoinError>) {
         self.attempt = None;
-        let (attempt, connection, outcome) = match ended {
+        let (attempt, connection, mut outcome) = match ended {
             Ok(ended) => ended,
             Err(error) if self.gate.passed() => {
                 tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
@@ -28,6 +30,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             self.sink = attempt.sink;
         }
         let batch = attempt.batch;
+        self.observe_custom_sink(&mut outcome, &batch, attempt.took.write);
         self.count_outcome(&outcome, &batch, &attempt.took);
         let event = match outcome {
             TransactionOutcome::InDoubt(failure, topic_counts) => {
@@ -192,7 +195,13 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             batch.parts().iter().any(|part| *part.topic_partition() == bad.place && part.holds(bad.offset))
         };
         if records.iter().any(known) {
-            return WriterEvent::Bad { records };
+            // The verdicts of encoding and of reading event ids depend only on the record itself.
+            let is_encoded = matches!(batch.encoded_by, Some((_, Ok(()))));
+            if !is_encoded || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
+                return WriterEvent::Bad { records };
+            }
+            let is_partial = self.custom_size.is_some() && records.len() == 1;
+            return WriterEvent::Rejected { records, is_partial };
         }
         let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
         self.fatal(Failure::fatal(format!(
@@ -231,6 +240,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             self.conflicts = self.conflicts.saturating_add(1);
             if self.conflicts <= UNREPORTED_CONFLICTS {
                 return WriterEvent::RolledBack { class };
+            }
+        }
+        if self.is_conflict(&failure) {
+            self.conflicts = self.conflicts.saturating_add(1);
+            if self.conflicts <= UNREPORTED_SERIALIZATION_FAILURES {
+                return WriterEvent::RolledBack { class: Class::Transient };
             }
         }
         match class {

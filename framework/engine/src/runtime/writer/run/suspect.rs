@@ -33,7 +33,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
         others.extend(self.backlog.parts().cloned());
         let attempt = self.new_attempt(Batch::new(parts), steps);
-        self.examination = Some(self.runtime.spawn(examine(attempt, self.connection.take(), others)));
+        self.examination =
+            Some(self.runtime.spawn(examine(attempt, self.connection.take(), others).in_current_span()));
     }
 
     pub(super) fn examined(&mut self, examined: Result<ExaminationResult<S, K>, tokio::task::JoinError>) {

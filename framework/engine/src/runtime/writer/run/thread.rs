@@ -48,12 +48,16 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     let buffered = buffered_counts.shared();
     let runtime = tokio::runtime::Handle::current();
     let ahead = settings.ahead;
+    let custom_size = (!K::is_built_in_on(&store)).then(|| CustomSinkSize::new(settings.call_max));
+    let mut state = WriterState::new(settings.policy).stopping_at(settings.bad_records_max);
+    state.set_records_max(custom_size.as_ref().map(CustomSinkSize::records));
     let writer: WriterLoop<S, K> = WriterLoop {
         index,
         store,
         config,
         batch_builder: BatchBuilder::new(settings.batch),
-        state: WriterState::new(settings.policy).stopping_at(settings.bad_records_max),
+        state,
+        custom_size,
         settings,
         to_supervisor,
         runtime,
@@ -81,13 +85,13 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         last_empty: last_empty.clone(),
         meters: HashMap::new(),
     };
-    let turn = last_turn.clone();
+    let (turn, span) = (last_turn.clone(), tracing::Span::current());
     let thread = std::thread::Builder::new()
         .name(format!("writer-{index}"))
         .spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             match runtime {
-                Ok(runtime) => runtime.block_on(writer.run(queue, inbox, turn)),
+                Ok(runtime) => runtime.block_on(writer.run(queue, inbox, turn).instrument(span)),
                 Err(error) => {
                     writer.fatal(Failure::fatal(format!("cannot start a writer's runtime: {error}")))
                 }

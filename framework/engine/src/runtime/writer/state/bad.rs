@@ -3,8 +3,8 @@
 //!
 //! Invariants: nothing commits beyond a record whose fate is undecided. A record that the server rejects is
 //! bad only if it fails alone after all earlier records are written. Each decision removes a record from the
-//! transaction, so no record is judged twice. If so many records are bad that they indicate an outage, the
-//! partition stops before the first of them that is not committed yet.
+//! transaction, and only [`rejections`](super::rejections) puts one back. If so many records are bad that
+//! they indicate an outage, the partition stops before the first of them that is not committed yet.
 //!
 //! Failures of other classes must never reach this module.
 
@@ -23,6 +23,17 @@ impl WriterState {
         if !run.reopened {
             return self.reopen(run, WriterEffect::Reread, effects);
         }
+        self.retract_after_first(&mut run, &records);
+        self.decide_all(run, records, effects);
+    }
+
+    /// Applies the policy to the reported records, and queues what remains of the transaction.
+    pub(super) fn decide_all(
+        &mut self,
+        mut run: PendingTransaction,
+        records: Vec<BadRecord>,
+        effects: &mut Vec<WriterEffect>,
+    ) {
         let mut of_place: BTreeMap<TopicPartition, Vec<BadRecord>> = BTreeMap::new();
         for bad in records {
             of_place.entry(bad.place.clone()).or_default().push(bad);
@@ -88,6 +99,7 @@ impl WriterState {
         match only {
             Some(offset) => {
                 let bad = description.of(held.place().clone(), offset);
+                self.retract_after(held.place(), offset);
                 run.held.extend(self.decide(held, vec![bad], effects));
                 self.queue.push_front(run);
             }

@@ -52,6 +52,8 @@ impl WriterState {
                 self.queue.push_front(PendingTransaction { findings: Some(findings), ..run });
             }
             WriterEvent::Bad { records } => self.bad(run, records, effects),
+            WriterEvent::Rejected { .. } if some_left => self.queue.push_front(run),
+            WriterEvent::Rejected { records, is_partial } => self.rejected(run, records, is_partial, effects),
             WriterEvent::DeadLetterTooLarge { records } => {
                 self.on_dead_letter_too_large(run, records, effects)
             }
@@ -132,6 +134,7 @@ impl WriterState {
         claim: ClaimNumber,
         effects: &mut Vec<WriterEffect>,
     ) {
+        self.note_dropped(place);
         for run in &mut self.queue {
             run.held.retain(|held| held.claim != claim || held.place() != place);
         }

@@ -11,6 +11,7 @@
 //! never bad under any policy.
 
 use super::*;
+use crate::model::error::{BadRecord, Reason};
 use crate::model::suspicion::SuspectedCause;
 
 /// A failing transaction is examined when it has at most this many records. The examination comes before the
@@ -82,6 +83,7 @@ impl WriterState {
             .find(|found| found.place == *held.place() && found.offset == offset && found.code == error.code)
             .map(|found| found.evidence);
         let mut bad = error.description.of(held.place().clone(), offset);
+        self.retract_after(held.place(), offset);
         let rest = match (error.suspicion, evidence) {
             (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::OthersPass)) => {
                 bad.message.push_str("; this record fails alone while other records are accepted");
@@ -99,7 +101,17 @@ impl WriterState {
                 bad.message.push_str("; no other record has shown yet whether this record is the cause");
                 self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
             }
-            (SuspectedCause::MissingObject, _) => {
+            // Only an operator can have such a record saved as a dead letter.
+            (SuspectedCause::SinkFailed, _) => match held.part.policy_at(offset, OnBadRecord::Stop) {
+                OnBadRecord::DeadLetter => {
+                    self.decide(held, vec![BadRecord { reason: Reason::Rejected, ..bad }], effects)
+                }
+                _ => {
+                    bad.message.push_str(". on_bad_record does not apply, because the record may be valid");
+                    self.stop_before(held, BadRecord { reason: Reason::Rejected, ..bad }, effects)
+                }
+            },
+            (SuspectedCause::MissingObject | SuspectedCause::NotReady, _) => {
                 self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
             }
             // Other records fail too, or this one does not fail every time.

@@ -1,0 +1,119 @@
+//! Keeps the fate of a record independent of the batch that it happens to be in.
+//!
+//! A record that is rejected while its transaction is written may have failed only because of an earlier
+//! record in that transaction. The verdict is therefore *provisional*. It is retracted, and the record is
+//! judged again, if an earlier record is left out after all.
+//!
+//! Invariant: a rejection commits only together with or after the records that were written before it when
+//! it was judged. Records are ordered as in a batch, by partition and then by offset.
+
+use super::*;
+use crate::model::error::BadRecord;
+
+/// The partition and the offset of a record.
+pub(super) type RecordPosition = (TopicPartition, i64);
+
+fn position(bad: &BadRecord) -> RecordPosition {
+    (bad.place.clone(), bad.offset)
+}
+
+impl WriterState {
+    /// Handles records that were rejected while their transaction was written.
+    ///
+    /// A complete report costs one more transaction, however many records it names. In two cases, the earlier
+    /// records are committed first and the record is then judged again. A sink that returns at its first
+    /// rejection would otherwise repeat them for every later one, and a stop cannot be retracted.
+    pub(super) fn rejected(
+        &mut self,
+        mut run: PendingTransaction,
+        mut records: Vec<BadRecord>,
+        is_partial: bool,
+        effects: &mut Vec<WriterEffect>,
+    ) {
+        let first_record = run.first_record();
+        let must_come_first = |bad: &&BadRecord| {
+            let stops = |part: &Part| part.policy_at(bad.offset, self.policy) == OnBadRecord::Stop;
+            run.part_with(bad).is_some_and(|part| is_partial || stops(part))
+        };
+        let later = records.iter().filter(must_come_first).map(position);
+        if let Some(at) = later.filter(|at| Some(at) != first_record.as_ref()).min() {
+            self.postpone_from(&mut run, &at);
+            if records.iter().all(|bad| run.part_with(bad).is_none()) {
+                return self.queue.push_front(run);
+            }
+        }
+        if !run.reopened {
+            return self.reopen(run, WriterEffect::Reread, effects);
+        }
+        self.retract_after_first(&mut run, &records);
+        records.retain(|bad| run.part_with(bad).is_some());
+        self.provisional.extend(records.iter().map(position));
+        self.decide_all(run, records, effects);
+    }
+
+    /// Retracts the provisional verdicts that follow the first of these newly reported records. The
+    /// transaction is cut before them, because the rest of the report was made without those records.
+    pub(super) fn retract_after_first(&mut self, run: &mut PendingTransaction, records: &[BadRecord]) {
+        let held = records.iter().filter(|bad| run.part_with(bad).is_some());
+        let Some(first) = held.map(position).min() else { return };
+        if let Some(at) = self.provisional.range(&first..).find(|at| **at > first).cloned() {
+            self.postpone_from(run, &at);
+        }
+        self.retract_after(&first.0, first.1);
+    }
+
+    /// Retracts the provisional verdicts of the queued records that follow this position.
+    pub(super) fn retract_after(&mut self, place: &TopicPartition, offset: i64) {
+        let retracted = self.provisional.split_off(&(place.clone(), offset));
+        for held in self.queue.iter_mut().flat_map(|run| &mut run.held) {
+            let (place, Interval { from, to }) = (held.place().clone(), held.part.interval());
+            for (_, offset) in retracted.range((place.clone(), from)..(place, to)) {
+                held.part.take_back(*offset);
+            }
+        }
+    }
+
+    /// Notes that uncommitted records of a partition are dropped. The verdicts that may depend on them are
+    /// retracted before the next transaction, when all parts are back in the queue.
+    pub(super) fn note_dropped(&mut self, place: &TopicPartition) {
+        if !self.provisional.is_empty() && self.dropped.as_ref().is_none_or(|first| place < first) {
+            self.dropped = Some(place.clone());
+        }
+    }
+
+    pub(super) fn retract_after_dropped(&mut self) {
+        if let Some(place) = self.dropped.take() {
+            self.retract_after(&place, i64::MAX);
+        }
+    }
+
+    /// Moves the records from this position on into a transaction of their own, which runs next.
+    fn postpone_from(&mut self, run: &mut PendingTransaction, at: &RecordPosition) {
+        if let Some(rest) = run.split_off(run.records_before(at)) {
+            self.queue.push_front(rest);
+        }
+    }
+}
+
+impl PendingTransaction {
+    /// Returns the position of the first record to write.
+    fn first_record(&self) -> Option<RecordPosition> {
+        let record = self.held.iter().find_map(|held| held.part.records().next())?;
+        Some((record.topic_partition().clone(), record.offset()))
+    }
+
+    /// Returns the part in which this record is still to be written.
+    fn part_with(&self, bad: &BadRecord) -> Option<&Part> {
+        let index = self.held.binary_search_by(|held| held.place().cmp(&bad.place)).ok()?;
+        Some(&self.held.get(index)?.part).filter(|part| part.holds(bad.offset))
+    }
+
+    /// Counts the records before a position, including bad ones.
+    fn records_before(&self, (place, offset): &RecordPosition) -> usize {
+        let count = |held: &ClaimedPart| {
+            let pieces = (held.place() == place).then(|| held.part.before(*offset)).flatten();
+            pieces.map_or(held.part.read(), |(before, _)| before.read())
+        };
+        self.held.iter().filter(|held| held.place() <= place).map(count).sum()
+    }
+}
