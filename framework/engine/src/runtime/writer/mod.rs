@@ -12,6 +12,7 @@ mod custom_size;
 mod examination;
 mod gate;
 mod inbox;
+mod pacer;
 mod run;
 mod schema_wait;
 pub(crate) mod state;

@@ -55,7 +55,7 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         index,
         store,
         config,
-        batch_builder: BatchBuilder::new(settings.batch),
+        batch_builder: BatchBuilder::new(settings.batch).paced(settings.batch_interval),
         state,
         custom_size,
         settings,
