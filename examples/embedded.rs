@@ -52,6 +52,11 @@ impl Sink<Postgres> for Ledger {
         "movements".to_owned()
     }
 
+    /// Prevents a first start that would add every movement a second time.
+    async fn holds_rows(&self, tx: &mut Tx, _topic: &str) -> Result<bool, SinkError> {
+        Ok(sqlx::query_scalar("SELECT EXISTS (SELECT FROM movements)").fetch_one(tx.sql()).await?)
+    }
+
     /// Writes the rows. The framework handles offsets, COMMIT and retries.
     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
         let (mut accounts, mut cents) = (Vec::new(), Vec::new());
@@ -89,6 +94,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     };
     for (name, ended) in oncesink::run(vec![ledger], shutdown).await {
         println!("{name}: {ended:?}");
+        ended.into_result()?;
     }
     Ok(())
 }

@@ -228,6 +228,24 @@ pub(crate) enum CliCommand {
     },
 }
 
+impl CliCommand {
+    /// Returns whether the command needs the code of a sink. The others use only its stored state.
+    pub(crate) fn needs_connector(&self) -> bool {
+        match self {
+            Self::DeadLetters(command) => matches!(command, DeadLettersCommand::Replay { .. }),
+            Self::Status(_)
+            | Self::Events(_)
+            | Self::Pause(_)
+            | Self::Resume(_)
+            | Self::Skip(_)
+            | Self::Reset(_)
+            | Self::Dedupe(_) => false,
+            Self::Migrate(migrate) => migrate.print,
+            _ => true,
+        }
+    }
+}
+
 /// Parses an argument that must not be blank, and trims it.
 pub(crate) fn filled(text: &str) -> Result<String, String> {
     match text.trim() {

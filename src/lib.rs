@@ -35,6 +35,7 @@ mod start_positions;
 mod systemd;
 mod terminal;
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -43,6 +44,7 @@ use oncesink::config::{
     Config, Environment, LibrdkafkaValidator, ResolvedConfig, SupportedKindsAndProperties,
 };
 use oncesink::entries::EntryStore;
+use oncesink::handler::{Consumer, ConsumerError, HandlerDatabase, HandlerSink};
 
 use crate::arguments::{CliArguments, CliCommand};
 use crate::commands::CommandContext;
@@ -59,6 +61,8 @@ pub use self::OperableStore as Operated;
 pub struct Command {
     registry: ConnectorRegistry,
     environment: Option<Environment>,
+    /// The configuration that replaces the file.
+    config_text: Option<Result<String, ConsumerError>>,
 }
 
 impl Command {
@@ -77,7 +81,17 @@ impl Command {
         ] {
             registry.add(entry);
         }
-        Self { registry, environment: None }
+        Self { registry, ..Self::default() }
+    }
+
+    /// Returns the program for operating a consumer. It reads no configuration file, and `run` and
+    /// `dead-letters replay` call the consumer's handlers.
+    pub fn for_consumer<D: HandlerDatabase, S: Send + Sync + 'static>(consumer: &Consumer<D, S>) -> Self {
+        let mut command = Self::bundled();
+        command
+            .registry
+            .add(RegistryEntry::configured::<D, HandlerSink<D>>(consumer.handlers()).without_columns());
+        Self { config_text: Some(consumer.config_text()), ..command }
     }
 
     /// Adds the sink `K`, which writes to the store `S`. It replaces an earlier sink with the same
@@ -164,15 +178,8 @@ impl Command {
             _ => {}
         }
         // The configuration file is read only once, because it may be a pipe.
-        let text = Config::text(&path).map_err(CliError::from).map_err(|mut failed| {
-            if matches!(command, CliCommand::Status(_)) {
-                failed.message += ". Without a configuration file, use \"oncesink status --url\" or \
-                                   \"oncesink monitor\"";
-            }
-            failed
-        })?;
-        let name = path.display().to_string();
-        let config = Config::parse(&text, &name, &environment, &known)?;
+        let (text, name) = read_config(self.config_text, &path, &command)?;
+        let config = Config::parse_with(&text, &name, &environment, &known, !command.needs_connector())?;
         self.registry.check(&config)?;
         oncesink::command_hints::name_implied_sinks(partition_selector::implied_sinks(&config));
         if let CliCommand::Config { .. } = command {
@@ -195,6 +202,31 @@ impl Command {
             .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
         runtime.block_on(dispatch(context, command, any_port))
     }
+}
+
+/// Returns the text of the configuration, and its name for messages.
+fn read_config(
+    in_code: Option<Result<String, ConsumerError>>,
+    path: &Path,
+    command: &CliCommand,
+) -> Result<(String, String), CliError> {
+    if let Some(text) = in_code {
+        if path != Path::new(oncesink::command_hints::DEFAULT_CONFIG) {
+            return Err(CliError::configuration("this program is configured in its code; remove --config"));
+        }
+        return Ok((
+            text.map_err(|error| CliError::configuration(error.to_string()))?,
+            "consumer".to_owned(),
+        ));
+    }
+    let text = Config::text(path).map_err(CliError::from).map_err(|mut failed| {
+        if matches!(command, CliCommand::Status(_)) {
+            failed.message += ". Without a configuration file, use \"oncesink status --url\" or \
+                               \"oncesink monitor\"";
+        }
+        failed
+    })?;
+    Ok((text, path.display().to_string()))
 }
 
 async fn dispatch(context: CommandContext, command: CliCommand, any_port: bool) -> Result<Exit, CliError> {

@@ -9,6 +9,7 @@ mod data;
 mod encode;
 mod events;
 mod formats;
+mod handler_batch;
 mod insert;
 mod keyed;
 mod latency;
@@ -155,6 +156,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     }
     if asked.wants(redis::NAME) {
         figures.push(redis::measure(kafka().await, rows * 5, asked.rounds()).await);
+    }
+    if asked.wants(handler_batch::NAME) {
+        figures.push(handler_batch::measure(kafka().await, &postgres, rows * 5, asked.rounds()).await);
     }
     for shape in shapes::ALL.iter().filter(|shape| asked.wants(shape.name)) {
         figures.push(shape.measure(kafka().await, &postgres, rows, asked.rounds()).await);

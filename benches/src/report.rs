@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// All names, in the order in which they are measured.
-pub(crate) const NAMES: [&str; 43] = [
+pub(crate) const NAMES: [&str; 44] = [
     "encode",
     "copy_100_rows_guard",
     "guarantee_cost_10000",
@@ -31,6 +31,7 @@ pub(crate) const NAMES: [&str; 43] = [
     "sqlite_sums",
     "events_with_schema",
     "redis_increments",
+    "handler_batch",
     "cpu_nested_field",
     "cpu_when",
     "cpu_newer",

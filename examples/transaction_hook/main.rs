@@ -7,7 +7,7 @@
 //!
 //! A hook must not end the transaction or ignore an error, because that would separate the rows from the
 //! offset. The framework detects both and stops the sink with an error; see the table in
-//! `docs/guides/writing-a-connector.md`. The option `ignore_errors = true` makes this mistake on purpose, to
+//! `docs/guides/sink-trait.md`. The option `ignore_errors = true` makes this mistake on purpose, to
 //! show the result.
 //!
 //! ```toml

@@ -6,43 +6,29 @@
 //!                               └─ offset ──> kafka_offsets ─┘ COMMIT
 //! ```
 //!
-//! A connector implements [`Sink`], which writes the rows of a batch into a transaction that it is given. The
-//! framework consumes from Kafka and advances the stored offset in the same transaction. It also commits,
-//! retries, and fences consumers that have lost their partitions.
+//! Your code writes rows into a transaction that it is given. The framework consumes from Kafka and advances
+//! the stored offset in the same transaction. It also commits, retries, and fences consumers that have lost
+//! their partitions.
 //!
 //! ```no_run
-//! use oncesink::postgres::{Postgres, Tx};
-//! use oncesink::{Batch, Sink, SinkError, Written, async_trait, sqlx};
+//! use oncesink::handler::{Consumer, ConsumerError, HandlerResult};
+//! use oncesink::sqlx::{self, PgConnection};
 //!
-//! struct Visits;
+//! async fn visit(db: &mut PgConnection, page: String) -> HandlerResult {
+//!     sqlx::query("INSERT INTO visits VALUES ($1)").bind(page).execute(db).await?;
+//!     Ok(())
+//! }
 //!
-//! #[async_trait]
-//! impl Sink<Postgres> for Visits {
-//!     const KIND: &'static str = "visits";
-//!     type Config = std::collections::BTreeMap<String, String>;
-//!
-//!     async fn open(_: Self::Config, _: &[String], _: &mut Tx) -> Result<Self, SinkError> {
-//!         Ok(Self)
-//!     }
-//!
-//!     fn target(&self, _: &str) -> String {
-//!         "visits".to_owned()
-//!     }
-//!
-//!     async fn write(&self, tx: &mut Tx, batch: &Batch) -> Result<Written, SinkError> {
-//!         for record in batch.records() {
-//!             let page: String = record.json()?;
-//!             sqlx::query("INSERT INTO visits VALUES ($1)").bind(page).execute(tx.sql()).await?;
-//!         }
-//!         Ok(Written::records(batch.len()))
-//!     }
+//! #[tokio::main]
+//! async fn main() -> Result<(), ConsumerError> {
+//!     let consumer = Consumer::postgres("visits", "localhost:9092", "postgres://app@localhost/shop");
+//!     consumer.on("visits", visit).migrate().run().await
 //! }
 //! ```
 //!
-//! To turn a connector into a command-line program, call `Command::bundled().with::<Postgres,
-//! Visits>().main()` from the `oncesink-cli` crate. To embed it in your own program, call [`run`].
-//!
-//! - [`Sink`] is the trait that a connector implements.
+//! - [`handler`] runs async functions like this one.
+//! - [`Sink`] is the trait below it, for connectors that are configured in a file or have another target.
+//!   [`run`] embeds such a connector in your program.
 //! - [`decode`] deserializes JSON, Avro, Protobuf and Debezium records into your own types.
 //! - [`entries::EntryTarget`] is the small trait that a new kind of target implements.
 //! - [`store::Store`] is the larger trait for targets with sessions and locks, such as SQL databases.
@@ -100,9 +86,10 @@ pub use oncesink_engine::command_hints as remedy;
 #[doc(inline)]
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Class, CommitFailure, ConfigSource, Counts, DataError, DeadLetter,
-    Encoded, Failure, Headers, LiveSink, OperableStore, Part, Pattern, Reason, Record, RecordIter, SinkError,
-    SinkOutcome, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, StartupCheckReport, Statements,
-    TopicPartition, Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics, position, run,
+    Encoded, Failure, Headers, Isolation, LiveSink, OperableStore, Part, Pattern, Reason, Record, RecordIter,
+    SinkError, SinkOutcome, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, StartupCheckReport,
+    Statements, TopicPartition, Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics,
+    position, run,
 };
 #[doc(hidden)]
 pub use oncesink_engine::{DeliveryGuarantee, TopicIdSupport};
@@ -198,6 +185,8 @@ pub mod store {
 }
 
 pub mod decode;
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub mod handler;
 #[cfg(feature = "testing")]
 pub mod testing;
 

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
+use oncesink::BadRecord;
 use oncesink::letters::{DISCARDED, NEW, REPLAYED};
 
 use super::{examples, filled};
@@ -17,7 +18,7 @@ pub(crate) enum DeadLettersCommand {
         filter: DeadLetterFilterArgs,
 
         /// The same as --code
-        #[arg(long, value_name = "CODE", value_parser = reason_code_parser(), hide_possible_values = true)]
+        #[arg(long, value_name = "CODE", value_parser = ReasonCodeParser, hide_possible_values = true)]
         #[arg(conflicts_with = "code")]
         reason: Option<String>,
 
@@ -47,7 +48,7 @@ pub(crate) enum DeadLettersCommand {
         filter: DeadLetterFilterArgs,
 
         /// The same as --code
-        #[arg(long, value_name = "CODE", value_parser = reason_code_parser(), hide_possible_values = true)]
+        #[arg(long, value_name = "CODE", value_parser = ReasonCodeParser, hide_possible_values = true)]
         #[arg(conflicts_with = "code")]
         reason: Option<String>,
 
@@ -125,7 +126,7 @@ pub(crate) struct DeadLetterFilterArgs {
     pub(crate) places: Vec<String>,
 
     /// Select only dead letters with this reason code, such as invalid_json
-    #[arg(long, value_name = "CODE", value_parser = reason_code_parser(), hide_possible_values = true)]
+    #[arg(long, value_name = "CODE", value_parser = ReasonCodeParser, hide_possible_values = true)]
     pub(crate) code: Option<String>,
 
     /// Select only dead letters that were rejected because of this column
@@ -133,13 +134,33 @@ pub(crate) struct DeadLetterFilterArgs {
     pub(crate) column: Option<String>,
 }
 
-fn reason_code_parser() -> PossibleValuesParser {
-    PossibleValuesParser::new(oncesink::BadRecord::codes())
+/// Accepts the built-in reason codes, and those of handlers.
+#[derive(Clone)]
+struct ReasonCodeParser;
+
+impl TypedValueParser for ReasonCodeParser {
+    type Value = String;
+
+    fn parse_ref(
+        &self,
+        command: &clap::Command,
+        argument: Option<&clap::Arg>,
+        value: &std::ffi::OsStr,
+    ) -> Result<String, clap::Error> {
+        match value.to_str().filter(|text| BadRecord::is_code(text)) {
+            Some(code) => Ok(code.to_owned()),
+            None => PossibleValuesParser::new(BadRecord::codes()).parse_ref(command, argument, value),
+        }
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(BadRecord::codes().map(PossibleValue::new)))
+    }
 }
 
 /// Refuses a reason code, which was probably meant as a filter. Ignoring it would delete too much.
 fn explanation(text: &str) -> Result<String, String> {
-    if oncesink::BadRecord::codes().any(|code| code == text) {
+    if BadRecord::is_code(text) {
         return Err(format!(
             "this is a reason code and not an explanation; to select by it, use --code {text}"
         ));

@@ -182,7 +182,7 @@ pub(super) async fn forget_dropped(
     let Ok(tables) = store.tables() else { return Ok(Vec::new()) };
     let mut in_use = tables.in_use().await.map_err(|failure| sink_error(sink, failure))?;
     in_use.retain(|(of, _)| of == topic);
-    if in_use.is_empty() {
+    if in_use.is_empty() || sink.target.lacks_connector() {
         return Ok(Vec::new());
     }
     let mut gone = previewed(context, sink, topic, &[]).await?.managed;

@@ -1,7 +1,5 @@
 //! Connectors as trait objects, with the operations that every connector has.
 
-use std::collections::HashMap;
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -9,11 +7,10 @@ use async_trait::async_trait;
 use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
 use oncesink::observer::{OffsetsSnapshot, StoreObserver};
-use oncesink::store::controls::DeadLetterRangeSource;
+use oncesink::store::StoredSinkName;
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{
     ConfigSource, Failure, OperableStore, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
-    TopicPartition,
 };
 
 use super::preview::{SampledRecords, TopicPreview, previewed};
@@ -93,19 +90,25 @@ pub(crate) trait AnyConnector: Send + Sync {
 }
 
 /// Implements [`AnyConnector`] for the sink type `K` and the store type `S`.
-pub(super) struct TypedConnector<S, K>(pub(super) PhantomData<fn() -> (S, K)>);
+pub(super) struct TypedConnector<S: OperableStore, K: Sink<S>> {
+    /// The connector's configuration, if the program supplies it instead of the file.
+    pub(super) config: Option<ConfigSource<K::Config>>,
+}
+
+impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
+    /// Returns a function that supplies the connector-specific options of a sink. It is called for each new
+    /// connection.
+    fn config_source(&self, sink: &SinkSection) -> ConfigSource<K::Config> {
+        let section = sink.clone();
+        let parse = move || section.sink_config().map_err(|error| Failure::configuration(error.to_string()));
+        self.config.clone().unwrap_or_else(|| Arc::new(parse))
+    }
+}
 
 #[async_trait]
 impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     fn kind(&self) -> SinkKind {
-        SinkKind {
-            name: K::KIND,
-            schemes: S::SCHEMES,
-            example: S::EXAMPLE,
-            check_url: S::check_url,
-            one_writer: S::ONE_WRITER,
-            refuses: S::refuses,
-        }
+        SinkKind::of::<S, K>()
     }
 
     fn sink_type(&self) -> std::any::TypeId {
@@ -113,6 +116,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 
     fn check_keys(&self, sink: &SinkSection) -> Result<(), ConfigError> {
+        if self.config.is_some() || sink.target.lacks_connector() {
+            return Ok(());
+        }
         sink.sink_config::<K::Config>().map(drop)
     }
 
@@ -148,10 +154,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         until_end: bool,
     ) -> Result<SinkTask, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        let has_controls = store.controls().is_some();
-        let ranges = has_controls
-            .then(|| Arc::new(StoreDeadLetterRanges(Arc::clone(&store))) as Arc<dyn DeadLetterRangeSource>);
-        Ok(SinkTask::from_section::<S, K>(kafka, sink, store).until_end(until_end).dead_letter_ranges(ranges))
+        let task =
+            SinkTask::from_section_with::<S, K>(kafka, sink, Arc::clone(&store), self.config_source(sink));
+        Ok(task.until_end(until_end).controlled_through(store))
     }
 
     async fn replay(
@@ -164,7 +169,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         handled: Arc<AtomicU64>,
     ) -> Result<ReplayReport, CommandError> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        let (settings, config) = (SinkSettings::for_store(kafka, sink), config_source::<S, K>(sink));
+        let (settings, config) = (SinkSettings::for_store(kafka, sink), self.config_source(sink));
         let (kept, mut reading) = (store.letters()?, RecordReadSettings::default());
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
         reading.handled = handled;
@@ -179,7 +184,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         who: &str,
     ) -> Result<StartupCheckReport, Failure> {
         let store = Arc::new(S::of(sink, &sink.group, who)?);
-        oncesink::rehearse::<S, K>(kafka, sink, &store, &config_source::<S, K>(sink)).await
+        oncesink::rehearse::<S, K>(kafka, sink, &store, &self.config_source(sink)).await
     }
 
     async fn targets(
@@ -188,7 +193,10 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topics: &[Arc<str>],
         who: &str,
     ) -> Result<Vec<(Arc<str>, String)>, SinkError> {
-        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+        if sink.target.lacks_connector() {
+            return Ok(stored_targets(&S::of(sink, &sink.group, who)?, sink, topics).await?);
+        }
+        let config = self.config_source(sink)()?;
         let store = S::of(sink, &sink.group, who)?;
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
@@ -201,7 +209,11 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {
-        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+        // Neither a missing connector nor a handler can tell, so assume that records would be applied twice.
+        if sink.target.lacks_connector() || self.config.is_some() {
+            return Ok(true);
+        }
+        let config = self.config_source(sink)()?;
         let store = S::of(sink, &sink.group, who)?;
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
@@ -224,7 +236,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topic: &str,
         sampled: &SampledRecords<'_>,
     ) -> Result<TopicPreview, SinkError> {
-        let config = sink.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string()))?;
+        let config = self.config_source(sink)()?;
         let store = S::of(sink, &sink.group, who)?;
         let session = store.connect().await?;
         let mut tx = store.begin(session, K::STATEMENTS).await?;
@@ -235,11 +247,24 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 }
 
-/// Returns a function that parses the connector-specific options of a sink. It is called for each new
-/// connection.
-fn config_source<S: OperableStore, K: Sink<S>>(sink: &SinkSection) -> ConfigSource<K::Config> {
-    let section = sink.clone();
-    Arc::new(move || section.sink_config::<K::Config>().map_err(|error| Failure::fatal(error.to_string())))
+/// Returns the stored target of each topic, for a sink whose connector is in another program.
+async fn stored_targets<S: OperableStore>(
+    store: &S,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+) -> Result<Vec<(Arc<str>, String)>, Failure> {
+    let rows = store.status(&sink.group).await.map_err(|error| Failure::fatal(error.to_string()))?;
+    let target = |topic: &Arc<str>| {
+        let mut of_topic = rows.iter().filter(|row| row.place.topic == *topic);
+        match of_topic.find_map(|row| StoredSinkName::parse(row.sink.as_deref()?)) {
+            Some(stored) => Ok((Arc::clone(topic), stored.target.to_owned())),
+            None => Err(Failure::configuration(format!(
+                "topic {topic} has no stored offset, and this program has no connector of the configured kind. \
+                 Check target.kind, or run the program that contains the connector"
+            ))),
+        }
+    };
+    topics.iter().map(target).collect()
 }
 
 /// Observes a store that knows only the offsets of its own consumer group.

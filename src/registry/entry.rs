@@ -7,7 +7,7 @@ use oncesink::plan::ConfiguredTableMappings;
 use oncesink::plan::dry::OfflineConnector;
 use oncesink::relay::{OutboxStore, SqlOutbox};
 use oncesink::verify::VerifiableDatabase;
-use oncesink::{OperableStore, Sink, TableSink};
+use oncesink::{ConfigSource, OperableStore, Sink, TableSink};
 
 use super::connector::{AnyConnector, TypedConnector};
 use super::relay::{self, RelaySupport};
@@ -36,7 +36,7 @@ impl RegistryEntry {
     /// Describes the sink `K` on the store `S`, without any optional ability.
     pub(crate) fn new<S: OperableStore, K: Sink<S>>() -> Self {
         Self {
-            connector: Box::new(TypedConnector::<S, K>(PhantomData)),
+            connector: Box::new(TypedConnector::<S, K> { config: None }),
             offline: None,
             table_creator: None,
             verifier: None,
@@ -44,6 +44,11 @@ impl RegistryEntry {
             relay: None,
             has_columns: true,
         }
+    }
+
+    /// Describes a sink whose configuration comes from the program.
+    pub(crate) fn configured<S: OperableStore, K: Sink<S>>(config: ConfigSource<K::Config>) -> Self {
+        Self { connector: Box::new(TypedConnector::<S, K> { config: Some(config) }), ..Self::new::<S, K>() }
     }
 
     /// Describes the table sink of a SQL database, which has every ability except the relay.
@@ -65,7 +70,7 @@ impl RegistryEntry {
 
     /// Lets relays read outbox tables through the store `S`.
     pub(crate) fn with_relay<S: OperableStore + OutboxStore>(self) -> Self {
-        let connector = Box::new(TypedConnector::<S, SqlOutbox<S>>(PhantomData));
+        let connector = Box::new(TypedConnector::<S, SqlOutbox<S>> { config: None });
         Self { relay: Some(RelaySupport { connector, make: relay::make::<S> }), ..self }
     }
 

@@ -45,9 +45,9 @@ impl ConnectorRegistry {
         self.entries.iter().find(|entry| entry.name() == kind)
     }
 
-    /// Returns the entry of a sink, or `None` for a relay.
+    /// Returns the entry of a sink, or `None` for a relay and for a connector of another program.
     pub(crate) fn sink_entry(&self, sink: &SinkSection) -> Option<&RegistryEntry> {
-        self.find(&sink.target.kind).filter(|_| sink.relay().is_none())
+        self.find(&sink.target.kind).filter(|_| sink.relay().is_none() && !sink.target.lacks_connector())
     }
 
     pub(crate) fn row_deleter(&self, sink: &SinkSection) -> Option<&dyn RowDeleter> {

@@ -1,22 +1,24 @@
 //! The [`Kit`] builder, which configures and runs the scenarios.
 
 use std::collections::BTreeMap;
-use std::marker::PhantomData;
 use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
-use oncesink_engine::Sink;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::Store;
+use oncesink_engine::{ConfigSource, Sink};
 
 use super::conformance;
 use super::message::TestRecord;
 use super::report::{Report, ReportLine, ScenarioFailure, ScenarioResult};
 use super::scenario::Scenario;
-use super::subject::{ConnectorUnderTest, KitInputs};
+use super::subject::{ConnectorUnderTest, KitInputs, read_config};
 use super::target::{SqlTarget, Target};
 
+/// The default name of the topic.
+const TOPIC: &str = "kit";
 /// The default size of the largest batch. Even with one parameter for each record, it exceeds the limit of
 /// 65,535 parameters in Postgres and MySQL, and that of 32,766 in SQLite.
 const LARGE_BATCH_RECORDS: usize = 70_000;
@@ -41,7 +43,7 @@ impl<T: Target> Kit<T> {
     /// Creates a kit for the target of a custom store.
     pub fn of(target: T) -> Self {
         let inputs = KitInputs {
-            topic: "kit".into(),
+            topic: TOPIC.into(),
             config: String::new(),
             schemas: Schemas::default(),
             make: None,
@@ -49,6 +51,7 @@ impl<T: Target> Kit<T> {
             bad: None,
             extremes: Vec::new(),
             large: LARGE_BATCH_RECORDS,
+            checks_tables: true,
             takeover_timeout: TAKEOVER_TIMEOUT,
         };
         Self { target, inputs, differs: BTreeMap::new(), only: None }
@@ -152,7 +155,12 @@ impl<T: Target> Kit<T> {
     /// Combines the connector and the target into a [`ConnectorUnderTest`] for the functions in
     /// [`conformance`].
     pub fn subject<K: Sink<T::Store>>(self) -> ConnectorUnderTest<T, K> {
-        ConnectorUnderTest { target: self.target, inputs: self.inputs, sink: PhantomData }
+        ConnectorUnderTest { config: self.config_source(), target: self.target, inputs: self.inputs }
+    }
+
+    fn config_source<C: serde::de::DeserializeOwned>(&self) -> ConfigSource<C> {
+        let text = self.inputs.config.clone();
+        Arc::new(move || read_config(&text))
     }
 
     /// Runs the scenarios in order, and then removes the temporary targets. Requires a tokio runtime.
@@ -160,8 +168,32 @@ impl<T: Target> Kit<T> {
     where
         T: Target<Store = S>,
     {
+        let config = self.config_source();
+        self.run_with::<K>(config).await
+    }
+
+    /// Runs the scenarios on the handlers of a consumer. The kit uses its own temporary database instead of the
+    /// consumer's, and the consumer's first topic unless [`topic`](Kit::topic) names another.
+    #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+    pub async fn run_consumer<S: Send + Sync + 'static>(
+        mut self,
+        consumer: &crate::handler::Consumer<T::Store, S>,
+    ) -> Report
+    where
+        T::Store: crate::handler::HandlerDatabase,
+    {
+        let (topic, batch_rows) = consumer.kit_defaults();
+        if let Some(topic) = topic.filter(|_| *self.inputs.topic == *TOPIC) {
+            self = self.topic(topic);
+        }
+        self.inputs.large = self.inputs.large.min(batch_rows.unwrap_or(usize::MAX));
+        self.inputs.checks_tables = false;
+        self.run_with::<crate::handler::HandlerSink<T::Store>>(consumer.handlers()).await
+    }
+
+    async fn run_with<K: Sink<T::Store>>(self, config: ConfigSource<K::Config>) -> Report {
         let Self { target, inputs, differs, only } = self;
-        let mut subject: ConnectorUnderTest<T, K> = ConnectorUnderTest { target, inputs, sink: PhantomData };
+        let mut subject: ConnectorUnderTest<T, K> = ConnectorUnderTest { target, inputs, config };
         let mut lines = Vec::new();
         let not_begun = subject.ready().await.err().map(|failure| failure.to_string());
         let wanted = |scenario: &Scenario| only.as_ref().is_none_or(|only| only.contains(scenario));

@@ -1,5 +1,10 @@
 //! The test records that a connector author passes to the kit.
 
+use oncesink_engine::SliceBuilder;
+
+/// The base for the timestamps of records that have none, in milliseconds since the Unix epoch.
+const BASE_TIMESTAMP: i64 = 1_700_000_000_000;
+
 /// The key, value, headers and timestamp of a test record. The kit assigns the topic, partition and offset.
 ///
 /// A string or a byte vector converts into a record with that value, as in `"{\"id\":1}".into()`.
@@ -41,6 +46,12 @@ impl TestRecord {
     pub fn timestamp(mut self, milliseconds: i64) -> Self {
         self.timestamp = Some(milliseconds);
         self
+    }
+
+    pub(crate) fn append_to(&self, slice: &mut SliceBuilder, offset: i64) {
+        let headers = self.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
+        let timestamp = self.timestamp.unwrap_or(BASE_TIMESTAMP + offset);
+        slice.push(offset, Some(timestamp), Some(0), self.key.as_deref(), self.value.as_deref(), headers);
     }
 
     /// Returns a tombstone with the same key.

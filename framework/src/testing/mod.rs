@@ -62,6 +62,8 @@
 
 pub mod conformance;
 
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+mod handler;
 mod kit;
 mod message;
 mod owner;
@@ -71,6 +73,8 @@ mod scripted;
 mod subject;
 mod target;
 
+#[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+pub use handler::{EmittedEvent, HandlerOutcome, HandlerTest};
 pub use kit::Kit;
 pub use message::TestRecord;
 pub use report::{Report, ReportLine, ScenarioFailure, ScenarioResult};

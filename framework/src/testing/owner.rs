@@ -213,7 +213,15 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
             let outcome = self.run_attempt(parts.clone()).await;
             match outcome {
                 TransactionOutcome::Committed(_) => {}
-                TransactionOutcome::Bad(bad) => todo.push_front(set_aside(parts, bad)?),
+                TransactionOutcome::Bad(bad) => {
+                    match split_before(&parts, &bad).filter(|_| !K::IS_BUILT_IN) {
+                        Some((earlier, rest)) => {
+                            todo.push_front(rest);
+                            todo.push_front(earlier);
+                        }
+                        None => todo.push_front(set_aside(parts, bad)?),
+                    }
+                }
                 TransactionOutcome::RolledBack(failure) if failure.class == Class::BadRecord => {
                     for pieces in split_batch(parts, &failure)?.into_iter().rev() {
                         todo.push_front(pieces);
@@ -228,7 +236,9 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
                     if is_retryable(failure.class) && began.elapsed() < RETRY_TIMEOUT =>
                 {
                     self.reread = failure.class == Class::StaleCatalog;
-                    tokio::time::sleep(RETRY_DELAY).await;
+                    // Without jitter, transactions that have conflicted would do so again.
+                    let jitter = f64::from(Uuid::new_v4().as_bytes()[0]) / 64.0;
+                    tokio::time::sleep(RETRY_DELAY.mul_f64(jitter)).await;
                     todo.push_front(parts);
                 }
                 TransactionOutcome::Contended(_) if began.elapsed() < RETRY_TIMEOUT => {
@@ -333,6 +343,18 @@ pub(crate) fn describe_outcome(outcome: &TransactionOutcome) -> String {
         TransactionOutcome::Withdrawn => "withdrawn".to_owned(),
         TransactionOutcome::InDoubt(failure, _) => format!("in doubt: {failure}"),
     }
+}
+
+/// Splits the parts before a single rejected record that is not their first. As in a writer, it is judged
+/// again after the earlier records are committed.
+fn split_before(parts: &[Part], bad: &[BadRecord]) -> Option<(Vec<Part>, Vec<Part>)> {
+    let [bad] = bad else { return None };
+    let index = parts.iter().position(|part| *part.topic_partition() == bad.place)?;
+    let (before, from) = parts[index].before(bad.offset)?;
+    let mut earlier = parts[..index].to_vec();
+    earlier.extend(Some(before).filter(|part| !part.interval().is_empty()));
+    let rest = [&[from], &parts[index + 1..]].concat();
+    earlier.iter().any(|part| !part.is_empty()).then_some((earlier, rest))
 }
 
 /// Returns the same parts with the given bad records set aside.

@@ -18,7 +18,7 @@ pub enum Scenario {
     FrozenOwner,
     /// If the reply to COMMIT is lost, the stored offset decides whether the transaction committed.
     InDoubt,
-    /// No record is lost when eight partitions are written concurrently.
+    /// No record or update is lost when partitions are written concurrently, even if they share a key.
     EightPartitions,
     /// A rewound offset is detected before any more rows are written.
     OffsetGoesBack,

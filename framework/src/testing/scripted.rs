@@ -194,6 +194,13 @@ impl<S: Store> Store for ScriptedStore<S> {
         Ok(tx)
     }
 
+    async fn begin_serializable(&self, session: S::Session) -> Result<S::Tx, Failure> {
+        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Begin).await;
+        let tx = self.inner.begin_serializable(session).await?;
+        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Begin).await;
+        Ok(tx)
+    }
+
     async fn advance(&self, tx: &mut S::Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Advance).await;
         let matched = self.inner.advance(tx, steps).await?;
@@ -298,6 +305,7 @@ pub(crate) struct ScriptedSink<K> {
 impl<S: Store, K: Sink<S>> Sink<ScriptedStore<S>> for ScriptedSink<K> {
     const KIND: &'static str = K::KIND;
     const STATEMENTS: Statements = K::STATEMENTS;
+    const IS_BUILT_IN: bool = K::IS_BUILT_IN;
     type Config = ScriptedConfig<K::Config>;
 
     async fn open(
@@ -311,6 +319,10 @@ impl<S: Store, K: Sink<S>> Sink<ScriptedStore<S>> for ScriptedSink<K> {
 
     fn statements(&self) -> Statements {
         self.sink.statements()
+    }
+
+    fn isolation(&self) -> crate::Isolation {
+        self.sink.isolation()
     }
 
     fn target(&self, topic: &str) -> String {

@@ -1,14 +1,13 @@
 //! The connector and target under test, and the records that the scenarios write.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink_engine::position::StartPolicy;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::store::{Identity, Starts, Store, TopicIdentity, Wanted};
-use oncesink_engine::{BadRecord, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition};
+use oncesink_engine::{BadRecord, ConfigSource, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition};
 use serde::de::DeserializeOwned;
 
 use super::message::TestRecord;
@@ -18,8 +17,6 @@ use super::target::Target;
 
 /// The consumer group that the kit uses.
 pub(crate) const GROUP: &str = "oncesink-kit";
-/// The base for the timestamps of records that have none, in milliseconds since the Unix epoch.
-const BASE_TIMESTAMP: i64 = 1_700_000_000_000;
 
 type RecordGenerator = Box<dyn Fn(u64) -> TestRecord + Send + Sync>;
 
@@ -33,6 +30,8 @@ pub(crate) struct KitInputs {
     pub(crate) bad: Option<RecordGenerator>,
     pub(crate) extremes: Vec<(TestRecord, Option<String>)>,
     pub(crate) large: usize,
+    /// Whether the connector is expected to check its tables when it is opened. A handler cannot do that.
+    pub(crate) checks_tables: bool,
     /// How long a frozen owner may hold its partition.
     pub(crate) takeover_timeout: Duration,
 }
@@ -42,7 +41,7 @@ pub(crate) struct KitInputs {
 pub struct ConnectorUnderTest<T: Target, K: Sink<T::Store>> {
     pub(crate) target: T,
     pub(crate) inputs: KitInputs,
-    pub(crate) sink: PhantomData<fn() -> K>,
+    pub(crate) config: ConfigSource<K::Config>,
 }
 
 /// An in-memory topic: the records of some partitions, starting at offset 0.
@@ -69,7 +68,7 @@ impl<T: Target, K: Sink<T::Store>> ConnectorUnderTest<T, K> {
     /// Checks the options and the target before any scenario runs, since a problem with them would fail every
     /// scenario.
     pub(crate) async fn ready(&mut self) -> Result<(), Failure> {
-        read_config::<K::Config>(&self.inputs.config)?;
+        (self.config)()?;
         self.target.fresh().await?;
         self.target.rows().await.map(drop)
     }
@@ -93,14 +92,13 @@ impl<T: Target, K: Sink<T::Store>> ConnectorUnderTest<T, K> {
     pub(crate) async fn owner(&self, name: &str) -> Result<SimulatedOwner<T::Store, K>, ScenarioFailure> {
         let store = self.target.store(GROUP).await?;
         store.take_possession().await?;
-        let text = self.inputs.config.clone();
-        let config = Arc::new(move || read_config::<K::Config>(&text));
+        let config = Arc::clone(&self.config);
         Ok(SimulatedOwner::new(store, identity(name), Arc::clone(&self.inputs.topic), config))
     }
 
     /// Parses the connector's own options.
     pub(crate) fn config(&self) -> Result<K::Config, ScenarioFailure> {
-        Ok(read_config::<K::Config>(&self.inputs.config)?)
+        Ok((self.config)()?)
     }
 
     /// Creates an owner that has claimed these partitions.
@@ -162,16 +160,7 @@ impl<T: Target, K: Sink<T::Store>> ConnectorUnderTest<T, K> {
         let messages = log.messages.get(&partition).map_or(&[][..], Vec::as_slice);
         for offset in from..to {
             let Some(message) = messages.get(offset as usize) else { break };
-            let headers = message.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
-            let timestamp = message.timestamp.unwrap_or(BASE_TIMESTAMP + offset);
-            slice.push(
-                offset,
-                Some(timestamp),
-                Some(0),
-                message.key.as_deref(),
-                message.value.as_deref(),
-                headers,
-            );
+            message.append_to(&mut slice, offset);
         }
         slice.pass_to(to);
         let mut part = Part::whole(Arc::new(slice.build()));
@@ -282,7 +271,7 @@ fn bad(place: TopicPartition, offset: i64) -> BadRecord {
 }
 
 /// Parses the connector's own options.
-fn read_config<C: DeserializeOwned>(text: &str) -> Result<C, Failure> {
+pub(crate) fn read_config<C: DeserializeOwned>(text: &str) -> Result<C, Failure> {
     toml::from_str(text).map_err(|error| Failure::fatal(format!(".config(..): {error}")))
 }
 

@@ -54,7 +54,7 @@ pub(crate) async fn run(context: &CommandContext, command: &DeadLettersCommand) 
 /// `--reason` is the explanation, as for `skip` and `reset`, unless `--why` supplies that. A reason code is
 /// refused as an explanation: it was probably meant as a filter, and ignoring it would discard too much.
 fn code_and_text(discard: &DiscardArgs) -> Result<(Option<&str>, &str), CliError> {
-    let is_code = |text: &str| BadRecord::codes().any(|code| code == text);
+    let is_code = BadRecord::is_code;
     match (discard.reason.as_deref(), discard.why.as_deref()) {
         (Some(code), None) if is_code(code) => Err(CliError::configuration(format!(
             "--reason is an explanation, but {code} is a reason code. To discard the dead letters with \

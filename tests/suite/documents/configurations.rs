@@ -6,11 +6,8 @@ use oncesink_test_support::process::Launch;
 use crate::harness::PATIENCE;
 
 /// The blocks of these pages are for custom connectors. The tests in `example::` run them.
-const APART: [&str; 3] = [
-    "docs/guides/writing-a-connector.md",
-    "docs/guides/adding-a-target.md",
-    "docs/guides/decoding-records.md",
-];
+const APART: [&str; 3] =
+    ["docs/guides/sink-trait.md", "docs/guides/adding-a-target.md", "docs/guides/decoding-records.md"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_configuration_of_the_documents_is_one() {
@@ -23,7 +20,7 @@ async fn every_configuration_of_the_documents_is_one() {
     for page in pages().into_iter().filter(|page| !APART.contains(&page.name.as_str())) {
         // A configuration can name the schemas that its page shows.
         let first_block = |language: &str| page.blocks(language).first().copied().unwrap_or_default();
-        for block in page.blocks("toml") {
+        for block in page.blocks("toml").into_iter().filter(|block| !block.starts_with("# Cargo.toml")) {
             // The pages of the connectors show a sink alone.
             let kafka =
                 if block.contains("[kafka]") { "" } else { "[kafka]\nbrokers = \"localhost:9092\"\n" };

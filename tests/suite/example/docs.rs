@@ -1,4 +1,4 @@
-//! The code in `docs/guides/writing-a-connector.md` comes from the examples, and its commands work as
+//! The code in `docs/guides/sink-trait.md` comes from the examples, and its commands work as
 //! described.
 
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use oncesink_test_support::process::Launch;
 use super::example;
 use crate::harness::PATIENCE;
 
-const DOCS: &str = include_str!("../../../docs/guides/writing-a-connector.md");
+const DOCS: &str = include_str!("../../../docs/guides/sink-trait.md");
 
 /// The fenced blocks of a language, each without its fence.
 fn blocks(language: &str) -> Vec<&'static str> {

@@ -64,7 +64,7 @@ async fn transaction_hook_keeps_the_promise_on_mysql() {
     let grant = "GRANT ALL ON `oncesink\\_kit\\_%`.*";
     assert_eq!((report.matches(grant).count(), report.matches("1044").count()), (1, 1), "{report}");
 
-    assert!(include_str!("../../../docs/guides/writing-a-connector.md").contains(&format!("{grant} TO app")));
+    assert!(include_str!("../../../docs/guides/sink-trait.md").contains(&format!("{grant} TO app")));
     database.execute_as_root(&format!("{grant} TO {account}")).await;
     kit::kit().url(&url).run::<_, mysql::Bookings>().await.assert_all_passed();
 }

@@ -3,6 +3,7 @@
 mod decoding;
 mod docs;
 mod file_store;
+mod handlers;
 mod hook;
 mod kits;
 mod ledger;

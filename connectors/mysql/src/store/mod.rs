@@ -58,13 +58,15 @@ mod classify;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
-use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
+use oncesink_engine::{
+    CommitFailure, DeadLetter, Failure, FailureCause, Isolation, SinkSettings, Statements, TopicPartition,
+};
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::{bookkeeping, offsets};
@@ -81,6 +83,8 @@ pub use self::{ServerInfo as Server, SqlExecutor as Sql, TableDurability as Stor
 pub struct Mysql {
     config: MysqlConfig,
     timeouts: Timeouts,
+    /// The same with the sink's `timeout`, if that replaces the default statement timeout.
+    timeouts_of_sink: OnceLock<Timeouts>,
     names: Arc<OwnTableNames>,
     primary: CurrentPrimary,
     group: Arc<str>,
@@ -119,6 +123,7 @@ impl Mysql {
         let connect = url::parameters(&config)?.connect_timeout.unwrap_or(config.timeouts.connect);
         Ok(Self {
             timeouts: Timeouts { connect, ..config.timeouts },
+            timeouts_of_sink: OnceLock::new(),
             config,
             names: Arc::new(names),
             primary: CurrentPrimary::default(),
@@ -165,7 +170,7 @@ impl Mysql {
     /// Opens a new session on the primary.
     async fn session(&self) -> Result<Session, Failure> {
         let connect = |server, options| async move {
-            session::connect(server, &options, &self.timeouts, &self.group).await
+            session::connect(server, &options, self.timeouts(), &self.group).await
         };
         self.primary.find(url::servers(&self.config)?, connect).await
     }
@@ -173,6 +178,23 @@ impl Mysql {
     /// Returns whether a session is on the current primary.
     fn is_current(&self, session: &Session) -> bool {
         self.primary.is(session.server.host_index)
+    }
+
+    fn timeouts(&self) -> &Timeouts {
+        self.timeouts_of_sink.get().unwrap_or(&self.timeouts)
+    }
+
+    /// Begins the transaction for a sink's rows.
+    async fn begin_rows(
+        &self,
+        session: Session,
+        statements: Statements,
+        isolation: Isolation,
+    ) -> Result<Tx, Failure> {
+        if self.incomplete_rollback.load(Ordering::Relaxed) {
+            return Err(tx::incomplete_rollback());
+        }
+        tx::begin(session, Arc::clone(&self.names), self.timeouts(), statements, isolation).await
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
@@ -235,6 +257,13 @@ oncesink_sql::with_shared_methods! {
         type SessionId = SessionId;
         type Tx = Tx;
 
+        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+            if self.timeouts.statement == Timeouts::default().statement {
+                self.timeouts_of_sink.get_or_init(|| Timeouts { statement: settings.timeout, ..self.timeouts });
+            }
+            settings.require_group(&self.group)
+        }
+
         async fn connect(&self) -> Result<Session, Failure> {
             self.session().await
         }
@@ -285,10 +314,16 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-            if self.incomplete_rollback.load(Ordering::Relaxed) {
-                return Err(tx::incomplete_rollback());
-            }
-            tx::begin(session, Arc::clone(&self.names), &self.timeouts, statements).await
+            self.begin_rows(session, statements, Isolation::ReadCommitted).await
+        }
+
+        async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
+            self.begin_rows(session, Statements::Foreign, Isolation::Serializable).await
+        }
+
+        fn is_conflict(&self, failure: &Failure) -> bool {
+            // These are a deadlock, a lock timeout, and MariaDB's error for a row that has changed.
+            [1213, 1205, 1020].into_iter().any(|number| failure.has_cause(FailureCause::ErrorNumber(number)))
         }
 
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {

@@ -13,7 +13,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use oncesink_engine::{Class, CommitFailure, Failure, Statements, TopicPartition};
+use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
 use oncesink_sql::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, MySqlConnection, Row};
@@ -97,6 +97,7 @@ pub(super) async fn begin(
     names: Arc<OwnTableNames>,
     timeouts: &Timeouts,
     statements: Statements,
+    isolation: Isolation,
 ) -> Result<Tx, Failure> {
     let name = random_name();
     let protection = match statements {
@@ -106,7 +107,10 @@ pub(super) async fn begin(
             TransactionProtection::Savepoint { savepoint: name }
         }
         Statements::Foreign => {
-            let settings = session_settings::statement(&session.server, timeouts);
+            let mut settings = session_settings::statement(&session.server, timeouts);
+            if isolation == Isolation::Serializable {
+                settings.push_str("; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
+            }
             let text = format!("{settings}; XA START '{name}'; {ROLLBACK_COUNT}");
             match session.begin(&text).await.and_then(rollback_count) {
                 Ok(rollbacks) => TransactionProtection::Xa { name, rollbacks, ended: false },

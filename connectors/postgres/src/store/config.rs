@@ -63,7 +63,7 @@ impl fmt::Debug for PostgresConfig {
 /// client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// The maximum duration of one statement.
+    /// The maximum duration of one statement. If it has its default value, the sink's `timeout` applies.
     pub statement: Duration,
     /// The maximum wait for a lock. It should be below `statement`, so that a locked row can be distinguished
     /// from a slow server.

@@ -40,6 +40,8 @@ mod dead_letters;
 
 mod inbox;
 
+mod serializable;
+
 mod settle;
 
 mod tables;
@@ -60,7 +62,7 @@ use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
     translate_errors_of,
 };
-use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
+use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition};
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::{bookkeeping, offsets};
@@ -266,6 +268,11 @@ oncesink_sql::with_shared_methods! {
         type SessionId = SessionId;
         type Tx = Tx;
 
+        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+            self.settings.use_timeout_of_sink(settings.timeout);
+            settings.require_group(&self.group)
+        }
+
         async fn connect(&self) -> Result<Session, Failure> {
             self.session().await
         }
@@ -322,7 +329,20 @@ oncesink_sql::with_shared_methods! {
             self.begin_on(session, SessionSettings::begin_rows, tx::begin).await
         }
 
+        async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
+            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, tx::begin).await?;
+            tx.is_serializable = true;
+            Ok(tx)
+        }
+
+        fn is_conflict(&self, failure: &Failure) -> bool {
+            serializable::is_conflict(failure)
+        }
+
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
+            if tx.is_serializable {
+                return serializable::advance(tx, &self.group, steps).await;
+            }
             tx::advance(tx, &self.group, steps).await
         }
 

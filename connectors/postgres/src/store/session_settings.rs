@@ -9,6 +9,7 @@
 //! we write are overridden.
 
 use std::fmt::Write;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use oncesink_engine::Failure;
@@ -31,6 +32,8 @@ const COMMIT_SYNCHRONOUSLY: &str = "SELECT set_config('synchronous_commit', 'on'
 /// Builds the BEGIN and `SET LOCAL` statements for a store's transactions.
 pub(super) struct SessionSettings {
     timeouts: Timeouts,
+    /// The sink's `timeout`, if it replaces the default statement timeout.
+    timeout_of_sink: Arc<OnceLock<Duration>>,
     durability: Durability,
     /// With a pooler, the statements that apply the settings that a direct session would get at startup.
     session: Option<String>,
@@ -41,12 +44,29 @@ pub(super) struct SessionSettings {
 impl SessionSettings {
     /// Returns the settings for direct sessions.
     pub(super) fn new(config: &PostgresConfig) -> Self {
-        Self { timeouts: config.timeouts, durability: config.durability, session: None, is_read_only: false }
+        Self {
+            timeouts: config.timeouts,
+            timeout_of_sink: Arc::default(),
+            durability: config.durability,
+            session: None,
+            is_read_only: false,
+        }
     }
 
     /// Returns the same settings for pooled sessions.
     pub(super) fn pooled(&self, config: &PostgresConfig, group: &str) -> Result<Self, Failure> {
-        Ok(Self { session: Some(session(config, group)?), ..*self })
+        Ok(Self {
+            session: Some(session(config, group)?),
+            timeout_of_sink: Arc::clone(&self.timeout_of_sink),
+            ..*self
+        })
+    }
+
+    /// Makes this the statement timeout, unless the store was configured with one of its own.
+    pub(super) fn use_timeout_of_sink(&self, timeout: Duration) {
+        if self.timeouts.statement == Timeouts::default().statement {
+            self.timeout_of_sink.get_or_init(|| timeout);
+        }
     }
 
     /// Returns the start of a transaction that a standby accepts too.
@@ -59,12 +79,21 @@ impl SessionSettings {
     /// WRITE. The sink then respects a server that is made read-only with `default_transaction_read_only`,
     /// and leaves it.
     pub(super) fn begin_rows(&self) -> String {
+        self.begin_rows_at("READ COMMITTED")
+    }
+
+    /// Does the same as [`Self::begin_rows`] for a serializable transaction.
+    pub(super) fn begin_serializable(&self) -> String {
+        self.begin_rows_at("SERIALIZABLE")
+    }
+
+    fn begin_rows_at(&self, level: &str) -> String {
         let settings = self.text(self.timeouts.lock, self.durability);
         match self.session {
             _ if self.is_read_only => self.begin_read_only(),
-            None => format!("BEGIN ISOLATION LEVEL READ COMMITTED; {settings}"),
+            None => format!("BEGIN ISOLATION LEVEL {level}; {settings}"),
             Some(_) => {
-                format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}; {REQUIRE_WRITABLE}")
+                format!("BEGIN ISOLATION LEVEL {level} READ WRITE; {settings}; {REQUIRE_WRITABLE}")
             }
         }
     }
@@ -101,7 +130,7 @@ impl SessionSettings {
              SET LOCAL standard_conforming_strings = on",
             self.session.as_deref().unwrap_or_default(),
             lock.as_millis(),
-            self.timeouts.statement.as_millis(),
+            self.timeout_of_sink.get().unwrap_or(&self.timeouts.statement).as_millis(),
             self.timeouts.idle_in_transaction.as_millis(),
         )
     }

@@ -305,6 +305,15 @@ oncesink_sql::with_shared_methods! {
             begun.map_err(|failure| self.with_lock_holder(failure))
         }
 
+        async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
+            // Every transaction holds the write lock of the file from its beginning.
+            self.begin(session, Statements::Foreign).await
+        }
+
+        fn apply_settings(&self, settings: &oncesink_engine::SinkSettings) -> Result<(), Failure> {
+            settings.require_group(&self.group)
+        }
+
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
             tx::advance(tx, &self.group, steps).await
         }

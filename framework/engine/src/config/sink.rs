@@ -8,6 +8,7 @@ use super::choice::ONE_WRITER;
 use super::de;
 use super::error::{ConfigError, ConfigProblems, Location, hint};
 use super::handover::handover_conflict;
+use super::limits;
 use super::relay::RelaySection;
 use super::schema_files::SchemaFileOptions;
 use super::section::{self, SectionReader};
@@ -168,20 +169,16 @@ pub(crate) fn read(
     let mirror_at = section.location_of("mirror_offsets");
     let mirror_offsets = section.optional("mirror_offsets", section::boolean).unwrap_or_default();
     let writers_at = section.location_of("writers");
-    let writers = section.optional("writers", |node| section::integer(node, 1, 64));
+    let writers = section.optional("writers", limits::writers);
     let batch_node = section.take("batch");
-    let memory = section.optional("memory", |node| section::bytes(node, 1 << 20, 1 << 40)).unwrap_or(MEMORY);
-    let drain =
-        section.optional("drain", |node| section::duration(node, Duration::ZERO, HOUR)).unwrap_or(DRAIN);
-    let timeout =
-        section.optional("timeout", |node| section::duration(node, SECOND, HOUR)).unwrap_or(TIMEOUT);
+    let memory = section.optional("memory", limits::memory).unwrap_or(MEMORY);
+    let drain = section.optional("drain", limits::wait).unwrap_or(DRAIN);
+    let timeout = section.optional("timeout", limits::timeout).unwrap_or(TIMEOUT);
     let on_expired = section.optional("on_expired", on_expired).unwrap_or_default();
     let on_bad_record = section.optional("on_bad_record", on_bad_record).unwrap_or_default();
     let bad_records_max =
         section.optional("bad_records_max", bad_records_max).unwrap_or(Some(BAD_RECORDS_MAX));
-    let foreign_key_wait = section
-        .optional("foreign_key_wait", |node| section::duration(node, Duration::ZERO, HOUR))
-        .unwrap_or(FOREIGN_KEY_WAIT);
+    let foreign_key_wait = section.optional("foreign_key_wait", limits::wait).unwrap_or(FOREIGN_KEY_WAIT);
     let into_rows = section.optional("into_rows", |node| section::word(node, &["accept"])).is_some();
     let dedupe = dedupe(&mut section);
     let schema_files = SchemaFileOptions::take(&mut section);
@@ -281,13 +278,9 @@ pub(super) fn batch_reader<'p>(
 }
 
 pub(super) fn read_batch(mut section: SectionReader<'_>, limit: u64, linger: Duration) -> BatchSection {
-    let rows = section.optional("rows", |node| section::integer(node, 1, 1_000_000)).unwrap_or(BATCH_ROWS);
-    let bytes = section
-        .optional("bytes", |node| section::bytes(node, 1 << 10, 1 << 29))
-        .unwrap_or_else(|| BATCH_BYTES.min(limit));
-    let linger = section
-        .optional("linger", |node| section::duration(node, Duration::ZERO, Duration::from_secs(10)))
-        .unwrap_or(linger);
+    let rows = section.optional("rows", limits::batch_rows).unwrap_or(BATCH_ROWS);
+    let bytes = section.optional("bytes", limits::batch_bytes).unwrap_or_else(|| BATCH_BYTES.min(limit));
+    let linger = section.optional("linger", limits::linger).unwrap_or(linger);
     section.finish();
     BatchSection { rows: usize::try_from(rows).unwrap_or(1), bytes, linger }
 }
@@ -361,7 +354,7 @@ fn dedupe(section: &mut SectionReader<'_>) -> Option<DedupeOptions> {
     })
 }
 
-fn group(text: &str) -> Result<String, String> {
+pub(super) fn group(text: &str) -> Result<String, String> {
     let length = text.chars().count();
     if length > 255 {
         return Err(format!("a group name can have at most 255 characters, but this one has {length}"));
@@ -431,7 +424,7 @@ fn on_bad_record(node: &ConfigNode) -> Result<OnBadRecord, String> {
 }
 
 /// Reads the option `bad_records_max`, such as `10_000`, `"90 % of 1000"` or `"none"`.
-fn bad_records_max(node: &ConfigNode) -> Result<Option<BadRecordsMax>, String> {
+pub(super) fn bad_records_max(node: &ConfigNode) -> Result<Option<BadRecordsMax>, String> {
     const MOST: i64 = 1_000_000_000;
     let text = match &node.value {
         Value::Text(text) => text.expose(),

@@ -22,6 +22,11 @@ pub fn is_not_ready(failure: &Failure) -> bool {
     matches!(failure.suspicion(), Some((SuspectedCause::NotReady, _)))
 }
 
+/// Returns whether only the writer can find out if a record has caused the failure.
+pub fn needs_search(failure: &Failure) -> bool {
+    failure.has_suspicion()
+}
+
 fn caused_by_a_record(cause: SuspectedCause, code: &str, message: String) -> Failure {
     // The rollback tests the session before it is used again.
     let failure = Failure { session_alive: true, ..Failure::new(Class::SickObject, message) };

@@ -92,6 +92,11 @@ impl Failure {
         self
     }
 
+    /// Returns whether the failure has a mark, even one that is not active yet.
+    pub(crate) fn has_suspicion(&self) -> bool {
+        self.source.as_ref().is_some_and(|source| source.is::<SuspectedCauseMarker>())
+    }
+
     /// Returns the suspicion and the error's code if a record may have caused this failure.
     pub(crate) fn suspicion(&self) -> Option<(SuspectedCause, &str)> {
         let mark = self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?;

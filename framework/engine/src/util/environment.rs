@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 /// A snapshot of the environment.
 #[derive(Clone, Default)]
-pub struct Environment(BTreeMap<String, String>);
+pub struct Environment {
+    variables: BTreeMap<String, String>,
+    only_references: bool,
+}
 
 impl Environment {
     /// Returns the environment of this process, without the variables that are not valid UTF-8.
@@ -14,19 +17,29 @@ impl Environment {
             .collect()
     }
 
-    /// Returns the value of a variable.
-    pub fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str)
+    /// Keeps the variables for references, but lets none of them override an option.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_overrides(self) -> Self {
+        Self { only_references: true, ..self }
     }
 
-    /// Iterates over the names and values of all variables.
+    /// Returns the value of a variable.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.variables.get(name).map(String::as_str)
+    }
+
+    /// Iterates over the names and values of the variables that may override options.
     pub(crate) fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+        self.variables
+            .iter()
+            .filter(|_| !self.only_references)
+            .map(|(name, value)| (name.as_str(), value.as_str()))
     }
 }
 
 impl FromIterator<(String, String)> for Environment {
     fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
-        Self(variables.into_iter().collect())
+        Self { variables: variables.into_iter().collect(), only_references: false }
     }
 }

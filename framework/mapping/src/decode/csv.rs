@@ -94,6 +94,17 @@ impl CsvFormat {
         out.check()
     }
 
+    /// Returns the values of a text that consists of one line.
+    pub(super) fn only_line<'t>(&self, text: &'t str) -> Result<CsvLine<'t>, String> {
+        let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        let line = self.line(&mut rest)?;
+        match self.checked(line, true)? {
+            _ if !self.skip_empty_lines(rest).is_empty() => Err("has more than one line".to_owned()),
+            Some(line) if !self.is_header(&line)? => Ok(line),
+            _ => Err("is a header".to_owned()),
+        }
+    }
+
     /// Rejects the object of a line if that line is a header.
     pub(super) fn refuse_header(&self, object: &Members<'_>) -> Result<(), RecordError> {
         let line: CsvLine<'_> = object.iter().map(|(_, raw)| value::text(raw).ok()).collect();

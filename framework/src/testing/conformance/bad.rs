@@ -184,7 +184,7 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(
 async fn missing_tables<T: Target, K: Sink<T::Store>>(
     subject: &mut ConnectorUnderTest<T, K>,
 ) -> Result<(), ScenarioFailure> {
-    if !subject.target.without_tables().await? {
+    if !subject.inputs.checks_tables || !subject.target.without_tables().await? {
         return Ok(());
     }
     let store = std::sync::Arc::new(subject.target.store(GROUP).await?);

@@ -138,5 +138,28 @@ async fn test_contract(target: &impl EntryTarget) -> Result<(), Failure> {
             "of several concurrent updates that expect the same entry, only one may succeed",
         )?;
     }
+    test_write_skew(target).await
+}
+
+/// Races updates that all expect the same entries, but each write a different one. Under snapshot isolation,
+/// they do not conflict unless the target makes them.
+async fn test_write_skew(target: &impl EntryTarget) -> Result<(), Failure> {
+    for round in 0..20 {
+        let keys = Vec::from_iter((0..4).map(|n| format!("skew/{round}/{n}")));
+        let before = Vec::from_iter(keys.iter().map(|key| (key.as_str(), (round % 2 == 0).then_some("old"))));
+        target.replace(&update(&[], &before)).await?;
+        let rivals = Vec::from_iter(keys.iter().map(|key| update(&before, &[(key, Some("new"))])));
+        let applied = try_join_all(rivals.iter().map(|rival| async move {
+            if round < 10 {
+                return target.replace(rival).await;
+            }
+            Ok(matches!(target.commit(target.begin().await?, rival).await?, CommitOutcome::Committed))
+        }))
+        .await?;
+        require(
+            applied.iter().filter(|applied| **applied).count() <= 1,
+            "an expected entry must not change before the commit, even if the update does not write it (write skew)",
+        )?;
+    }
     Ok(())
 }

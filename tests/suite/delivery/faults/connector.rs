@@ -34,6 +34,8 @@ struct Config {
 
 struct Crooked(Config);
 
+const PANICS_AT: i64 = 137;
+
 #[async_trait]
 impl Sink<Postgres> for Crooked {
     const KIND: &'static str = "crooked";
@@ -47,8 +49,9 @@ impl Sink<Postgres> for Crooked {
         self.0.table.clone()
     }
 
-    fn encode(&self, _batch: &Batch) -> Result<Encoded, SinkError> {
-        assert_ne!(self.0.vice, Vice::PanicsWhileEncoding, "by order");
+    fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
+        let has_record = batch.records().any(|record| record.offset() == PANICS_AT);
+        assert!(self.0.vice != Vice::PanicsWhileEncoding || !has_record, "by order");
         Ok(Encoded::default())
     }
 
@@ -86,8 +89,8 @@ impl Sink<Postgres> for Crooked {
                 }
                 .into());
             }
-            Vice::Panics => panic!("by order"),
-            Vice::None | Vice::PanicsWhileEncoding => "SELECT 1",
+            Vice::Panics if offsets.contains(&PANICS_AT) => panic!("by order"),
+            Vice::None | Vice::Panics | Vice::PanicsWhileEncoding => "SELECT 1",
         };
         sqlx::Executor::execute(tx.sql(), statement).await?;
         Ok(Written::records(offsets.len()))
@@ -170,7 +173,17 @@ async fn one_that_calls_records_bad_that_it_was_not_given_is_ended_and_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_panics_is_ended_and_named() {
-    fatal("panics", Vice::Panics, "\"crooked\" panicked").await;
-    fatal("encodes", Vice::PanicsWhileEncoding, "\"crooked\" panicked while it encoded").await;
+async fn a_panic_stops_the_partition_at_its_record_which_can_be_skipped() {
+    for vice in [Vice::Panics, Vice::PanicsWhileEncoding] {
+        let mut pipeline = TestPipeline::new("panics", 1).await;
+        pipeline.produce(200).await;
+        let failure = ended(&pipeline, vice).await.into_result().unwrap_err();
+        assert!(failure.message.contains("stopped before their end"), "{failure}");
+        let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
+        assert!(reason.contains("137") && reason.contains("\"crooked\" panicked"), "{reason}");
+        assert_eq!(pipeline.count().await, PANICS_AT);
+        pipeline.cli("skip @/0 --expect 137 --reason test").await.done();
+        ended(&pipeline, vice).await.into_result().unwrap();
+        assert_eq!(pipeline.count().await, 199);
+    }
 }

@@ -43,6 +43,8 @@ async fn each_of_two_groups_is_given_each_event_once() {
         let mut settings =
             SinkSettings::of(&format!("{name}_{}", pipeline.topic), &pipeline.brokers, &[&pipeline.topic]);
         (settings.until_end, settings.batch.rows) = (true, 2);
+        // Both groups write to one table on purpose.
+        settings.into_rows = true;
         let store = Mysql::new(MysqlConfig::new(pipeline.url.clone()), &settings.group).unwrap();
         inbox::of(&store).unwrap().migrate().await.unwrap();
         let task = SinkTask::new::<Mysql, Offsets>(settings, Arc::new(store), Arc::new(|| Ok(IgnoredAny)));

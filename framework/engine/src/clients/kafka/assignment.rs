@@ -11,11 +11,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rdkafka::consumer::Consumer;
+use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaResult;
 use rdkafka::{Offset, TopicPartitionList};
 
-use super::context::places;
+use super::context::{CallbackContext, places};
 use super::events::{ConsumerEvent, FetchStart};
 use super::ffi::{SharedClient, SharedQueue, set_leader_epoch, wake_leaders};
 use crate::model::record::TopicPartition;

@@ -6,6 +6,7 @@
 //! separate task, and only its gate or its timeouts can interrupt it.
 
 mod attempts;
+mod custom;
 mod outcome;
 mod records;
 mod suspect;
@@ -18,6 +19,7 @@ use std::time::{Duration, Instant};
 use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::task::JoinHandle;
+use tracing::Instrument;
 use uuid::Uuid;
 
 use self::thread::SharedInstant;
@@ -38,6 +40,7 @@ use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
 use crate::runtime::writer::buffered::BufferedCounts;
+use crate::runtime::writer::custom_size::CustomSinkSize;
 use crate::runtime::writer::examination::ExaminationResult;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
@@ -139,6 +142,8 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     to_supervisor: UnboundedSender<(usize, WriterMessage)>,
     runtime: tokio::runtime::Handle,
     state: WriterState,
+    /// The limit on the size of transactions, if the sink is not a built-in one.
+    custom_size: Option<CustomSinkSize>,
     batch_builder: BatchBuilder,
     /// Full batches that were closed while earlier ones were being written.
     backlog: BatchBacklog,

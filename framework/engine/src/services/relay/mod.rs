@@ -13,6 +13,7 @@ mod backlog_monitor;
 mod deletions;
 mod floor;
 mod ledger;
+mod ledger_topic;
 mod ledger_writer;
 mod outbox;
 mod page;
@@ -28,6 +29,8 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub use self::ledger::LEDGER_SETTINGS;
 pub use self::ledger::{LedgerEntry, LedgerRecord};
+#[doc(hidden)]
+pub use self::ledger_topic::{create_ledger, create_ledger_command};
 pub use self::outbox::{Backlog, Outbox};
 pub use self::page::EventPage;
 use crate::clients::kafka::producer::Producer;

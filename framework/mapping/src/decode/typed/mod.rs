@@ -7,6 +7,7 @@
 
 mod change;
 mod compound;
+mod csv;
 mod deserializer;
 mod error;
 mod scalar;
@@ -47,6 +48,21 @@ pub trait Decode: sealed::Sealed {
     /// there is no value and `T` needs one.
     fn decode<T: DeserializeOwned>(&self) -> Result<T, SinkError>;
 
+    /// Returns a value that is plain text.
+    ///
+    /// # Errors
+    ///
+    /// Returns a bad record if there is no value or if it is not UTF-8.
+    fn decode_text(&self) -> Result<&str, SinkError>;
+
+    /// Deserializes a value that is one line of CSV. `T` is a struct with one field for each value, in order.
+    /// An empty value without quotes is null.
+    ///
+    /// # Errors
+    ///
+    /// Returns a bad record if the line is malformed, is a header, or does not fit `T`.
+    fn decode_csv<T: DeserializeOwned>(&self, delimiter: char) -> Result<T, SinkError>;
+
     /// Deserializes the key. A key that is plain text is read as a string. Use an `Option` to receive `None`
     /// for a record without a key.
     ///
@@ -83,6 +99,18 @@ impl Decode for Record<'_> {
             None => absent(context, Reason::Tombstone, "a record without a value"),
         });
         result.map_err(|error| error.into_bad_record(self).into())
+    }
+
+    fn decode_text(&self) -> Result<&str, SinkError> {
+        let value = self.value().ok_or_else(|| self.bad(Reason::Tombstone, "a record without a value"))?;
+        str::from_utf8(value).map_err(|_| self.bad(Reason::InvalidUtf8, "the value is not UTF-8 text"))
+    }
+
+    fn decode_csv<T: DeserializeOwned>(&self, delimiter: char) -> Result<T, SinkError> {
+        let arena = RecordArena::keeping_nanoseconds();
+        let (text, context) = (self.decode_text()?, ConversionContext::generic(&arena));
+        T::deserialize(csv::CsvDeserializer { text, delimiter, context })
+            .map_err(|error| RecordError::from(error).into_bad_record(self).into())
     }
 
     fn decode_key<K: DeserializeOwned>(&self) -> Result<K, SinkError> {

@@ -8,8 +8,14 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Adapts the size of the next transaction, and explains a failure that a slow sink has caused.
-    pub(super) fn observe_custom_sink(&mut self, outcome: &mut TransactionOutcome, batch: &Batch, writing: Duration) {
-        let is_conflict = matches!(outcome, TransactionOutcome::RolledBack(failure) if self.is_conflict(failure));
+    pub(super) fn observe_custom_sink(
+        &mut self,
+        outcome: &mut TransactionOutcome,
+        batch: &Batch,
+        writing: Duration,
+    ) {
+        let is_conflict =
+            matches!(outcome, TransactionOutcome::RolledBack(failure) if self.is_conflict(failure));
         let Some(size) = &mut self.custom_size else { return };
         match outcome {
             TransactionOutcome::Committed(_) => size.committed(batch.len(), writing),
@@ -26,7 +32,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     writing.as_secs(),
                     IDLE_MAX.as_secs()
                 );
-                *failure = if batch.len() == 1 { not_ready(message) } else { Failure::new(Class::Timeout, message) };
+                *failure =
+                    if batch.len() == 1 { not_ready(message) } else { Failure::new(Class::Timeout, message) };
             }
             _ => {}
         }
@@ -35,7 +42,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Returns whether a serializable transaction has failed because of a concurrent one.
     pub(super) fn is_conflict(&self, failure: &Failure) -> bool {
-        let is_serializable = |opened: &OpenedSink<K>| opened.sink.isolation() == crate::model::sink::Isolation::Serializable;
+        let is_serializable =
+            |opened: &OpenedSink<K>| opened.sink.isolation() == crate::model::sink::Isolation::Serializable;
         self.sink.as_ref().is_some_and(is_serializable) && self.store.is_conflict(failure)
     }
 }

@@ -1,6 +1,7 @@
 //! Tests of the state machine's response to each event.
 
 mod random;
+mod rejections;
 mod suspect;
 
 use std::sync::Arc;

@@ -1,0 +1,225 @@
+//! The builder that registers handlers and sets options.
+
+use std::sync::Arc;
+
+use oncesink_engine::config::{Config, Secret, SinkKind};
+use oncesink_engine::{ConfigSource, Isolation, Topics};
+use serde::Serialize;
+
+use super::database::HandlerDatabase;
+use super::error::ConsumerError;
+use super::event::FromRecord;
+use super::function::Handler;
+use super::health::Health;
+use super::options::ConsumerOptions;
+use super::relay::{RelaySupport, SqlRelay};
+use super::route::{Route, TypedRoute};
+use super::sink::{HandlerSink, KIND};
+use crate::relay::OutboxStore;
+
+/// Reads topics and passes their records to handlers, which write to the database `D`. `S` is the state that
+/// they receive.
+///
+/// The consumer's name identifies its stored offsets, so keep it stable. Processes that use the same name
+/// share the partitions.
+///
+/// As in a configuration file, every string can contain `${env:NAME}` and `${file:/path}`. Mistakes are
+/// reported when the consumer runs.
+#[must_use = "a consumer does nothing until it is run"]
+pub struct Consumer<D: HandlerDatabase, S = ()> {
+    options: ConsumerOptions,
+    sink: HandlerSink<D>,
+    state: Arc<S>,
+    pub(super) relay: Option<&'static dyn RelaySupport<D>>,
+    pub(super) migrates: bool,
+    pub(super) health: Health,
+}
+
+#[cfg(feature = "postgres")]
+impl Consumer<crate::postgres::Postgres> {
+    /// Creates a consumer whose handlers take `&mut sqlx::PgConnection`.
+    /// The URL has the form `postgres://app@localhost/shop`.
+    pub fn postgres(name: &str, brokers: &str, url: &str) -> Self {
+        Self::new(name, brokers, url)
+    }
+}
+
+#[cfg(feature = "mysql")]
+impl Consumer<crate::mysql::Mysql> {
+    /// Creates a consumer whose handlers take `&mut oncesink::mysql::SqlExecutor`.
+    /// The URL has the form `mysql://app@localhost/shop`.
+    pub fn mysql(name: &str, brokers: &str, url: &str) -> Self {
+        Self::new(name, brokers, url)
+    }
+}
+
+#[cfg(feature = "sqlite")]
+impl Consumer<crate::sqlite::Sqlite> {
+    /// Creates a consumer whose handlers take `&mut sqlx::SqliteConnection`.
+    /// The URL has the form `sqlite:shop.db`.
+    pub fn sqlite(name: &str, brokers: &str, url: &str) -> Self {
+        Self::new(name, brokers, url)
+    }
+}
+
+impl<D: HandlerDatabase> Consumer<D> {
+    /// Creates a consumer in code that is generic over the database.
+    pub fn new(name: &str, brokers: &str, url: &str) -> Self {
+        let sink =
+            HandlerSink { routes: Vec::new(), target: KIND.to_owned(), isolation: Isolation::Serializable };
+        let consumer = Self {
+            options: ConsumerOptions::new(name),
+            sink,
+            state: Arc::new(()),
+            relay: None,
+            migrates: false,
+            health: Health::default(),
+        };
+        consumer
+            .kafka("brokers", brokers)
+            .option("target.kind", KIND)
+            .option("target.url", url)
+            .option("writers", 1)
+    }
+}
+
+impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
+    /// Sets the value that the handlers registered after this call receive as their third parameter.
+    pub fn state<New: Send + Sync + 'static>(self, state: New) -> Consumer<D, New> {
+        let Self { options, sink, relay, migrates, health, .. } = self;
+        Consumer { options, sink, state: Arc::new(state), relay, migrates, health }
+    }
+
+    /// Calls the handler for each record of a topic, in the order of its partition. A topic that begins with
+    /// `^` is a regular expression. A name takes precedence over a pattern, and an earlier pattern over a
+    /// later one.
+    pub fn on<T, Format: 'static, Shape: 'static>(
+        mut self,
+        topic: &str,
+        handler: impl for<'a> Handler<'a, D::Connection, T, S, Shape>,
+    ) -> Self
+    where
+        T: FromRecord<Format>,
+    {
+        self.options.has_record_handler = true;
+        let route = TypedRoute::<_, S, (T, Format, Shape), false>::new(handler, &self.state);
+        self.route(topic, Arc::new(route))
+    }
+
+    /// Does the same as [`on`](Self::on) for a handler that takes a `Vec`, which is never empty. Its effect
+    /// must not depend on how the records are divided into batches.
+    pub fn on_batch<T, Format: 'static, Shape: 'static>(
+        self,
+        topic: &str,
+        handler: impl for<'a> Handler<'a, D::Connection, Vec<T>, S, Shape>,
+    ) -> Self
+    where
+        T: FromRecord<Format>,
+    {
+        let route = TypedRoute::<_, S, (T, Format, Shape), true>::new(handler, &self.state);
+        self.route(topic, Arc::new(route))
+    }
+
+    fn route(mut self, topic: &str, route: Arc<dyn Route<D::Connection>>) -> Self {
+        // The check of the options reports an invalid topic.
+        let topics = Secret::parse(topic).and_then(|topic| Topics::parse([topic.expose()]));
+        self.sink.routes.push((topics.unwrap_or_default(), route));
+        self.options.topics.push(topic.to_owned());
+        self
+    }
+
+    /// Saves bad records as dead letters and continues. By default, a partition stops at a bad record.
+    pub fn dead_letters(self) -> Self {
+        self.option("on_bad_record", "dead-letter")
+    }
+
+    /// Creates or upgrades oncesink's internal tables before the consumer runs. With a relay, it also creates
+    /// the outbox and the relay's ledger topic.
+    pub fn migrate(self) -> Self {
+        Self { migrates: true, ..self }
+    }
+
+    /// Sets the isolation level. The default is [`Isolation::Serializable`].
+    pub fn isolation(mut self, isolation: Isolation) -> Self {
+        self.sink.isolation = isolation;
+        self
+    }
+
+    /// Names what the handlers write. The default is `handler`. A new consumer is refused if another one has
+    /// the same topic, database and target, because it may be the same consumer under a new name. The target
+    /// is stored with the offsets, so keep it stable.
+    pub fn target(mut self, target: &str) -> Self {
+        target.clone_into(&mut self.sink.target);
+        self
+    }
+
+    /// Sets an option of `[sinks.<name>]`, as in `.option("batch.rows", 100)` or `.option("timeout", "2 min")`.
+    pub fn option(mut self, key: &str, value: impl Serialize) -> Self {
+        self.options.set_of_sink(key, value);
+        self
+    }
+
+    /// Sets a property of `[kafka]`, as in `.kafka("sasl.password", "${env:KAFKA_PASSWORD}")`.
+    pub fn kafka(mut self, property: &str, value: impl Serialize) -> Self {
+        self.options.set(&["kafka", property], value);
+        self
+    }
+
+    /// Sets an option of `[schema_registry]`, as in `.schema_registry("url", "http://localhost:8081")`.
+    pub fn schema_registry(mut self, key: &str, value: impl Serialize) -> Self {
+        self.options.set(&["schema_registry", key], value);
+        self
+    }
+
+    /// Also runs a relay that publishes the outbox to this topic, which can be a template such as
+    /// `${aggregate_type}.events`. The relay has the consumer's name with the suffix `_outbox`.
+    pub fn relay(self, topic: &str) -> Self
+    where
+        D: OutboxStore,
+    {
+        self.relay_option("topic", topic)
+    }
+
+    /// Sets an option of `[relays.<name>]`, as in `.relay_option("on_bad_event", "dead-letter")`.
+    pub fn relay_option(mut self, key: &str, value: impl Serialize) -> Self
+    where
+        D: OutboxStore,
+    {
+        self.options.set_of_relay(key, value);
+        Self { relay: Some(&SqlRelay), ..self }
+    }
+
+    /// Returns a handle for readiness and liveness probes.
+    pub fn health(&self) -> Health {
+        self.health.clone()
+    }
+
+    /// Checks the options, and returns the text of the equivalent configuration file.
+    #[doc(hidden)]
+    pub fn config_text(&self) -> Result<String, ConsumerError> {
+        self.config()?;
+        self.options.text(Self::database())
+    }
+
+    /// Returns the handlers as the configuration of their sink.
+    #[doc(hidden)]
+    pub fn handlers(&self) -> ConfigSource<HandlerSink<D>> {
+        let sink = self.sink.clone();
+        Arc::new(move || Ok(sink.clone()))
+    }
+
+    pub(crate) fn config(&self) -> Result<Config, ConsumerError> {
+        self.options.parse(SinkKind::of::<D, HandlerSink<D>>(), Self::database())
+    }
+
+    /// Returns the first topic that is not a pattern, and the largest number of records in a batch, if known.
+    #[cfg(feature = "testing")]
+    pub(crate) fn kit_defaults(&self) -> (Option<&Arc<str>>, Option<usize>) {
+        let topic = self.sink.routes.iter().find_map(|(topics, _)| topics.names().first());
+        (topic, self.options.batch_rows().and_then(|rows| rows.try_into().ok()))
+    }
+
+    fn database() -> &'static str {
+        D::SCHEMES.first().copied().unwrap_or_default()
+    }
+}

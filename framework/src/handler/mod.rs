@@ -1,0 +1,65 @@
+//! Applies each Kafka record to a SQL database exactly once, with one async function.
+//!
+//! ```no_run
+//! use oncesink::handler::{Consumer, HandlerResult, emit, reject};
+//! use oncesink::sqlx::{self, PgConnection};
+//!
+//! #[derive(serde::Deserialize, serde::Serialize)]
+//! struct Order {
+//!     id: i64,
+//!     cents: i64,
+//! }
+//!
+//! struct Limits {
+//!     cents: i64,
+//! }
+//!
+//! async fn place(db: &mut PgConnection, order: Order, limits: &Limits) -> HandlerResult {
+//!     if order.cents > limits.cents {
+//!         return Err(reject("over_limit"));
+//!     }
+//!     sqlx::query("INSERT INTO orders VALUES ($1)").bind(order.id).execute(&mut *db).await?;
+//!     emit(db, "order", order.id, "placed", &order).await
+//! }
+//!
+//! # async fn run() -> Result<(), oncesink::handler::ConsumerError> {
+//! Consumer::postgres("orders", "localhost:9092", "postgres://app@localhost/shop")
+//!     .state(Limits { cents: 50_000 })
+//!     .on("orders", place)
+//!     .dead_letters()
+//!     .relay("order-events")
+//!     .migrate()
+//!     .run()
+//!     .await
+//! # }
+//! ```
+//!
+//! A handler runs in the transaction that also stores the offset. It can be called several times for one
+//! record, but only one of these calls is committed. It must therefore have no effect outside its connection.
+//!
+//! [`FromRecord`] lists the types that a handler can receive, and [`HandlerError`] describes its errors.
+
+mod consumer;
+mod database;
+mod error;
+mod event;
+mod function;
+mod health;
+mod options;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+mod outbox;
+mod relay;
+mod route;
+mod run;
+mod sink;
+
+pub use consumer::Consumer;
+pub use database::HandlerDatabase;
+pub use error::{ConsumerError, HandlerError, HandlerResult, reject, retry};
+pub use event::{Csv, Event, FromRecord, Raw, Text};
+pub use function::Handler;
+pub use health::Health;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub use outbox::{OutboxConnection, emit};
+#[doc(hidden)]
+pub use sink::HandlerSink;

@@ -1,0 +1,117 @@
+//! What the errors and panics of a handler lead to.
+
+use std::time::Duration;
+
+use anyhow::Context;
+use oncesink::handler::{Consumer, HandlerResult, reject, retry};
+use oncesink::postgres::Postgres;
+use oncesink::sqlx::{self, PgConnection};
+use oncesink::testing::HandlerOutcome;
+use oncesink_test_support::eventually_within;
+
+use super::bank::{Bank, Calls, Payment, Sql, in_time, pay};
+use crate::harness::PATIENCE;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_error_or_a_panic_stops_the_partition_at_its_record() {
+    async fn fragile(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
+        assert_ne!(payment.id, 27, "on purpose");
+        if payment.id == 13 {
+            "x".parse::<i64>().context("reading the rate")?;
+        }
+        pay(db, payment, calls).await
+    }
+    let bank = <Bank>::new(1, 100).await;
+    bank.send((0..40).map(|id| (id, 0, 1))).await;
+    let consumer = bank.consumer().on(&bank.topic, fragile);
+    for (offset, cause, fix) in [
+        (13, "reading the rate: invalid digit", "skip @/0 --expect 13 --reason test"),
+        (27, "panicked", "resume @/0 --dead-letter"),
+    ] {
+        in_time(consumer.run_to_end()).await.unwrap_err();
+        let reason: String = bank.pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
+        assert!(reason.contains(cause) && reason.contains(&offset.to_string()), "{reason}");
+        assert_eq!((bank.pipeline.stored(0).await, bank.dead_letters().await.len()), (offset, 0));
+        bank.cli(fix).await.done();
+    }
+    in_time(consumer.run_to_end()).await.unwrap();
+    assert_eq!(bank.payments().await, 38);
+    assert_eq!(bank.dead_letters().await, ["27 rejected"]);
+}
+
+async fn wait_for_problem(consumer: &Consumer<Postgres, Calls>, texts: [&str; 2]) {
+    let problems = || async { consumer.health().problems().concat() };
+    eventually_within(PATIENCE, problems, |found| texts.iter().all(|text| found.contains(text))).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retry_holds_only_its_own_partition() {
+    async fn patient(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
+        if db.number(&format!("SELECT count(*) FROM accounts WHERE id = {}", payment.account)).await? == 0 {
+            return Err(retry("the account is not open yet"));
+        }
+        pay(db, payment, calls).await
+    }
+    let bank = <Bank>::new(2, 100).await;
+    bank.send((0..10).map(|id| (id, if id == 4 { 9 } else { 0 }, 1))).await;
+    let consumer = bank.consumer().on(&bank.topic, patient);
+    let steps = async {
+        wait_for_problem(&consumer, ["offset 2", "not open yet"]).await;
+        bank.pipeline.rows_reach_in("payments", 7).await;
+        assert_eq!((bank.pipeline.stored(0).await, bank.pipeline.stored(1).await), (2, 5));
+        bank.pipeline.schema.execute("INSERT INTO accounts VALUES (9, 100)").await;
+        bank.pipeline.rows_reach_in("payments", 10).await;
+    };
+    consumer.run_until(steps).await.unwrap();
+    assert_eq!(bank.balance(9).await, 99);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_record_that_exceeds_the_idle_limit_is_named() {
+    async fn sleepy(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
+        tokio::time::sleep(Duration::from_secs(11)).await;
+        pay(db, payment, calls).await
+    }
+    let bank = <Bank>::new(1, 100).await;
+    bank.send([(1, 0, 1)]).await;
+    let consumer = bank.consumer().on(&bank.topic, sleepy).option("drain", "0 s");
+    let named = wait_for_problem(&consumer, ["offset 0", "must not wait 10 s"]);
+    tokio::select! {
+        () = named => {}
+        ended = consumer.run_until(std::future::pending()) => panic!("{ended:?}"),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrapped_database_error_keeps_its_meaning() {
+    #[derive(Debug, thiserror::Error)]
+    enum Wrapper {
+        #[error("the query failed: {0}")]
+        Source(#[source] sqlx::Error),
+        #[error(transparent)]
+        Transparent(sqlx::Error),
+    }
+    async fn wrap(db: &mut PgConnection, how: String) -> HandlerResult {
+        let duplicate = "INSERT INTO accounts VALUES (0, 0)";
+        match &*how {
+            "context" => Ok(db.run(duplicate).await.context("opening")?),
+            "source" => Ok(db.run(duplicate).await.map_err(Wrapper::Source)?),
+            "transparent" => Ok(db.run(duplicate).await.map_err(Wrapper::Transparent)?),
+            "no row" => Ok(db.number("SELECT 1 WHERE false").await.map(drop).map_err(anyhow::Error::from)?),
+            "no table" => Ok(db.run("DELETE FROM absent").await?),
+            "retry" => Err(retry("later")),
+            _ => Err(reject("Not a code")),
+        }
+    }
+    let bank = <Bank>::new(1, 100).await;
+    let mut test = bank.consumer().on("t", wrap).test().await.unwrap();
+    let mut send =
+        async |how: &str| test.send("t", format!("{how:?}")).await.map_err(|error| error.to_string());
+    for how in ["context", "source", "transparent"] {
+        assert_eq!(send(how).await, Ok(HandlerOutcome::Rejected("unique")), "{how}");
+    }
+    assert_eq!(send("no row").await, Ok(HandlerOutcome::Rejected("foreign_key")));
+    assert_eq!(send("retry").await, Ok(HandlerOutcome::Retry));
+    assert!(send("no table").await.unwrap_err().starts_with("t/0@5: relation \"absent\""));
+    assert!(send("code").await.unwrap_err().contains("not a valid rejection code"));
+}

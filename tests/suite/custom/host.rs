@@ -1,0 +1,40 @@
+//! What a program learns about the sinks that it embeds.
+
+use oncesink::SinkSettings;
+use oncesink::metrics::LiveMetricsSource;
+use oncesink_test_support::eventually_within;
+
+use super::bank::{Bank, pay};
+use crate::harness::PATIENCE;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_whose_future_is_dropped_is_not_ready_and_releases_its_partitions() {
+    let bank = <Bank>::new(1, 100).await;
+    bank.send([(1, 0, 1)]).await;
+    let task = bank.task(SinkSettings { until_end: false, ..bank.settings() }, None);
+    let live = task.live();
+    let running = tokio::spawn(oncesink::run(vec![task], std::future::pending()));
+    bank.pipeline.rows_reach_in("payments", 1).await;
+    eventually_within(PATIENCE, || async { live.ready() }, Result::is_ok).await;
+    running.abort();
+    running.await.unwrap_err();
+    assert!(live.ready().unwrap_err().contains("dropped"));
+    bank.pipeline.rows_reach_in("kafka_offsets WHERE state = 'ended'", 1).await;
+    assert!(live.ready().is_err() && !live.sink_series()[0].up);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spawned_consumer_is_ready_only_while_it_runs() {
+    let bank = <Bank>::new(1, 100).await;
+    let consumer = bank.consumer().on(&bank.topic, pay);
+    let (health, (stop, stopped)) = (consumer.health(), tokio::sync::oneshot::channel());
+    assert!(health.ready().is_err());
+    let running = tokio::spawn(async move {
+        consumer.run_until(async { stopped.await.unwrap() }).await?;
+        consumer.replay(&Default::default(), Default::default()).await
+    });
+    eventually_within(PATIENCE, || async { health.ready() }, Result::is_ok).await;
+    stop.send(()).unwrap();
+    assert_eq!(running.await.unwrap().unwrap().replayed, 0);
+    assert!(health.ready().is_err() && health.healthy().is_ok());
+}

@@ -1,0 +1,12 @@
+//! Handlers, and custom sinks that are embedded in a program.
+
+mod bank;
+mod concurrency;
+mod errors;
+mod formats;
+mod handlers;
+mod host;
+mod identity;
+mod kit;
+mod settings;
+mod sinks;
