@@ -165,7 +165,7 @@ impl Store for Kafka {
     }
 
     fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-        settings.require_group(&self.group)
+        settings.require_group(&self.0.group)
     }
 
     async fn verify(&self) -> Result<String, Failure> {
