@@ -17,9 +17,12 @@ use super::route::{Inputs, Route};
 /// The kind of the sink, and its default target. Both are stored.
 pub(super) const KIND: &str = "handler";
 
+/// A topic or a pattern, and its handler.
+type TopicRoute<C> = (Topics, Arc<dyn Route<C>>);
+
 /// The handlers of a consumer. The sink is its own configuration.
 pub struct HandlerSink<D: HandlerDatabase> {
-    pub(super) routes: Vec<(Topics, Arc<dyn Route<D::Connection>>)>,
+    pub(super) routes: Vec<TopicRoute<D::Connection>>,
     pub(super) target: String,
     pub(super) isolation: Isolation,
 }

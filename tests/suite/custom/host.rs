@@ -15,7 +15,7 @@ async fn a_sink_whose_future_is_dropped_is_not_ready_and_releases_its_partitions
     let live = task.live();
     let running = tokio::spawn(oncesink::run(vec![task], std::future::pending()));
     bank.pipeline.rows_reach_in("payments", 1).await;
-    eventually_within(PATIENCE, || async { live.ready() }, Result::is_ok).await;
+    eventually_within(PATIENCE, || async { live.ready() }, Result::is_ok).await.unwrap();
     running.abort();
     running.await.unwrap_err();
     assert!(live.ready().unwrap_err().contains("dropped"));
@@ -33,7 +33,7 @@ async fn a_spawned_consumer_is_ready_only_while_it_runs() {
         consumer.run_until(async { stopped.await.unwrap() }).await?;
         consumer.replay(&Default::default(), Default::default()).await
     });
-    eventually_within(PATIENCE, || async { health.ready() }, Result::is_ok).await;
+    eventually_within(PATIENCE, || async { health.ready() }, Result::is_ok).await.unwrap();
     stop.send(()).unwrap();
     assert_eq!(running.await.unwrap().unwrap().replayed, 0);
     assert!(health.ready().is_err() && health.healthy().is_ok());

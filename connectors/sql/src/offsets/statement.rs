@@ -272,7 +272,8 @@ impl ResultRow {
         }
     }
 
-    pub(crate) fn text(&self, column: usize) -> Result<String, Failure> {
+    /// Returns a column that holds text and is not null.
+    pub fn text(&self, column: usize) -> Result<String, Failure> {
         self.maybe_text(column)?.ok_or_else(|| unexpected(column, "text", None))
     }
 
