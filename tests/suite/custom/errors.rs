@@ -30,7 +30,9 @@ async fn an_error_or_a_panic_stops_the_partition_at_its_record() {
     ] {
         in_time(consumer.run_to_end()).await.unwrap_err();
         let reason: String = bank.pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
-        assert!(reason.contains(cause) && reason.contains(&offset.to_string()), "{reason}");
+        assert!(reason.contains(cause), "{reason}");
+        let status = bank.cli("status").await.out;
+        assert!(status.contains(&format!("--expect {offset}")), "{status}");
         assert_eq!((bank.pipeline.stored(0).await, bank.dead_letters().await.len()), (offset, 0));
         bank.cli(fix).await.done();
     }

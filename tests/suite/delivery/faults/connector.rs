@@ -180,8 +180,8 @@ async fn a_panic_stops_the_partition_at_its_record_which_can_be_skipped() {
         let failure = ended(&pipeline, vice).await.into_result().unwrap_err();
         assert!(failure.message.contains("stopped before their end"), "{failure}");
         let reason: String = pipeline.schema.value("SELECT state_reason FROM kafka_offsets").await;
-        assert!(reason.contains("137") && reason.contains("\"crooked\" panicked"), "{reason}");
-        assert_eq!(pipeline.count().await, PANICS_AT);
+        assert!(reason.contains("\"crooked\" panicked"), "{reason}");
+        assert_eq!((pipeline.stored(0).await, pipeline.count().await), (PANICS_AT, PANICS_AT));
         pipeline.cli("skip @/0 --expect 137 --reason test").await.done();
         ended(&pipeline, vice).await.into_result().unwrap();
         assert_eq!(pipeline.count().await, 199);
