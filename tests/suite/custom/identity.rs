@@ -3,7 +3,7 @@
 use oncesink::SinkSettings;
 
 use super::bank::{Bank, in_time, pay};
-use crate::harness::TestDatabase;
+use crate::harness::{PATIENCE, TestDatabase, ended};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_renamed_sink_is_refused() {
@@ -61,6 +61,9 @@ async fn offset_commands_work_for_an_unknown_kind() {
     assert!(bank.cli("status").await.done().contains(&bank.topic));
     assert!(bank.cli("events").await.done().contains("custom connector handler"));
     assert!(bank.cli("dead-letters list --code rejected:no_funds").await.done().contains("/0@0"));
+    let misspelled =
+        bank.pipeline.command(&["status"]).env("ONCESINK_SINKS__LEDGER__TARGET__KIND", "postgress");
+    ended(misspelled.run(PATIENCE).await).failed(2, "did you mean");
     bank.cli("pause @ --reason test").await.done();
     bank.cli("resume @").await.done();
     let refused = bank.cli("reset @ --to earliest --reason test").await;

@@ -207,7 +207,8 @@ pub(super) fn replace_unknown_kind(sink: &mut ConfigNode, kinds: &[SinkKind]) ->
     let Value::Table(sink) = &mut sink.value else { return None };
     let Value::Table(target) = &mut sink.get_mut("target")?.value else { return None };
     let name = section::text(target.get("kind")?).ok()?;
-    if kinds.iter().any(|kind| kind.name == name) {
+    // A known kind stays, and so does a misspelled one, which must be reported.
+    if super::nearest(name, kinds.iter().map(|kind| kind.name)).is_some() {
         return None;
     }
     let (scheme, _) = section::text(target.get("url")?).ok()?.split_once(':')?;
