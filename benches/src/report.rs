@@ -35,6 +35,7 @@ pub(crate) const NAMES: &[&str] = &[
     "network_postgres",
     "network_mysql",
     "redis_increments",
+    "handler_batch",
     "cpu_nested_field",
     "cpu_when",
     "cpu_newer",

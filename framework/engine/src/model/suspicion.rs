@@ -20,6 +20,10 @@ pub enum SuspectedCause {
     /// The row needs an object that does not exist, such as a partition of its table. The record is never
     /// bad, because the object may still be created.
     MissingObject,
+    /// A custom sink cannot write the record yet. The record is never bad, and is retried.
+    NotReady,
+    /// The code of a custom sink has failed or panicked. The record may be valid, so its partition stops.
+    SinkFailed,
 }
 
 struct SuspectedCauseMarker {
@@ -86,6 +90,11 @@ impl Failure {
             }
         }
         self
+    }
+
+    /// Returns whether the failure has a mark, even one that is not active yet.
+    pub(crate) fn has_suspicion(&self) -> bool {
+        self.source.as_ref().is_some_and(|source| source.is::<SuspectedCauseMarker>())
     }
 
     /// Returns the suspicion and the error's code if a record may have caused this failure.
