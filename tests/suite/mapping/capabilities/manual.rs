@@ -52,9 +52,9 @@ The pages for [Postgres](../../connectors/postgres/README.md),
 
 const DIFFERENCES: &str = "# Database differences in the tests
 
-The cases in `tests/suite/mapping/behaviour` write the same records to every database and expect the same
-result. This page lists the exceptions, so that you can tell an intended difference from a bug. To
-run the cases:
+The cases in `tests/suite/mapping/behaviour` write the same records to every database and expect
+the same result. This page lists the exceptions, so that you can tell an intended difference from a
+bug. To run the cases:
 
 ```console
 $ scripts/test behaviour::
