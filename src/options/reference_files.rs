@@ -2,7 +2,7 @@
 
 use toml::{Table, Value};
 
-use super::{OptionCatalog, OptionDescription, paragraphs};
+use super::{OptionCatalog, OptionDescription, OptionValueType, paragraphs};
 
 const INTRODUCTION: &str = r#"# The options of a sink, with their defaults. This file is generated from src/options/options.toml.
 # docs/reference/configuration.md describes each option in full, and which options can be combined.
@@ -61,7 +61,7 @@ fn section(catalog: &OptionCatalog, title: &str, place: &str, is_active: bool) -
     let mut text = format!("\n{}[{place}]\n", if is_active { "" } else { "# " });
     for option in &catalog.section(title).expect(title).options {
         let name = &option.name;
-        let has_own_section = is_active && option.example[0].starts_with(&format!("{name}."));
+        let has_own_section = is_active && matches!(option.types[..], [OptionValueType::OptionSection(_)]);
         let sample = sample.and_then(|table| table.get(name));
         if option.connector || has_own_section || sample.is_some_and(Value::is_table) {
             continue;
