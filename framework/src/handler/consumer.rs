@@ -153,7 +153,8 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         self
     }
 
-    /// Sets an option of `[sinks.<name>]`, as in `.option("batch.rows", 100)` or `.option("timeout", "2 min")`.
+    /// Sets an option of `[sinks.<name>]`, as in `.option("batch.rows", 100)` or
+    /// `.option("timeout", "2 min")`.
     pub fn option(mut self, key: &str, value: impl Serialize) -> Self {
         self.options.set_of_sink(key, value);
         self

@@ -172,8 +172,8 @@ impl<T: Target> Kit<T> {
         self.run_with::<K>(config).await
     }
 
-    /// Runs the scenarios on the handlers of a consumer. The kit uses its own temporary database instead of the
-    /// consumer's, and the consumer's first topic unless [`topic`](Kit::topic) names another.
+    /// Runs the scenarios on the handlers of a consumer. The kit uses its own temporary database instead of
+    /// the consumer's, and the consumer's first topic unless [`topic`](Kit::topic) names another.
     #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
     pub async fn run_consumer<S: Send + Sync + 'static>(
         mut self,

@@ -88,8 +88,8 @@ impl ConsumerThread {
         }
     }
 
-    /// Leaves the group by dropping the client. rdkafka closes a consumer when it is dropped, and logs an error
-    /// if it is already closed. Returns `false` if a remaining handle keeps the client alive.
+    /// Leaves the group by dropping the client. rdkafka closes a consumer when it is dropped, and logs an
+    /// error if it is already closed. Returns `false` if a remaining handle keeps the client alive.
     fn leave(self, deadline: Instant) -> bool {
         self.client.context().begin_closing();
         self.answer_everything();
