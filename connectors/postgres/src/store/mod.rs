@@ -326,8 +326,10 @@ oncesink_sql::with_shared_methods! {
             Some(session).filter(|session| self.is_current(session))
         }
 
-        async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
-            self.begin_on(session, SessionSettings::begin_rows, tx::begin).await
+        async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
+            let mut tx = self.begin_on(session, SessionSettings::begin_rows, tx::begin).await?;
+            tx.needs_guard = statements == Statements::Foreign;
+            Ok(tx)
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {

@@ -72,7 +72,7 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
     let begin = format!("{settings}{}{free_names}; SAVEPOINT {savepoint}", session.id.mark());
     session.was_used = true;
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
-    Ok(Tx { session, savepoint, needs_guard: false, is_serializable: false })
+    Ok(Tx { session, savepoint, needs_guard: true, is_serializable: false })
 }
 
 /// Advances all offsets in one statement. A row is updated only if it has our fence and the expected offset,
