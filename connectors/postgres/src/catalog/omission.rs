@@ -22,7 +22,13 @@ const SELECT_LIST: &str = "
                                  WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum)
          ELSE COALESCE(pg_get_expr(t.typdefaultbin, 0), quote_nullable(t.typdefault)) END AS default_sql,
     has_column_privilege(a.attrelid, a.attnum, 'SELECT')
-        AND NOT (t.typtype = 'd' AND EXISTS (SELECT FROM pg_catalog.pg_constraint k WHERE k.contypid > 0 AND NOT k.convalidated))
+        AND NOT (t.typtype = 'd' AND EXISTS (
+            WITH RECURSIVE domains (oid) AS (
+                SELECT t.oid
+                UNION
+                SELECT (SELECT b.typbasetype FROM pg_catalog.pg_type b WHERE b.oid = domains.oid) FROM domains)
+            SELECT FROM pg_catalog.pg_constraint k
+             WHERE k.contypid = ANY (ARRAY(SELECT oid FROM domains WHERE oid > 0)) AND NOT k.convalidated))
         AND NOT ARRAY[a.attname::text, ''] && ARRAY(
             WITH RECURSIVE tree (oid) AS (
                 SELECT @table
