@@ -86,9 +86,9 @@ pub(super) fn begins(sql: &str) -> bool {
     verbs(sql).next().is_some_and(begins)
 }
 
-/// Whether a text rolls a transaction back.
+/// Whether a text rolls a whole transaction back, and not just to a savepoint.
 pub(super) fn rolls_back(sql: &str) -> bool {
-    verbs(sql).any(|verb| verb == "ROLLBACK" || verb == "XA ROLLBACK")
+    !sql.contains("ROLLBACK TO ") && verbs(sql).any(|verb| verb == "ROLLBACK" || verb == "XA ROLLBACK")
 }
 
 #[cfg(test)]
