@@ -206,6 +206,8 @@ fn located(context: Context<'_>, mut failure: Failure) -> Failure {
     };
     let table = context.work.table.display();
     if let Some(data) = &mut failure.data {
+        // The server names the table of a duplicate key without its database.
+        data.table.take_if(|named| *named == context.work.table.name);
         data.table.get_or_insert_with(|| table.clone());
     }
     failure.context(&format!("{operation} {table}"))

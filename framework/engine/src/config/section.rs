@@ -172,7 +172,8 @@ pub(crate) fn boolean(node: &ConfigNode) -> Result<bool, String> {
 
 /// Reads a duration within the given bounds.
 pub(crate) fn duration(node: &ConfigNode, least: Duration, most: Duration) -> Result<Duration, String> {
-    let duration = with_unit(node, units::duration, "\"20 s\"")?;
+    let example = if most < Duration::from_secs(20) { "\"20 ms\"" } else { "\"20 s\"" };
+    let duration = with_unit(node, units::duration, example)?;
     if (least..=most).contains(&duration) {
         return Ok(duration);
     }

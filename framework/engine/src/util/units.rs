@@ -20,7 +20,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     scaled(text, &DURATIONS).map(Duration::from_millis).ok_or_else(|| {
         format!(
             "{text:?} is not a valid duration; write a whole number followed by ms, s, min, h or days, as \
-             in \"20 s\""
+             in \"20 s\" or \"500 ms\""
         )
     })
 }
