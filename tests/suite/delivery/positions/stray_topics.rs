@@ -55,7 +55,9 @@ async fn they_are_reported_and_wait_while_the_others_are_read() {
     pipeline.all_once().await;
     ledger(&pipeline, &no_table).await;
     rows_reach(&pipeline, &no_table, 10).await;
-    assert_eq!(process.text().matches(NOT_READ).count(), 2, "{}", process.text());
+    // A table that is created between two catalog queries is reported once more, as one with a similar name.
+    let is_report = |line: &&str| line.contains(NOT_READ) && !line.contains("; there is ");
+    assert_eq!(process.text().lines().filter(is_report).count(), 2, "{}", process.text());
     end(process).await;
     assert_eq!((pipeline.schema.count(&no_table).await, pipeline.schema.count(&has_rows).await), (10, 1));
 }
