@@ -115,3 +115,12 @@ async fn an_upsert_after_an_update_of_a_missing_row_creates_it_for_later_updates
         [(0, Reason::MissingRow)]
     );
 }
+
+#[tokio::test]
+async fn a_row_that_was_encoded_before_an_alter_does_not_make_its_record_bad() {
+    let fixture = Fixture::new("stale", "CREATE TABLE t (id int)").await;
+    let sink = fixture.open(r#"{"table":{"unknown_fields":"ignore"}}"#, &["t"]).await.unwrap();
+    fixture.schema.execute("ALTER TABLE t ADD note text NOT NULL").await;
+    let written = fixture.write(&sink, &mut suspected(&[r#"{"id":1,"note":"n"}"#])).await;
+    assert_eq!(failure(written.unwrap_err()).class, Class::StaleCatalog);
+}

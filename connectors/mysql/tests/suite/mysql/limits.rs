@@ -36,6 +36,7 @@ async fn c021_statements_are_cut_below_the_packet_limit_within_one_transaction_o
         let data = found.data.as_deref().unwrap();
         assert_eq!(data.reason, Reason::TooLong);
         assert!(found.message.contains("max_allowed_packet"), "{found}");
+        assert_eq!(found.sql_state, None, "the row must be refused before it is sent");
         // A little less goes through, so nothing is refused that the server takes.
         let most = row(rows, limit as usize - 2 * KIB);
         fixture.write(&sink, &mut batch(&[most])).await.unwrap();
