@@ -1,7 +1,7 @@
 //! A description of every option of the configuration file, read from `options.toml`.
 //!
-//! The JSON Schema, the configuration reference and the commented TOML files are generated from it. It does not
-//! take part in reading a configuration. The tests compare it with the code that does.
+//! The JSON Schema, the configuration reference and the commented TOML files are generated from it. It does
+//! not take part in reading a configuration. The tests compare it with the code that does.
 
 #[cfg(test)]
 mod page;

@@ -37,9 +37,9 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         ));
         table.types.push(column_type);
     }
-    let has_answer = !prepared.columns().is_empty() && statement.verb != "CALL";
+    let returns_rows = !prepared.columns().is_empty() && statement.verb != "CALL";
     let mut sql = statement.text(|index| single_row::value(&table, index));
-    if has_answer {
+    if returns_rows {
         sql =
             format!("DECLARE oncesink_answer record; BEGIN FOR oncesink_answer IN {sql}\nLOOP END LOOP; END");
     }

@@ -14,7 +14,7 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 ///
 /// | Error | Effect |
 /// |---|---|
-/// | [`reject`], a violated constraint, or `fetch_one` without a row | The record is bad, and `on_bad_record` applies. |
+/// | [`reject`], a violated constraint, or `fetch_one` without a row | `on_bad_record` applies. |
 /// | [`retry`] | The partition waits at the record, and tries it again. |
 /// | A lost connection, a conflict or a missing table | The transaction is retried. |
 /// | Any other error, or a panic | The partition stops at the record. |

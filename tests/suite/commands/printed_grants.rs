@@ -52,7 +52,7 @@ async fn the_grants_in_the_manual_are_enough_on_postgres() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_grants_are_enough_on_mysql() {
     let mut pipeline = TestPipeline::<Mysql>::of("printed_grants", 1).await;
-    let (url, account) = pipeline.schema.database.stranger().await;
+    let (url, account) = pipeline.schema.database.unprivileged_account().await;
     let own = format!("GRANT SELECT, INSERT ON `{}` TO {account}", pipeline.topic);
     pipeline.schema.database.execute_as_root(&own).await;
     pipeline.url = url;

@@ -58,7 +58,7 @@ async fn transaction_hook_keeps_the_promise_on_postgres() {
 async fn transaction_hook_keeps_the_promise_on_mysql() {
     // An account that may do what the docs say, and nothing else.
     let database = Servers::shared().await.mysql().await.database("kit_grant").await;
-    let (url, account) = database.stranger().await;
+    let (url, account) = database.unprivileged_account().await;
     let url = url.replace(database.name(), "");
     let report = kit::kit().url(&url).run::<_, mysql::Bookings>().await.to_string();
     let grant = "GRANT ALL ON `oncesink\\_kit\\_%`.*";

@@ -100,7 +100,7 @@ impl TestDatabaseServer for Mysql {
     }
 
     async fn account(&self, password: &str) -> String {
-        let (url, account) = self.database.stranger().await;
+        let (url, account) = self.database.unprivileged_account().await;
         self.database
             .execute_as_root(&format!(
                 "ALTER USER {account} IDENTIFIED BY '{password}'; GRANT ALL ON {}.* TO {account}",

@@ -69,8 +69,8 @@ async fn on_mysql(name: &str) {
     count(name, "MySQL", database.url(), false).await;
 }
 
-/// The round trips are BEGIN, the offsets, the rows, the table's definition and COMMIT. A table that can defer
-/// a check needs one more.
+/// The round trips are BEGIN, the offsets, the rows, the table's definition and COMMIT. A table that can
+/// defer a check needs one more.
 #[tokio::test]
 async fn a_small_transaction_takes_five_round_trips_on_postgres() {
     for (constraint, expected) in [("UNIQUE", 5), ("UNIQUE DEFERRABLE INITIALLY DEFERRED", 6)] {

@@ -16,7 +16,8 @@ use super::partition_lists::{by_topic, list, place};
 use super::script::Command;
 use super::tx::Tx;
 
-/// Advances all offsets in sorted order in one script, with one statement for every 200 partitions of a topic.
+/// Advances all offsets in sorted order in one script, with one statement for every 200 partitions of a
+/// topic.
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let mark = frozen_sessions::mark(&tx.session_id(), &Uuid::new_v4().simple().to_string());
     tx.places.extend(steps.iter().map(|step| step.place.clone()));

@@ -97,7 +97,8 @@ impl<'p> Findings<'p> {
         Ok(findings)
     }
 
-    /// Sets the problem of the latest statement. A row that IGNORE has skipped may look as if it were missing.
+    /// Sets the problem of the latest statement. A row that IGNORE has skipped may look as if it were
+    /// missing.
     fn replace(&mut self, at: usize, problem: Problem<'p>) {
         self.problems.pop_if(|(last, _)| *last == at);
         self.problems.push((at, problem));

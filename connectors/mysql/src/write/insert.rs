@@ -3,8 +3,8 @@
 //! Invariants: a column that a row omits gets its default in a new row, and keeps its value in an existing
 //! one. An existing row is changed only if it has the row's key, or matches on an accepted index.
 //!
-//! REPLACE is not used, because it deletes the existing row. The syntax must work on both MySQL 8 and MariaDB,
-//! so it uses `VALUES(column)` and neither row aliases nor RETURNING.
+//! REPLACE is not used, because it deletes the existing row. The syntax must work on both MySQL 8 and
+//! MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
 

@@ -1,4 +1,5 @@
-//! Asks the server in one round trip whether the tables are unaltered, and how it would look up lists of keys.
+//! Asks the server in one round trip whether the tables are unaltered, and how it would look up lists of
+//! keys.
 //!
 //! Invariant: this runs before any row is written, because a non-transactional engine would keep the row. The
 //! metadata locks that it takes block ALTER, so the server reads our values by the expected definitions.

@@ -115,8 +115,8 @@ impl Fixture {
         self.write(&sink, &mut batch(values)).await
     }
 
-    /// Writes a batch of topic `t` as a suspected one in an XA transaction, and commits unless a record is bad.
-    /// `table` can have all options of a configuration file. Returns the bad records, and the number of
+    /// Writes a batch of topic `t` as a suspected one in an XA transaction, and commits unless a record is
+    /// bad. `table` can have all options of a configuration file. Returns the bad records, and the number of
     /// statements that failed on the server.
     pub(crate) async fn search(&self, table: &str, mut batch: Batch) -> (Vec<BadRecord>, u64) {
         let config: ConfiguredTableMappings =

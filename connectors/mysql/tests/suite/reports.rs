@@ -135,7 +135,7 @@ async fn an_ordinary_double_within_a_document_is_taken_on_mysql() {
 #[tokio::test]
 async fn an_account_with_grants_on_columns_is_told_the_grant_that_it_lacks_on_mysql() {
     let fixture = Fixture::new("columns", "CREATE TABLE t (id int PRIMARY KEY, secret int)").await;
-    let (url, account) = fixture.database.stranger().await;
+    let (url, account) = fixture.database.unprivileged_account().await;
     fixture.database.execute_as_root(&format!("GRANT SELECT (id), INSERT (id) ON t TO {account}")).await;
     let config = r#"{"table":{"mode":"insert"}}"#;
     let refused = failure(fixture.open_at(&url, config, &["t"]).await.unwrap_err());

@@ -40,8 +40,8 @@ pub struct SinkSettings {
     pub memory: u64,
     /// How long a graceful stop waits for the transactions in flight.
     pub drain: Duration,
-    /// The timeout of one statement. A whole call of [`Sink::write`](crate::Sink::write) may take five seconds
-    /// longer.
+    /// The timeout of one statement. A whole call of [`Sink::write`](crate::Sink::write) may take five
+    /// seconds longer.
     pub timeout: Duration,
     /// What to do if a stored offset is below the log start offset.
     pub on_expired: OnExpired,

@@ -111,7 +111,7 @@ fn rows() -> Vec<Row> {
 /// What is wrong with a row's outcome, for people.
 async fn look(row: &Row) -> Vec<String> {
     let pipeline = TestPipeline::<Mysql>::of("start", 1).await;
-    let (stranger, account) = pipeline.schema.database.stranger().await;
+    let (stranger, account) = pipeline.schema.database.unprivileged_account().await;
     let host = Servers::shared().await.mysql().await.address().to_owned();
     let named = |text: &str| {
         text.replace("@stranger", &stranger)

@@ -120,7 +120,7 @@ async fn a_missing_privilege_is_named_with_its_grant() {
     let mut pipeline = pipeline::<Mysql>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
     load(&pipeline, [numbered(0, 1, 1)]).await;
     let database = &pipeline.schema.database;
-    let (url, account) = database.stranger().await;
+    let (url, account) = database.unprivileged_account().await;
     let grant = |privileges: &str| format!("GRANT {privileges} ON {}.* TO {account}", database.name());
     database.execute_as_root(&grant("SELECT, INSERT")).await;
     pipeline.url = url;

@@ -8,7 +8,8 @@ use oncesink_test_support::eventually_within;
 use crate::delivery::rebalance::load::Load;
 use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline};
 
-/// A pipeline with a line of the audit for each row that was ever written and committed: idempotent upserts alone do not pass this.
+/// A pipeline with a line of the audit for each row that was ever written and committed: idempotent upserts
+/// alone do not pass this.
 async fn audited(stem: &str, partitions: i32) -> TestPipeline<Mysql> {
     let pipeline = TestPipeline::<Mysql>::of(stem, partitions).await;
     let note = "INSERT INTO audit VALUES (NEW.partition_id, NEW.seq);";

@@ -68,7 +68,8 @@ fn distinct(places: Vec<String>) -> BTreeSet<(i32, i64)> {
     set
 }
 
-/// Waits until every record of the pipeline is passed over, then: these are dead letters, seen once, and all others are rows.
+/// Waits until every record of the pipeline is passed over, then: these are dead letters, seen once, and all
+/// others are rows.
 async fn each_once_with<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, bad: &[(i32, i64)]) {
     eventually_within(PATIENCE, || pipeline.stored_all(), |stored| *stored == pipeline.produced_each()).await;
     let bad: BTreeSet<(i32, i64)> = bad.iter().copied().collect();

@@ -137,7 +137,8 @@ async fn a_leader_epoch_that_is_not_the_logs_stops_its_partition<P: TestDatabase
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
     assert_eq!(column(&pipeline, &pipeline.topic, 0, "leader_epoch").await.as_deref(), Some("0"));
-    // As after an unclean election: the epoch under which the offset was stored is unknown to the log, which is longer already.
+    // As after an unclean election: the epoch under which the offset was stored is unknown to the log, which
+    // is longer already.
     pipeline.schema.execute("UPDATE kafka_offsets SET leader_epoch = 7 WHERE partition_id = 0").await;
     pipeline.produce(5).await;
     let process = pipeline.run();

@@ -58,7 +58,8 @@ async fn topics_recorded(pipeline: &TestPipeline) -> Vec<String> {
     all.into_iter().map(|line| line.replace(&pipeline.topic, "T")).collect()
 }
 
-/// Matches at the first start by the policy; those that come later from their beginning; new partitions too; nothing else is read.
+/// Matches at the first start by the policy; those that come later from their beginning; new partitions too;
+/// nothing else is read.
 async fn what_matches_now_and_later(protocol: &str) {
     let pipeline = pipeline("pattern", protocol).await;
     let first = create(&pipeline, "in-a", 2).await;
@@ -192,7 +193,8 @@ async fn a_match_that_is_deleted_and_created_again_stops_until_a_reset() {
     pipeline.kafka.delete_topic(&topic).await;
     pipeline.kafka.create_topic(&topic, 1, &[]).await;
     pipeline.kafka.produce(&topic, numbered(0, 0, 10..15)).await;
-    // Seen while it is read, or, when it was seen to be gone before, by the claim that follows: that one leaves the row alone, whose owner it does not know.
+    // Seen while it is read, or, when it was seen to be gone before, by the claim that follows: that one
+    // leaves the row alone, whose owner it does not know.
     says(&process, &["created again"]).await;
     let list = file(&pipeline, &pattern(&pipeline));
     let reset = ["reset", &topic, "--to", "earliest", "--reason", "made again"];
@@ -226,8 +228,8 @@ async fn check_looks_at_what_matches_now() {
     verb(&pipeline, &["status"]).await;
 }
 
-/// Two instances, a stream of records through topics that match from the start, and topics that come meanwhile, one after the other: nothing is missing, nothing
-/// doubled, and what was assigned flows on.
+/// Two instances, a stream of records through topics that match from the start, and topics that come
+/// meanwhile, one after the other: nothing is missing, nothing doubled, and what was assigned flows on.
 async fn topics_that_come_under_load(protocol: &str) {
     const NEW: i32 = 4;
     let pipeline = pipeline("pattern_load", protocol).await;
@@ -275,7 +277,8 @@ async fn topics_that_come_under_load(protocol: &str) {
         ))
         .await;
     println!("{protocol}: the longest gap of a partition that was there: {gap:.2} s");
-    // A partition that changes hands is claimed anew, one that stays does not stand still; a resubscribe that gave everything back would take longer.
+    // A partition that changes hands is claimed anew, one that stays does not stand still; a resubscribe that
+    // gave everything back would take longer.
     assert!(gap < 5.0, "{protocol}: a partition stood still for {gap} s");
 }
 

@@ -64,7 +64,8 @@ async fn created_again_while_running_it_stops_and_a_reset_takes_over() {
     end(process).await;
 }
 
-/// librdkafka keeps to the leader with the highest epoch that it ever heard of, and epochs begin anew with a topic.
+/// librdkafka keeps to the leader with the highest epoch that it ever heard of, and epochs begin anew with a
+/// topic.
 #[tokio::test(flavor = "multi_thread")]
 async fn created_again_on_another_broker_it_is_fetched_from_there() {
     let cluster = KafkaCluster::start(KafkaOptions::three()).await;
@@ -164,7 +165,8 @@ async fn a_second_sink_in_the_group_is_refused_and_fences_nobody() {
     let moved = if line.text.contains(&format!("{}/0 refused", pipeline.topic)) { 0 } else { 1 };
     assert_eq!(column(&pipeline, &pipeline.topic, moved, "owner_epoch").await, epochs[moved as usize]);
     assert_eq!(column(&pipeline, &pipeline.topic, moved, "state").await.as_deref(), Some("running"));
-    // The partition that the first one kept flows on, and the other one comes back when the second sink has left.
+    // The partition that the first one kept flows on, and the other one comes back when the second sink has
+    // left.
     let kept = 1 - moved;
     let more = pipeline.records(kept, 5);
     pipeline.kafka.produce(&pipeline.topic, more).await;

@@ -11,7 +11,8 @@ on_both!(
     lost_commits_under_the_same_fence_are_noticed_by_an_idle_owner,
 );
 
-/// What a restore leaves behind: the rows and the offset of an earlier moment, and with `older` also the fence of an earlier owner.
+/// What a restore leaves behind: the rows and the offset of an earlier moment, and with `older` also the
+/// fence of an earlier owner.
 async fn restore<P: TestDatabaseServer>(pipeline: &TestPipeline<P>, offset: i64, older: bool) {
     let token = P::SOME_TOKEN;
     let older = older.then(|| format!(", owner_epoch = owner_epoch - 1, owner_token = {token}"));

@@ -59,7 +59,8 @@ async fn a_timestamp_finds_records_of_open_transactions_and_none_means_the_end()
         Record::to(partition).value(row(partition, seq)).timestamp((now - 3600 + seconds) * 1000)
     };
     pipeline.kafka.produce(&pipeline.topic, [at(0, 0, 10), at(0, 1, 20), at(1, 0, 10), at(1, 1, 20)]).await;
-    // In partition 0 the first record at or after the time is one of an open transaction; in partition 1 there is none, but an open one stands at its end.
+    // In partition 0 the first record at or after the time is one of an open transaction; in partition 1
+    // there is none, but an open one stands at its end.
     let mut open = pipeline.kafka.begin(Duration::from_secs(60)).await;
     open.produce(&pipeline.topic, [at(0, 2, 30), at(1, 2, 21)]).await;
     let time: String = pipeline

@@ -34,7 +34,8 @@ async fn ledger(cluster: &KafkaCluster) -> TestPipeline {
     pipeline
 }
 
-/// Offsets 60 to 99 of partition 0 are written while its follower is away, and `read`; then the leader dies, and the follower comes back as the new one.
+/// Offsets 60 to 99 of partition 0 are written while its follower is away, and `read`; then the leader dies,
+/// and the follower comes back as the new one.
 async fn lose_the_tail(
     cluster: &KafkaCluster,
     pipeline: &mut TestPipeline,
@@ -155,7 +156,8 @@ async fn a_sink_that_is_started_later_misses_a_tail_that_ended_in_a_transactions
     end(process).await;
 }
 
-/// Both after a bad record that stopped its partition: a leader that is merely new, and one that lacks what was read.
+/// Both after a bad record that stopped its partition: a leader that is merely new, and one that lacks what
+/// was read.
 #[tokio::test(flavor = "multi_thread")]
 async fn skipping_a_record_raises_no_alarm_about_a_new_leader_and_hides_no_lost_tail() {
     let cluster = cluster().await;

@@ -56,7 +56,7 @@ async fn what_is_printed_for_a_dba_is_enough_on_postgres() {
 async fn what_is_printed_for_a_dba_is_enough_on_mysql() {
     let mut pipeline = pipeline::<Mysql>("dba", PLAIN, "").await;
     let database = &pipeline.schema.database;
-    let (url, account) = database.stranger().await;
+    let (url, account) = database.unprivileged_account().await;
     pipeline.url = url;
     database
         .execute_as_root(&format!("DROP TABLE oncesink_seen; GRANT ALL ON {} TO {account}", pipeline.topic))

@@ -183,7 +183,7 @@ async fn what_migrate_prints_is_all_that_a_dba_must_do_on_postgres() {
 async fn what_migrate_prints_is_all_that_a_dba_must_do_on_mysql() {
     let mut shop = Shop::<Mysql>::new("dba").await;
     let account;
-    (shop.url, account) = shop.db.database.stranger().await;
+    (shop.url, account) = shop.db.database.unprivileged_account().await;
     shop.db
         .database
         .execute_as_root(&format!("GRANT SELECT ON {}.kafka_offsets TO {account}", shop.db.database.name()))

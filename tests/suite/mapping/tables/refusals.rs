@@ -27,7 +27,7 @@ impl Grants for oncesink_test_support::postgres::Schema {
 
 impl Grants for crate::harness::Mysql {
     async fn writer(&self) -> String {
-        let (url, account) = self.database.stranger().await;
+        let (url, account) = self.database.unprivileged_account().await;
         self.database
             .execute_as_root(&format!(
                 "GRANT SELECT, INSERT, UPDATE ON {}.* TO {account}",

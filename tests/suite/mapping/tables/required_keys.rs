@@ -106,7 +106,8 @@ async fn finished(launch: Launch, code: i32) -> Process {
     process
 }
 
-/// A topic with two records, and an empty database. A [`TestPipeline`] would create tables without a primary key.
+/// A topic with two records, and an empty database. A [`TestPipeline`] would create tables without a primary
+/// key.
 struct Pipeline {
     brokers: &'static str,
     topic: String,

@@ -59,7 +59,7 @@ async fn select_is_enough_on_mysql() {
     pipeline.run_until_end().await;
     pipeline.produce(1).await;
     let database = &pipeline.schema.database;
-    let ((url, account), name) = (database.stranger().await, database.name());
+    let ((url, account), name) = (database.unprivileged_account().await, database.name());
     database
         .execute_as_root(&format!(
             "GRANT SELECT ON {name}.kafka_offsets TO {account};

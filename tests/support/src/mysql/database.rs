@@ -77,7 +77,7 @@ impl Database {
 
     /// Creates an account without privileges. Returns its URL for this database, which works only after a
     /// grant, and its name for GRANT.
-    pub async fn stranger(&self) -> (String, String) {
+    pub async fn unprivileged_account(&self) -> (String, String) {
         let account = format!("s{}", &Uuid::new_v4().simple().to_string()[..24]);
         self.execute_as_root(&format!("CREATE USER '{account}'@'%' IDENTIFIED BY '{PASSWORD}'")).await;
         (url::with_account(&self.url, &account, PASSWORD), format!("'{account}'@'%'"))

@@ -16,9 +16,9 @@ async fn an_ordinary_account_sees_its_own_database_only() {
     assert_eq!(one.column::<i64>("SELECT seq FROM orders ORDER BY seq").await, [1, 2, 3]);
     let sql = format!("SELECT * FROM {}.orders", other.name());
     one.connection().await.execute(&*sql).await.unwrap_err();
-    let (stranger, name) = one.stranger().await;
+    let (url, name) = one.unprivileged_account().await;
     one.execute_as_root(&format!("GRANT SELECT ON orders TO {name}")).await;
-    Mysql::connect(&stranger).connection().await.execute("SELECT * FROM orders").await.unwrap();
+    Mysql::connect(&url).connection().await.execute("SELECT * FROM orders").await.unwrap();
 }
 
 #[tokio::test]

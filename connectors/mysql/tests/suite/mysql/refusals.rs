@@ -193,7 +193,7 @@ async fn rows_that_are_there_are_seen_in_insert_mode_only_on_mysql() {
 #[tokio::test]
 async fn a_grant_that_is_missing_is_named_at_the_start_on_mysql() {
     let fixture = Fixture::new("grants", "CREATE TABLE t (id int PRIMARY KEY, n int)").await;
-    let (url, account) = fixture.database.stranger().await;
+    let (url, account) = fixture.database.unprivileged_account().await;
     let config = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
     for (grants, lacks) in [
         ("SELECT", Some("GRANT INSERT, UPDATE ON")),

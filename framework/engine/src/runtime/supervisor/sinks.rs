@@ -258,8 +258,8 @@ impl Drop for RunningSinks {
 /// Runs sinks until `shutdown` completes, or until each has ended by itself. It needs a multi-threaded tokio
 /// runtime, because the transactions run on it. Each writer also has a thread of its own.
 ///
-/// Check each outcome, for example with [`SinkOutcome::into_result`]. If the future is dropped, the sinks stop
-/// in the background and report that they are not ready. Sinks run in the caller's tracing span.
+/// Check each outcome, for example with [`SinkOutcome::into_result`]. If the future is dropped, the sinks
+/// stop in the background and report that they are not ready. Sinks run in the caller's tracing span.
 pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Vec<(Arc<str>, SinkOutcome)> {
     let (stop, stopped) = watch::channel(false);
     let mut running =

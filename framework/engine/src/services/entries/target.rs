@@ -57,8 +57,9 @@ pub trait EntryTarget: Sized + Send + Sync + 'static {
     /// [`EntryUpdate::writes`]. The check and the writes must be one atomic step, which also holds after a
     /// crash.
     ///
-    /// `expected` can have keys that are not in `writes`. If the storage system detects only conflicts between
-    /// writes, as under snapshot isolation, the target must lock or write those keys too, even absent ones.
+    /// `expected` can have keys that are not in `writes`. If the storage system detects only conflicts
+    /// between writes, as under snapshot isolation, the target must lock or write those keys too, even absent
+    /// ones.
     ///
     /// # Errors
     ///

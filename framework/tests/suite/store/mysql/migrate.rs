@@ -206,7 +206,7 @@ async fn a_strangers_table_is_not_ours() {
 #[tokio::test]
 async fn each_problem_names_the_object_and_what_helps() {
     let fixture = StoreFixture::new("migrate_problems").await;
-    let (url, account) = fixture.schema.stranger().await;
+    let (url, account) = fixture.schema.unprivileged_account().await;
     let database = fixture.schema.name();
     fixture
         .schema

@@ -42,7 +42,7 @@ async fn an_account_that_may_not_come_in_is_told_why_and_what_lets_it_in() {
     for (bars, says, mends) in
         [("ACCOUNT LOCK", "is locked", "ACCOUNT UNLOCK"), ("PASSWORD EXPIRE", "password", "IDENTIFIED BY")]
     {
-        let (url, account) = fixture.schema.stranger().await;
+        let (url, account) = fixture.schema.unprivileged_account().await;
         let database = fixture.schema.name();
         let sql = format!("GRANT ALL ON {database}.* TO {account}; ALTER USER {account} {bars}");
         fixture.schema.execute_as_root(&sql).await;

@@ -6,7 +6,7 @@ use oncesink::store::{Claim, Store};
 use super::{StoreFixture, claimed, names, starts, topic, wanted};
 
 /// What `migrate` says that it did; everything is well afterwards.
-async fn mended(fixture: &StoreFixture, dropped: &[&str]) -> Vec<String> {
+async fn drop_and_migrate(fixture: &StoreFixture, dropped: &[&str]) -> Vec<String> {
     for table in dropped {
         fixture.schema.execute(&format!("DROP TABLE {table}")).await;
     }
@@ -22,7 +22,7 @@ async fn mended(fixture: &StoreFixture, dropped: &[&str]) -> Vec<String> {
 #[tokio::test]
 async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
     let fixture = StoreFixture::registered("lost_offsets", 2).await;
-    let done = mended(&fixture, &["kafka_offsets"]).await;
+    let done = drop_and_migrate(&fixture, &["kafka_offsets"]).await;
     assert_eq!(done.len(), 1, "{done:?}");
     for part in ["recreated ", "kafka_offsets, empty", "the stored offsets are lost", "oncesink reset"] {
         assert!(done[0].contains(part), "{part} in {done:?}");
@@ -43,7 +43,7 @@ async fn dropped_offsets_are_made_again_and_what_was_begun_waits_for_a_word() {
 #[tokio::test]
 async fn a_dropped_record_of_topics_is_counted_from_the_offsets() {
     let fixture = StoreFixture::registered("lost_topics", 2).await;
-    let done = mended(&fixture, &["oncesink_topics"]).await;
+    let done = drop_and_migrate(&fixture, &["oncesink_topics"]).await;
     assert!(done.len() == 1 && done[0].contains("rebuilt from the stored offsets"), "{done:?}");
     let (store, identity) = (fixture.store(), fixture.identity("a"));
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(2)]);
@@ -62,12 +62,12 @@ async fn whichever_is_dropped_is_made_again_and_said() {
         ("oncesink_dead_letters", "oncesink_dead_letters, empty: its previous contents are lost"),
         ("oncesink_migrations", "and recorded its version (2)"),
     ] {
-        let done = mended(&fixture, &[dropped]).await;
+        let done = drop_and_migrate(&fixture, &[dropped]).await;
         assert!(done.len() == 1 && done[0].contains(says), "{dropped}: {done:?}");
         assert_eq!(fixture.offset(0).await, 10, "{dropped}");
     }
     // With both of them nothing is left that could tell what was begun: said before the next start.
-    let done = mended(&fixture, &["kafka_offsets", "oncesink_topics"]).await;
+    let done = drop_and_migrate(&fixture, &["kafka_offsets", "oncesink_topics"]).await;
     assert!(done.len() == 2 && done[0].contains("as on a first run"), "{done:?}");
     assert_eq!(fixture.store().recorded(&names(&["t"])).await.unwrap(), [None]);
 }

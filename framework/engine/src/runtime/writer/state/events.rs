@@ -55,7 +55,8 @@ pub(crate) enum WriterEvent {
     /// The transaction was rolled back or never began, because these records are bad.
     Bad { records: Vec<BadRecord> },
     /// The transaction was rolled back because these records were rejected while it was written. The verdicts
-    /// may depend on the records before them. With `is_partial`, the sink has not looked at the later records.
+    /// may depend on the records before them. With `is_partial`, the sink has not looked at the later
+    /// records.
     Rejected { records: Vec<BadRecord>, is_partial: bool },
     /// The transaction was rolled back because these bad records are too large to store as dead letters. The
     /// next transaction uses a new connection.
