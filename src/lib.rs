@@ -118,6 +118,8 @@ impl Command {
 
     /// Parses the command line, runs the subcommand, and returns one of the exit codes in [`Exit`].
     pub fn main(self) -> ExitCode {
+        // Any other first use would register an exit handler, which crashes Kafka clients that are still closing.
+        openssl::init();
         let _flush_guard = logging::LogFlushGuard;
         // clap exits here with code 2 for an invalid command line, and with code 0 for --help and --version.
         let arguments = CliArguments::parse();

@@ -78,3 +78,17 @@ async fn offsets_are_moved_only_while_the_group_has_no_members() {
     };
     tokio::join!(under(""), under(CONSUMER));
 }
+
+/// The process exits while its newest Kafka clients are still connecting. If OpenSSL is shut down at that
+/// point, about one run in 600 crashes.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_early_exit_never_crashes() {
+    let pipe = Pipe::new("k_exit").await;
+    pipe.kafka.produce(&pipe.output, [Record::to(0).value("0")]).await;
+    let repeat = async |_| {
+        for _ in 0..400 {
+            pipe.expect("run --until-end", 3, "offsets.retention.minutes").await;
+        }
+    };
+    futures_util::future::join_all((0..6).map(repeat)).await;
+}

@@ -69,6 +69,8 @@ pub(super) fn random_kafka_id() -> String {
 }
 
 pub(super) fn config(bootstrap: &str) -> ClientConfig {
+    // librdkafka would register OpenSSL's exit handler, which crashes the clients that are still open at exit.
+    openssl::init();
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", bootstrap)

@@ -62,6 +62,7 @@ impl MockCluster {
     ///
     /// Fails if no port or thread is available.
     pub fn start() -> Result<Self, ClientError> {
+        super::keep_openssl_at_exit();
         let mut config = ClientConfig::new();
         config.set("test.mock.num.brokers", "1").set("linger.ms", "5").set("batch.size", "100000");
         let producer: BaseProducer<SilentContext> =

@@ -90,3 +90,11 @@ pub use self::{
     SharedGroupMembership as Seat, TopicWritability as Output, TransactionalIdResponse as IdAnswer,
     WriterQueueReader as DrainQueue, WriterWaker as WriterWake,
 };
+
+/// Initializes OpenSSL without its exit handler. This has no effect after the first use of OpenSSL.
+///
+/// The threads of librdkafka take random numbers from OpenSSL even without TLS, and a client may still be
+/// closing when the process exits. The exit handler would free the state that those threads use.
+fn keep_openssl_at_exit() {
+    openssl::init();
+}

@@ -25,6 +25,7 @@ pub enum PropertyError {
 /// Returns a [`PropertyError`] with librdkafka's message.
 #[doc(hidden)]
 pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
+    super::keep_openssl_at_exit();
     let Err(error) = ClientConfig::new().set(key, value).create_native_config() else {
         return Ok(());
     };

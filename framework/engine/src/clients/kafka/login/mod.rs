@@ -43,6 +43,7 @@ pub(super) fn create<C: ClientContext, T: FromClientConfigAndContext<C> + Native
     config: &ClientConfig,
     context: C,
 ) -> KafkaResult<AuthenticatedClient<T>> {
+    super::keep_openssl_at_exit();
     let login = TokenLogin::read(&|key| config.get(key));
     let login = login.map_err(|mistake| KafkaError::ClientCreation(mistake.to_string()))?;
     let client = for_librdkafka(config).create_with_context(context).map_err(|error| match error {

@@ -50,6 +50,7 @@ impl UnsignedRequest<'_> {
 }
 
 fn hash(text: &str) -> String {
+    crate::clients::kafka::keep_openssl_at_exit();
     hex::encode(sha256(text.as_bytes()))
 }
 
