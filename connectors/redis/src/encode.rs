@@ -11,7 +11,7 @@ use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 
 use crate::config::{Command, OperationMapping, Template};
 use crate::number;
-use crate::operation::{Change, FIELDS_MAX, Field, Operation, RESERVED_PREFIX};
+use crate::operation::{Change, Expiry, FIELDS_MAX, Field, Operation, RESERVED_PREFIX};
 
 type Checked<T> = Result<T, Box<BadRecord>>;
 
@@ -93,12 +93,28 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         }
         Ok(Operation {
             key,
-            expiry_ms: mapping.expiry_ms.filter(|_| !change.deletes()),
+            expiry: if change.deletes() { None } else { self.expiry()? },
             change,
             name: mapping.name.clone(),
             place: record.topic_partition().clone(),
             offset: record.offset(),
         })
+    }
+
+    /// Returns the record's own expiry, or else that of the option `expire`.
+    fn expiry(&self) -> Checked<Option<Expiry>> {
+        let (mapping, fixed) = (self.mapping, self.mapping.expiry_ms.map(Expiry::After));
+        let Some(index) = mapping.expire_at.or(mapping.expire_seconds) else { return Ok(fixed) };
+        let expiry = match self.value(index)? {
+            Extracted::Bytes(bytes) if mapping.expire_at.is_some() => number::integer(&bytes).map(Expiry::At),
+            Extracted::Bytes(bytes) => number::time_to_live(&bytes),
+            Extracted::Missing if fixed.is_none() => Err(ConversionError::new(
+                Reason::MissingField,
+                "missing (set expire as a default, or optional = true)",
+            )),
+            Extracted::Missing | Extracted::Null => return Ok(fixed),
+        };
+        expiry.map(Some).map_err(|fault| self.bad_value(index, &fault))
     }
 
     fn change(&self) -> Checked<Change> {

@@ -1,6 +1,7 @@
 //! The changes that records make to keys.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use oncesink_engine::{BadRecord, Reason, TopicPartition};
 
@@ -9,6 +10,18 @@ pub(crate) const RESERVED_PREFIX: &str = "oncesink:";
 
 /// The most fields that one command gets. Lua's `unpack` fails above about 8,000 values.
 pub(crate) const FIELDS_MAX: usize = 3_000;
+
+/// This is far below the time to live that makes PEXPIRE fail.
+pub(crate) const EXPIRY_MAX: Duration = Duration::from_secs(36_500 * 24 * 3600);
+
+/// When a key expires.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Expiry {
+    /// This many milliseconds after the change.
+    After(u64),
+    /// At this many milliseconds since 1970. A time that has passed deletes the key.
+    At(i64),
+}
 
 /// The name and the value of a field.
 pub(crate) type Field = (Vec<u8>, Vec<u8>);
@@ -63,8 +76,7 @@ impl Change {
 pub(crate) struct Operation {
     pub(crate) key: Vec<u8>,
     pub(crate) change: Change,
-    /// The key's time to live after the change, in milliseconds.
-    pub(crate) expiry_ms: Option<u64>,
+    pub(crate) expiry: Option<Expiry>,
     /// The command and the key template, for messages. The key itself is a part of the record's content.
     pub(crate) name: Arc<str>,
     pub(crate) place: TopicPartition,

@@ -13,7 +13,7 @@ use oncesink_mapping::extract::Extractor;
 
 use crate::config::{Command, OperationMapping, RedisConfig};
 use crate::encode::OperationEncoder;
-use crate::operation::{Change, Field, Operation};
+use crate::operation::{Change, Expiry, Field, Operation};
 use crate::target::{Redis, RedisTx};
 
 /// The sink for `kind = "redis"`.
@@ -208,6 +208,9 @@ fn preview(operation: &Operation) -> Preview {
         Change::RemoveMember(member) => vec![text("member", member)],
         Change::Append { fields, .. } => fields.iter().map(field).collect(),
     });
-    cells.extend(operation.expiry_ms.map(|expiry| plain("expire_ms", &expiry)));
+    cells.extend(operation.expiry.map(|expiry| match expiry {
+        Expiry::After(millis) => plain("expire_ms", &millis),
+        Expiry::At(millis) => plain("expire_at_ms", &millis),
+    }));
     if operation.change.deletes() { Preview::Delete(cells) } else { Preview::Row(cells) }
 }

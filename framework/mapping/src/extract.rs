@@ -3,11 +3,14 @@
 //! Each set of values poses as a table, so that formats, `when`, field paths and conversions follow the same
 //! rules as in the SQL connectors.
 
+mod times;
+
 use std::borrow::Cow;
 use std::sync::Arc;
 
 use oncesink_engine::{Account, BadRecord, Failure, Reason, Record, names};
 
+use self::times::TimeOutput;
 use crate::batch::encode::TopicMappings;
 use crate::config::{TableMappingSection, WriteMode, check_compatible};
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, no_non_finite};
@@ -57,20 +60,32 @@ impl Selection {
         section.config.delete.take_if(|_| self.rejects_tombstones);
         // The extra column has no source. Its converter serves the fields that are not listed.
         let values = self.values.iter().cloned().chain([(String::new(), ValueKind::Any)]);
-        let columns = values.clone().map(|(name, kind)| Column {
+        let (mut units, mut times) = (Vec::new(), Vec::new());
+        for (name, kind) in values.clone() {
+            let options = section.columns.get_mut(&name).map(|options| &mut options.value);
+            units.push(options.as_deref().and_then(TimeOutput::unit_of_numbers));
+            times.push(options.and_then(|options| TimeOutput::take(options, kind)));
+        }
+        let columns = values.clone().zip(&times).map(|((name, kind), time)| Column {
             name,
             type_name: "value".to_owned(),
-            takes: if kind == ValueKind::Bytes { AcceptedValueKind::Bytes } else { AcceptedValueKind::Text },
+            takes: match (kind, time) {
+                (_, Some(_)) => AcceptedValueKind::Time,
+                (ValueKind::Bytes, _) => AcceptedValueKind::Bytes,
+                _ => AcceptedValueKind::Text,
+            },
             not_null: false,
             required: false,
             insert_only: false,
             insertable: true,
             updatable: true,
         });
-        let table = ValueTable { name: self.name.clone(), columns: columns.collect() };
+        let table = ValueTable { name: self.name.clone(), columns: columns.collect(), times };
         let mut mapping = Mapping::of(section, Arc::new(table))?;
-        for (converter, (_, kind)) in mapping.converters.iter_mut().zip(values) {
+        for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
+            converter.times = converter.times.or(units[index]);
             (converter.class, converter.takes_any) = match kind {
+                _ if mapping.table.times[index].is_some() => (Class::Instant, false),
                 ValueKind::Any => (Class::Text, true),
                 ValueKind::Bytes => (Class::Bytes, true),
                 ValueKind::Number => (Class::Decimal, false),
@@ -96,6 +111,16 @@ impl<T: Table> Mapping<T> {
         self.converters.last().is_some_and(|converter| converter.takes_any)
     }
 
+    /// Returns whether this is a selection that reads no field of the value, which then need not be JSON.
+    pub(crate) fn takes_any_value(&self) -> bool {
+        let (section, whole) = (&self.section, ColumnSource::Value(Vec::new()));
+        let mut sources = self.sources.iter().flatten().flat_map(ColumnSource::each);
+        self.is_selection()
+            && !section.is_debezium
+            && section.rows.is_none()
+            && sources.all(|source| source.is_outside_value() || *source == whole)
+    }
+
     /// Returns whether the whole value is stored under a key that does not depend on it. If an array were
     /// split, its elements would overwrite each other.
     pub(crate) fn stores_arrays_whole(&self) -> bool {
@@ -111,6 +136,8 @@ impl<T: Table> Mapping<T> {
 struct ValueTable {
     name: String,
     columns: Vec<Column>,
+    /// For each column, the form of its result if it converts a time.
+    times: Vec<Option<TimeOutput>>,
 }
 
 impl Table for ValueTable {
@@ -246,10 +273,16 @@ impl<'b> ExtractedRow<'_, 'b> {
 
     /// Returns the value with this index in [`Selection::values`].
     pub fn value(&self, index: usize) -> Result<Extracted<'b>, ConversionError> {
-        match self.row.cells[index] {
-            Some(cell) => self.bytes_of(cell, &self.step.mapping.converters[index]),
-            None => Ok(Extracted::Missing),
+        let Some(cell) = self.row.cells[index] else { return Ok(Extracted::Missing) };
+        let converter = &self.step.mapping.converters[index];
+        if let Some(output) = self.step.mapping.table.times[index]
+            && let Some((raw, form)) = converter.json_and_form(cell, self.row.arena)
+        {
+            return Ok(Extracted::Bytes(
+                output.print(raw, form.into_owned(), converter)?.into_bytes().into(),
+            ));
         }
+        self.bytes_of(cell, converter)
     }
 
     /// Returns the top-level fields of the row whose names `wanted` accepts. A field that Debezium has

@@ -67,6 +67,8 @@ pub struct Table {
     pub(crate) cascades: bool,
     /// The default time zone of the server's sessions, unless it is UTC.
     pub(crate) server_zone: Option<String>,
+    /// Whether the server truncates the fractions of a second that other clients send, as MariaDB does.
+    pub(crate) truncates_times: bool,
     /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<Statement>,
 }
@@ -160,6 +162,15 @@ impl plan::Table for Table {
             Some(ColumnType::Bits(length)) => detail.bits = (*length).into(),
             kind => detail.is_single = matches!(kind, Some(ColumnType::Float { .. })),
         }
+        if let Some(
+            ColumnType::Decimal { bounds, .. }
+            | ColumnType::Float { bounds: Some(bounds), .. }
+            | ColumnType::Double { bounds: Some(bounds), .. },
+        ) = self.kind(column)
+        {
+            detail.scale = Some(bounds.scale.into());
+        }
+        detail.truncates_times = self.truncates_times;
         detail
     }
 

@@ -145,6 +145,7 @@ pub(crate) async fn read(
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
         server_zone: session.zone.clone(),
+        truncates_times: tx.server().is_mariadb,
         ..Table::default()
     };
     refuse_unfit(&table, &relation)?;

@@ -16,7 +16,7 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::plan::{AcceptedValueKind, Cell, ColumnTypeDetail, NonFinite};
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits};
 
-use crate::catalog::{ColumnType, ScalarType, TextSyntax};
+use crate::catalog::{ColumnType, ScalarType, ServerParsedType, TextSyntax};
 
 /// The time from the Unix epoch to the Postgres epoch, 2000-01-01, in days and in microseconds.
 const DAYS: i64 = 10_957;
@@ -203,8 +203,10 @@ pub(crate) fn detail(column_type: &ColumnType) -> ColumnTypeDetail {
     detail.element = column_type.element.and(class_of_one(column_type.kind));
     (detail.is_single, detail.is_varying) =
         (column_type.kind == ScalarType::Real, matches!(column_type.kind, ScalarType::Varbit(_)));
-    if let ScalarType::TimestampTz(digits) | ScalarType::Timestamp(digits) | ScalarType::Time(digits) =
-        column_type.kind
+    if let ScalarType::TimestampTz(digits)
+    | ScalarType::Timestamp(digits)
+    | ScalarType::Time(digits)
+    | ScalarType::TimeTz(digits) = column_type.kind
     {
         detail.digits = digits;
     }
@@ -213,8 +215,13 @@ pub(crate) fn detail(column_type: &ColumnType) -> ColumnTypeDetail {
         detail.is_sent_as_text = parsed.delimiter.is_none()
             && matches!(parsed.syntax, TextSyntax::Xml | TextSyntax::Ltree | TextSyntax::Money(_));
     }
-    if let ScalarType::Bit(Some(length)) = column_type.kind {
-        detail.bits = length;
+    match column_type.kind {
+        ScalarType::Bit(Some(length)) => detail.bits = length,
+        ScalarType::Numeric(Some(bounds)) => detail.scale = Some(bounds.scale),
+        ScalarType::Parsed(ServerParsedType { syntax: TextSyntax::Money(format), .. }) => {
+            detail.scale = Some(format.scale.into())
+        }
+        _ => {}
     }
     detail
 }

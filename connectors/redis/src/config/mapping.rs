@@ -1,7 +1,6 @@
 //! [`OperationMapping`], which says where the parts of an operation come from in a record.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use oncesink_engine::config::parse_duration;
 use oncesink_engine::path::Path;
@@ -9,10 +8,7 @@ use oncesink_mapping::extract::{Selection, ValueKind};
 use serde_json::{Map, Value, json};
 
 use super::{Command, DeleteOption, OperationOptions, Template};
-use crate::operation::{FIELDS_MAX, RESERVED_PREFIX};
-
-/// This is far below the time to live that makes PEXPIRE fail.
-const EXPIRY_MAX: Duration = Duration::from_secs(36_500 * 24 * 3600);
+use crate::operation::{EXPIRY_MAX, FIELDS_MAX, RESERVED_PREFIX};
 
 /// One configured operation, compiled for a topic. The indices refer to the values of `selection`.
 #[derive(Debug)]
@@ -31,6 +27,10 @@ pub(crate) struct OperationMapping {
     pub(crate) excluded: Vec<String>,
     pub(crate) max_length: Option<u32>,
     pub(crate) expiry_ms: Option<u64>,
+    /// The index of the record's time to live, in seconds.
+    pub(crate) expire_seconds: Option<usize>,
+    /// The index of the record's time of expiry, in epoch milliseconds.
+    pub(crate) expire_at: Option<usize>,
     /// Whether tombstones or delete events delete something.
     pub(crate) deletes: bool,
     pub(crate) selection: Selection,
@@ -149,6 +149,20 @@ impl OperationMapping {
                 values.add(&format!("fields.{name}"), source, ValueKind::Any, &own_field)?,
             ));
         }
+        let mut expiry = |name, source: &Option<Value>| {
+            source.as_ref().map(|source| values.add(name, source, ValueKind::Number, "")).transpose()
+        };
+        let (expire_seconds, expire_at) =
+            (expiry("expire_seconds", &options.expire_seconds)?, expiry("expire_at", &options.expire_at)?);
+        if let Some(Value::Object(source)) = values.columns.get_mut("expire_at")
+            && !matches!(source.entry("as").or_insert("time".into()).as_str(), Some("time" | "time-array"))
+        {
+            return Err(
+                "expire_at is always read as a time; remove as, and give the unit of a number with the \
+                 option times, as in times = \"epoch-s\""
+                    .to_owned(),
+            );
+        }
         let name = format!("{} {}", command.name(), options.key.as_deref().unwrap_or_default());
         let section = table_mapping(options, deletes, identity, values.columns);
         Ok(Self {
@@ -162,6 +176,8 @@ impl OperationMapping {
             excluded: options.exclude.clone(),
             max_length: options.max_length,
             expiry_ms: options.expire.as_deref().map(expiry_ms).transpose()?,
+            expire_seconds,
+            expire_at,
             deletes,
             selection: Selection {
                 name,
@@ -170,6 +186,11 @@ impl OperationMapping {
                 rejects_tombstones: options.delete.is_none() && !is_debezium,
             },
         })
+    }
+
+    /// Returns whether the operation can give its key an expiry.
+    pub(crate) fn expires(&self) -> bool {
+        self.expiry_ms.is_some() || self.expire_seconds.is_some() || self.expire_at.is_some()
     }
 
     /// Returns the name of a value in messages, such as `amount` or `${value.page}`.
@@ -209,6 +230,8 @@ fn table_mapping(
         "flattened": options.flattened,
         "delete_events": options.delete_events,
         "non_finite": options.non_finite,
+        "zone": options.zone,
+        "times": options.times,
         "fields": options.csv_fields,
         "delimiter": options.delimiter,
         "header": options.header,

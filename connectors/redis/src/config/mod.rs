@@ -69,7 +69,7 @@ impl TryFrom<OperationOptions> for CheckedOperation {
 
 /// The values of the option `command`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(try_from = "String")]
 pub(crate) enum Command {
     Set,
     Del,
@@ -80,6 +80,20 @@ pub(crate) enum Command {
     Zincrby,
     Xadd,
     Skip,
+}
+
+impl TryFrom<String> for Command {
+    type Error = String;
+
+    /// The error lists all commands, because one with a similar name usually does something else.
+    fn try_from(name: String) -> Result<Self, String> {
+        use Command::{Del, Hincrby, Hset, Incrby, Set, Skip, Xadd, Zadd, Zincrby};
+        let all = [Set, Del, Hset, Incrby, Hincrby, Zadd, Zincrby, Xadd, Skip];
+        all.into_iter().find(|command| command.name() == name).ok_or_else(|| {
+            let names = all.map(|command| format!("{:?}", command.name())).join(", ");
+            format!("the command {name:?} is not supported; expected one of: {names}")
+        })
+    }
 }
 
 impl Command {
@@ -125,6 +139,10 @@ struct OperationOptions {
     exclude: Vec<String>,
     max_length: Option<u32>,
     expire: Option<String>,
+    expire_seconds: Option<Value>,
+    expire_at: Option<Value>,
+    zone: Option<String>,
+    times: Option<String>,
     delete: Option<DeleteOption>,
     ignore_key_fields: Option<Vec<String>>,
     when: Option<Value>,
@@ -168,6 +186,10 @@ impl OperationOptions {
             ("exclude", !self.exclude.is_empty(), is(&[Hset, Xadd]), None),
             ("max_length", self.max_length.is_some(), command == Xadd, None),
             ("expire", self.expire.is_some(), !is(&[Del, Skip]), None),
+            ("expire_seconds", self.expire_seconds.is_some(), !is(&[Del, Skip]), None),
+            ("expire_at", self.expire_at.is_some(), !is(&[Del, Skip]), None),
+            ("zone", self.zone.is_some(), command != Skip, None),
+            ("times", self.times.is_some(), command != Skip, None),
             ("rows", self.rows.is_some(), command != Skip, None),
             ("delete", self.delete.is_some(), command != Skip, None),
             ("ignore_key_fields", self.ignore_key_fields.is_some(), is(&[Set, Del, Hset, Zadd]), None),
@@ -201,6 +223,14 @@ impl OperationOptions {
             (
                 !self.exclude.is_empty() && !self.takes_all_fields(),
                 "exclude has no effect unless all fields are written; remove it, or set all_fields = true",
+            ),
+            (
+                self.expire_seconds.is_some() && self.expire_at.is_some(),
+                "expire_seconds and expire_at cannot be used together; remove one",
+            ),
+            (
+                self.times.as_deref() == Some("adaptive"),
+                "times = \"adaptive\" needs the types of columns; set the unit, such as \"epoch-ms\"",
             ),
             (self.max_length == Some(0), "max_length = 0 would keep no entry; set it to 1 or more"),
             (

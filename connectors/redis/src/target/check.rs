@@ -32,7 +32,9 @@ fn commands_of(mapping: &OperationMapping) -> Vec<&'static str> {
     commands.extend(
         (mapping.deletes && matches!(mapping.command, Command::Set | Command::Hset)).then_some("DEL KEY"),
     );
-    commands.extend(mapping.expiry_ms.map(|_| "PEXPIRE KEY 1"));
+    commands
+        .extend((mapping.expiry_ms.is_some() || mapping.expire_seconds.is_some()).then_some("PEXPIRE KEY 1"));
+    commands.extend(mapping.expire_at.iter().flat_map(|_| ["PEXPIREAT KEY 1", "TIME"]));
     commands
 }
 

@@ -206,10 +206,21 @@ local SIMULATE = {
   end,
 }
 
+-- Returns whether the expiry ARGV[at] has passed. If so, it is moved far into the past, so that the server
+-- agrees whichever clock it reads.
+local now
+local function has_passed(at)
+  now = now or read('TIME')
+  if tonumber(ARGV[at]) <= now[1] * 1000 + now[2] / 1000 then
+    ARGV[at] = '1'
+    return true
+  end
+end
+
 local function simulate(name, key, first, last)
-  if name == 'DEL' then
+  if name == 'DEL' or (name == 'PEXPIREAT' and has_passed(first)) then
     states[key] = { type = 'none', values = {}, stored = false }
-  elseif name ~= 'PEXPIRE' then
+  elseif name ~= 'PEXPIRE' and name ~= 'PEXPIREAT' then
     -- REQUIRE is no command of Redis. It demands that the key exists, and its argument is the type.
     local state = state_of(key, TYPES[name] or ARGV[first])
     if not state then

@@ -147,9 +147,8 @@ impl Redis {
 /// Returns the names of the operations that accumulate in keys with an expiry, if there are any.
 fn expiring_operations(mappings: &[OperationMapping]) -> Option<String> {
     // One operation can set the expiry of a key in which another accumulates.
-    let expires = |key: &Template| {
-        mappings.iter().any(|other| other.expiry_ms.is_some() && other.key.pattern() == key.pattern())
-    };
+    let expires =
+        |key: &Template| mappings.iter().any(|other| other.expires() && other.key.pattern() == key.pattern());
     let expiring = mappings.iter().filter(|mapping| mapping.command.accumulates() && expires(&mapping.key));
     expiring.map(|mapping| mapping.name.to_string()).reduce(|names, name| format!("{names}, {name}"))
 }
@@ -166,7 +165,7 @@ fn script_micros(mapping: &OperationMapping) -> usize {
         Command::Hincrby | Command::Zincrby => 14,
         Command::Hset | Command::Xadd => 10 + 2 * fields,
     };
-    command + mapping.expiry_ms.map_or(0, |_| 4)
+    command + if mapping.expires() { 4 } else { 0 }
 }
 
 #[async_trait]

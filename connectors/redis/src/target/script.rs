@@ -9,7 +9,7 @@ use oncesink_engine::{BadRecord, Reason};
 use redis::{Cmd, ToRedisArgs};
 
 use super::OwnKeys;
-use crate::operation::{Change, FIELDS_MAX, Operation};
+use crate::operation::{Change, Expiry, FIELDS_MAX, Operation};
 
 /// The first line makes the server refuse the whole script if it is read-only or out of memory.
 const COMMIT: &str = concat!("#!lua\n", include_str!("commit.lua"));
@@ -81,6 +81,8 @@ impl<'o> ScriptCall<'o> {
             });
             let state = &mut states[slot];
             match operation.change {
+                // A time that has passed deletes the key between two increments.
+                _ if matches!(operation.expiry, Some(Expiry::At(_))) => state.is_excluded = true,
                 Change::Increment(amount) => {
                     state.magnitude = state.magnitude.saturating_add(amount.unsigned_abs())
                 }
@@ -97,7 +99,7 @@ impl<'o> ScriptCall<'o> {
                 others.push(*operation);
                 continue;
             };
-            state.expiring = operation.expiry_ms.map(|_| *operation).or(state.expiring);
+            state.expiring = operation.expiry.map(|_| *operation).or(state.expiring);
             match state.latest.map(|latest| &mut self.counters[latest].1) {
                 // Amounts of one sign overflow together exactly if they overflow one by one.
                 Some(sum) if sum.signum() * amount.signum() >= 0 => *sum += amount,
@@ -137,8 +139,10 @@ impl<'o> ScriptCall<'o> {
     }
 
     fn add_expiry(&mut self, operation: &'o Operation) {
-        if let Some(expiry) = operation.expiry_ms {
-            self.push(operation, "PEXPIRE", expiry);
+        match operation.expiry {
+            Some(Expiry::After(millis)) => self.push(operation, "PEXPIRE", millis),
+            Some(Expiry::At(millis)) => self.push(operation, "PEXPIREAT", millis),
+            None => {}
         }
     }
 

@@ -8,6 +8,10 @@ use crate::fixture::{COUNT, section};
 fn a_mistake_in_an_operation_is_named_with_its_line() {
     for (options, expected) in [
         ("command = 'incr', key = 'a'", "incrby"),
+        ("command = 'sadd', key = 'a'", r#"expected one of: "set", "del", "hset""#),
+        ("command = 'set', key = 'a', expire_at = 'value.a', expire_seconds = 1", "cannot be used together"),
+        ("command = 'set', key = 'a', expire_at = { from = 'value.a', as = 'epoch-s' }", "the option times"),
+        ("command = 'set', key = 'a', zone = 'Mars'", "is not known"),
         ("command = 'set'", "needs key"),
         ("command = 'zadd', key = 'a', member = 'm'", "needs score"),
         ("command = 'set', key = 'a', amount = 1", "does not use amount"),

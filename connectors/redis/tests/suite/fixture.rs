@@ -12,6 +12,8 @@ use oncesink_redis::{Redis, RedisConfig, RedisSink};
 use oncesink_test_support::redis::{RedisServer, Value};
 
 pub(crate) const TOPIC: &str = "shop.boats";
+/// The timestamp of every record, 2026-11-30T12:00:00Z.
+const TIMESTAMP: i64 = 1_796_040_000_000;
 pub(crate) const COUNT: &str = "[{ command = 'incrby', key = 'n:${value.k}', amount = 'value.n' }]";
 
 /// Parses a sink with these target options and operations.
@@ -47,7 +49,7 @@ pub(crate) fn batch(records: &[impl AsRef<str>]) -> Batch {
 pub(crate) fn raw_batch<'r>(records: impl IntoIterator<Item = (Option<&'r [u8]>, &'r [u8])>) -> Batch {
     let mut slice = SliceBuilder::new(TopicPartition::new(TOPIC, 0), 0);
     for (offset, (key, value)) in (0..).zip(records) {
-        slice.push(offset, None, None, key, Some(value).filter(|value| !value.is_empty()), []);
+        slice.push(offset, Some(TIMESTAMP), None, key, Some(value).filter(|value| !value.is_empty()), []);
     }
     Batch::new(vec![Part::whole(Arc::new(slice.build()))])
 }

@@ -10,3 +10,4 @@ mod fixture;
 mod integrity;
 mod operations;
 mod server;
+mod times;

@@ -247,3 +247,19 @@ async fn csv_and_text_are_read() {
     text.write(&["not json"]).await;
     assert_eq!(text.read("GET line"), "not json");
 }
+
+#[tokio::test]
+async fn a_value_need_not_be_json_if_no_field_is_read() {
+    let fixture = Fixture::new("[{ command = 'set', key = 'u:${key}' }, { command = 'incrby', key = 'n' }]");
+    fixture
+        .write(&["a => hello", "b => [INFO] up ", "c => 007", "d => 7", r#"e => "quoted""#, "f => {x"])
+        .await;
+    assert_eq!(fixture.read("MGET u:a u:b u:c u:d u:e u:f n"), "hello [INFO] up  007 7 quoted {x 6");
+
+    let fixture = Fixture::new("[{ command = 'incrby', key = 'n:${key}' }]");
+    let values: [&[u8]; 4] = [b"hello", b"\xff\xfe", b"\0\0\0\0\0\0\0\x01", b"[{},{}]"];
+    let batch = raw_batch(values.map(|value| (Some(&b"k"[..]), value)));
+    let outcome = fixture.commit(&batch, &EntryUpdate::default()).await;
+    assert!(matches!(outcome, CommitOutcome::Committed), "{outcome:?}");
+    assert_eq!(fixture.read("GET n:k"), "5", "each element of an array counts");
+}

@@ -126,6 +126,10 @@ impl plan::Table for Table {
         {
             detail.digits = digits;
         }
+        if let Some(ColumnType::Numeric(bounds)) = self.kind(column) {
+            detail.scale = bounds.map(|bounds| bounds.scale.into());
+            detail.significant_digits = Some(f64::DIGITS.into());
+        }
         detail
     }
 

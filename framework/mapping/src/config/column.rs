@@ -1,5 +1,5 @@
 //! Parses the option `columns.<column>`. Its value is a field path, a list of field paths, or a table with
-//! `from`, `as`, `constant`, `join`, `add` and `optional`.
+//! options such as `from` and `as`.
 
 use std::fmt;
 
@@ -10,6 +10,7 @@ use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 use super::field_path::FieldPath;
 use super::table_config::{ColumnConfig, ColumnFrom};
 use crate::convert::options::ValueConversion;
+use crate::convert::timestamp_converter::TimestampConverter;
 use crate::value::ValueInterpretation;
 
 /// The options of one column, or of one parameter of a custom statement.
@@ -28,6 +29,9 @@ pub(crate) struct ColumnOptions {
     pub(crate) add: bool,
     /// Whether a record that lacks the field gives NULL.
     pub(crate) optional: bool,
+    /// Overrides the option `round` of the table mapping.
+    pub(crate) round: Option<bool>,
+    pub(crate) timestamp_converter: Option<Box<TimestampConverter>>,
     /// The SQL expression that computes the column. The other options then describe the parameter that has
     /// the name of the column.
     pub(crate) sql: Option<String>,
@@ -43,7 +47,12 @@ impl ColumnOptions {
 
     /// Returns whether any option says where the value comes from or how it is read.
     pub(crate) fn describes_value(&self) -> bool {
-        self.has_source() || self.reading.is_some() || self.conversion.is_some() || self.optional
+        self.has_source()
+            || self.reading.is_some()
+            || self.conversion.is_some()
+            || self.optional
+            || self.round.is_some()
+            || self.timestamp_converter.is_some()
     }
 
     fn read_as(&mut self, name: &str) -> Result<(), String> {
@@ -53,6 +62,7 @@ impl ColumnOptions {
             "big-endian" => Some(ValueConversion::BigEndian),
             "number" => Some(ValueConversion::Number),
             "time" => Some(ValueConversion::Time),
+            "time-array" => Some(ValueConversion::TimeArray),
             "date" => Some(ValueConversion::Date),
             "unsigned" => Some(ValueConversion::Unsigned),
             _ => name
@@ -68,6 +78,7 @@ impl ColumnOptions {
             "decimal:<scale>",
             "number",
             "time",
+            "time-array",
             "date",
             "unsigned",
         ]);
@@ -95,6 +106,9 @@ impl TryFrom<ColumnOptions> for ColumnConfig {
              add, join or optional";
         let from = match keys.from.as_slice() {
             _ if keys.sql.is_some() => return Err(crate::expression::UNSUPPORTED),
+            _ if keys.round.is_some() || keys.timestamp_converter.is_some() => {
+                return Err("this connector does not support round or timestamp_converter");
+            }
             _ if keys.add || keys.optional || keys.join.is_some() || keys.conversion.is_some() => {
                 return Err(MORE);
             }
@@ -115,7 +129,7 @@ impl<'de> Deserialize<'de> for ColumnOptions {
 struct ColumnVisitor;
 
 #[derive(Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "snake_case")]
 enum ColumnOptionName {
     From,
     As,
@@ -124,6 +138,8 @@ enum ColumnOptionName {
     Add,
     Optional,
     Sql,
+    Round,
+    TimestampConverter,
 }
 
 #[derive(Deserialize)]
@@ -178,6 +194,8 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::Join => keys.join = Some(map.next_value()?),
                 ColumnOptionName::Add => keys.add = map.next_value()?,
                 ColumnOptionName::Optional => keys.optional = map.next_value()?,
+                ColumnOptionName::Round => keys.round = Some(map.next_value()?),
+                ColumnOptionName::TimestampConverter => keys.timestamp_converter = Some(map.next_value()?),
                 ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
             }
         }
@@ -195,6 +213,17 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 "sql and add cannot be used together, because amounts are added up before they reach the \
                  database; write the whole statement with the option sql of the table mapping",
             )),
+            Some(keys)
+                if keys.timestamp_converter.is_some()
+                    && (keys.reading.is_some() || keys.conversion.is_some()) =>
+            {
+                Err(de::Error::custom("timestamp_converter and as cannot be used together"))
+            }
+            Some(keys)
+                if keys.timestamp_converter.as_ref().is_some_and(|transform| transform.lacks_format()) =>
+            {
+                Err(de::Error::custom("the target type string needs a format, such as \"yyyy-MM-dd\""))
+            }
             Some(keys) => Ok(keys),
             None => Err(de::Error::invalid_length(0, &self)),
         }

@@ -13,7 +13,7 @@ use super::{ColumnOptions, RecordFilter};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
 use crate::config::template::{PlaceholderValues, TableName};
-use crate::convert::options::EpochUnitOption;
+use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::text::TextFormat;
 use crate::table::mode::Mode;
 
@@ -42,6 +42,11 @@ pub struct TableMappingSection {
     pub(crate) times: Option<EpochUnitOption>,
     /// Whether `non_finite = "null"` is set.
     pub(crate) nulls_non_finite: bool,
+    /// Whether numbers are rounded to fit their columns.
+    pub(crate) rounds: bool,
+    pub(crate) convert_like: Option<JdbcSink>,
+    /// Whether a null becomes the default that the record's schema gives its field.
+    pub(crate) schema_defaults: bool,
     pub(crate) newer: Option<Located<String>>,
     pub(crate) sql: Option<Located<String>>,
     /// Whether a custom `UPDATE` statement is allowed to match no row.
@@ -154,6 +159,7 @@ impl TableMappingSection {
             self.soft.is_some(),
             self.times.is_some(),
             self.nulls_non_finite,
+            self.convert_like.is_some(),
             self.newer.is_some(),
             self.sql.is_some(),
             self.write_mode == WriteMode::Skip,
@@ -188,6 +194,9 @@ impl TryFrom<TableMappingSection> for TableConfig {
         let columns =
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;
+        if section.rounds || section.convert_like.is_some() {
+            return Err("this connector does not support round or convert_like");
+        }
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()
             && section.routers.is_empty());

@@ -10,14 +10,20 @@ mod csv;
 mod debezium;
 mod document;
 mod handover;
+pub(crate) mod jdbc;
 pub(crate) mod options;
 mod parsed;
+mod round;
+mod time_array;
 mod times;
+pub(crate) mod timestamp_converter;
 
 use oncesink_engine::Reason;
 
 pub(crate) use self::debezium::is_hex;
 pub(crate) use self::document::{convert_for_document, map_entry};
+use self::jdbc::JdbcWriter;
+use self::timestamp_converter::TimestampConverter;
 use crate::convert::options::{EpochUnitOption, ValueConversion};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{SourceDatabase, source_database};
@@ -43,6 +49,11 @@ pub(crate) struct ColumnConverter {
     pub(crate) times: Option<EpochUnitOption>,
     /// The option `non_finite = "null"`.
     pub(crate) nulls_non_finite: bool,
+    /// Whether the option `round` is set, and the column is numeric.
+    pub(crate) rounds: bool,
+    /// The writer that `convert_like` names. The option `as` takes precedence over it.
+    pub(crate) jdbc: Option<JdbcWriter>,
+    pub(crate) timestamp_converter: Option<Box<TimestampConverter>>,
     /// The suffix of an instant that is written as text.
     utc_suffix: &'static str,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
@@ -142,6 +153,9 @@ impl ColumnConverter {
             conversion: None,
             times: None,
             nulls_non_finite,
+            rounds: false,
+            jdbc: None,
+            timestamp_converter: None,
             utc_suffix: "Z",
             has_long_times: false,
             without_offset: None,
@@ -189,6 +203,12 @@ impl ColumnConverter {
         self.is_idle
     }
 
+    /// Returns whether `convert_like` or `timestamp_converter` applies to the column.
+    #[inline]
+    pub(crate) fn imitates_connect(&self) -> bool {
+        self.jdbc.is_some() || self.timestamp_converter.is_some()
+    }
+
     /// Converts a decoded value for this column. A failure is returned as [`Value::Invalid`].
     #[inline(always)]
     pub(crate) fn convert<'b>(
@@ -206,7 +226,18 @@ impl ColumnConverter {
     /// Returns whether it is certain that no rule changes a value. This test only saves time.
     #[inline(always)]
     pub(crate) fn leaves_unchanged(&self, field: &FieldValue<'_>, source: ValueProducerKind<'_, '_>) -> bool {
-        if field.schema.is_none() && !source.is_debezium() {
+        if self.rounds || self.imitates_connect() {
+            let is_exact = match field.value {
+                Value::Int(_) | Value::Number(_, _, 0) => self.class == Class::Integer,
+                _ => {
+                    self.class == Class::Text
+                        && field.schema.is_none_or(|of| of.logical_type == LogicalType::Text)
+                }
+            };
+            if !is_exact || self.timestamp_converter.is_some() {
+                return false;
+            }
+        } else if field.schema.is_none() && !source.is_debezium() {
             return self.is_idle;
         }
         let fits_column = matches!(
@@ -230,7 +261,14 @@ impl ColumnConverter {
 
     #[inline(never)]
     fn apply_rules<'b>(&self, field: &FieldValue<'b>, context: ConversionContext<'_, 'b>) -> Value<'b> {
-        let (FieldValue { value, schema }, arena) = (*field, context.arena);
+        let arena = context.arena;
+        let FieldValue { value, schema } = match &self.timestamp_converter {
+            Some(transform) if !field.value.is_null() => match transform.apply(*field, arena) {
+                Ok(field) => field,
+                Err(fault) => return arena.invalid(fault),
+            },
+            _ => *field,
+        };
         let converted = match value {
             Value::Null => return Value::Null,
             _ if self.form.reading == Some(ValueInterpretation::JsonText) => {
@@ -240,9 +278,16 @@ impl ColumnConverter {
             Value::Json(raw) if self.detail.element.is_some() && value.is_array() => {
                 self.array(raw, schema, context)
             }
+            _ if self.detail.element.is_some() && self.jdbc.is_some() && value.is_string() => {
+                self.array_literal(arena.json(value), arena)
+            }
             _ => self.scalar(value, schema, context),
         };
-        converted.unwrap_or_else(|fault| arena.invalid(fault))
+        match converted {
+            Ok(value) if self.rounds => self.round(value, arena),
+            Ok(value) => value,
+            Err(fault) => arena.invalid(fault),
+        }
     }
 
     /// Converts each element of an array as a column of the element's type would.
@@ -256,6 +301,7 @@ impl ColumnConverter {
         let (mut texts, mut format) = (Vec::new(), (self.form.reading, true));
         for raw in json::elements(raw).map_err(schema_mismatch)? {
             let is_dimension = self.class != Class::Json
+                && self.conversion != Some(ValueConversion::TimeArray)
                 && raw.starts_with('[')
                 && schema.and_then(Schema::element).is_some();
             let element = match is_dimension {
@@ -285,6 +331,9 @@ impl ColumnConverter {
     ) -> ConversionResult<'b> {
         if value.is_null() {
             return Ok(Value::Null);
+        }
+        if let Some(converted) = self.jdbc.and_then(|jdbc| self.like_jdbc(jdbc, value, schema, context)) {
+            return converted;
         }
         let special = if value.is_string() {
             self.non_finite(value, schema, context)
@@ -322,6 +371,9 @@ impl ColumnConverter {
                 Some(signed) => Ok(Value::Uint(signed.cast_unsigned())),
                 None => number_from_text(arena.json(value), arena),
             },
+            (Some(ValueConversion::TimeArray), _) if value.is_array() => {
+                self.time_from_array(arena.json(value), arena)
+            }
             _ if self.form.reading.is_some() => Ok(unchanged(value, arena)),
             // With time.precision.mode=connect, Debezium writes a local timestamp as if it were in UTC.
             (_, Encoding::Instant(unit)) if is_debezium => {

@@ -18,6 +18,18 @@ pub(crate) enum ValueConversion {
     Date,
     /// A negative 64-bit integer is an unsigned one that overflowed.
     Unsigned,
+    /// Reads an array such as `[2026,11,30,12,0]` as a date or a time.
+    TimeArray,
+}
+
+/// The values of `convert_like`: the Kafka Connect sink whose conversions a mapping repeats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) enum JdbcSink {
+    #[serde(rename = "debezium-jdbc")]
+    Debezium,
+    /// Aiven's sink is derived from this one.
+    #[serde(rename = "confluent-jdbc")]
+    Confluent,
 }
 
 /// The unit of numbers in time columns, for fields whose schema gives no unit.

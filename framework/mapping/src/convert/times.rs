@@ -276,7 +276,7 @@ impl ColumnConverter {
     }
 
     /// Returns an ISO 8601 string. A timestamp column receives a date as its midnight.
-    fn iso_time<'b>(&self, text: &str, arena: &'b RecordArena) -> Value<'b> {
+    pub(super) fn iso_time<'b>(&self, text: &str, arena: &'b RecordArena) -> Value<'b> {
         let lacks_time = matches!(self.class, Class::WallTime | Class::Instant) && !text.contains(':');
         if lacks_time { arena.string(&format!("{text}T00:00:00")) } else { arena.string(text) }
     }

@@ -233,7 +233,11 @@ impl<'s> ColumnTypeEvidence<'s> {
             None if keys.join.is_some() => Some((ColumnType::Text, false)),
             None => keys.from.iter().find_map(|place| self.type_at_path(place)),
         };
+        if let Some(transform) = &keys.timestamp_converter {
+            return found.map(|_| (transform.column_type(), false));
+        }
         let of = match (keys.reading, keys.conversion, found.map(|(of, _)| of)) {
+            (_, Some(ValueConversion::TimeArray), _) => return Some((ColumnType::LocalTimestamp, false)),
             (Some(ValueInterpretation::JsonText), ..) => return Some((ColumnType::JsonText, false)),
             (Some(ValueInterpretation::Epoch(EpochUnit::Days)), ..) | (_, Some(ValueConversion::Date), _) => {
                 ColumnType::Date

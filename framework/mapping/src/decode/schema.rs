@@ -61,6 +61,16 @@ pub(crate) enum LogicalType {
 pub(crate) struct StructFields {
     list: Vec<(String, Arc<Schema>)>,
     by_name: HashMap<String, usize>,
+    /// The rule for each field. It is empty if the schema language has none.
+    absent: Vec<AbsentField>,
+}
+
+/// What a schema says about a field that a record omits or sets to null.
+#[derive(Debug, Default)]
+pub(crate) struct AbsentField {
+    /// The JSON of the default value, unless that is null.
+    pub(crate) default: Option<String>,
+    pub(crate) is_required: bool,
 }
 
 /// How a value is represented in its JSON form.
@@ -143,7 +153,12 @@ impl Schema {
                     Ok((tree["field"].as_str().ok_or("has a field without a name")?.to_owned(), below(tree)?))
                 };
                 let fields = tree["fields"].as_array().ok_or("has a struct without fields")?;
+                let absent = |tree: &Value| AbsentField {
+                    default: (!tree["default"].is_null()).then(|| tree["default"].to_string()),
+                    is_required: tree["optional"] != true,
+                };
                 Self::structure(fields.iter().map(field).collect::<Result<_, &str>>()?)
+                    .with_absent_fields(fields.iter().map(absent).collect())
             }
             (_, "array") => Self::array(below(&tree["items"])?),
             (_, "map") => Self::map(below(&tree["keys"])?, below(&tree["values"])?),
@@ -167,7 +182,41 @@ impl Schema {
 
     pub(crate) fn structure(fields: Vec<(String, Arc<Self>)>) -> Self {
         let by_name = fields.iter().enumerate().map(|(nth, (name, _))| (name.clone(), nth)).collect();
-        Self::new(Encoding::Struct(StructFields { list: fields, by_name }), LogicalType::Document)
+        Self::new(
+            Encoding::Struct(StructFields { list: fields, by_name, absent: Vec::new() }),
+            LogicalType::Document,
+        )
+    }
+
+    /// Adds a rule for each field of a struct, in the order of the fields.
+    pub(super) fn with_absent_fields(mut self, absent: Vec<AbsentField>) -> Self {
+        if let Encoding::Struct(fields) = &mut self.encoding {
+            fields.absent = absent;
+        }
+        self
+    }
+
+    /// Returns the rule for a field of a struct that has no value.
+    pub(crate) fn absent_field(&self, name: &str) -> Option<&AbsentField> {
+        let Encoding::Struct(fields) = &self.encoding else { return None };
+        fields.absent.get(*fields.by_name.get(name)?)
+    }
+
+    pub(crate) fn is_debezium_type(&self) -> bool {
+        self.name.as_ref().is_some_and(|name| name.starts_with("io.debezium."))
+    }
+
+    /// Returns whether Connect's converters read this type as a `Date`, a `Time` or a `Timestamp`.
+    pub(crate) fn is_connect_time(&self) -> bool {
+        match self.encoding {
+            Encoding::Day
+            | Encoding::TimeOfDay(EpochUnit::Milliseconds)
+            | Encoding::Instant(EpochUnit::Milliseconds) => !self.is_debezium_type(),
+            Encoding::TimeOfDay(_) | Encoding::Instant(_) => {
+                self.name.as_ref().is_some_and(|name| name.starts_with("google."))
+            }
+            _ => false,
+        }
     }
 
     pub(crate) fn array(element: Arc<Self>) -> Self {

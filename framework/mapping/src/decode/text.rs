@@ -42,6 +42,19 @@ impl TextDecoder<'_> {
         Some(raw.map(|raw| decoder.document(JsonNode { raw, schema: None })))
     }
 
+    /// Returns whether a value is neither JSON nor written with a schema, and this decoder can take it.
+    pub(crate) fn is_needed(&self, record: &Record<'_>) -> bool {
+        if !matches!(record.framed_value(), Ok(None)) {
+            return self.is_binary && !record.has_registry();
+        }
+        match record.value().map(|bytes| json::utf8(bytes.trim_ascii())) {
+            Some(Ok(text)) => {
+                !(json::is_value(text) || (text.starts_with('{') && json::split_concatenated(text).is_some()))
+            }
+            _ => self.is_binary,
+        }
+    }
+
     /// Rejects a CSV header that was left for a `skip` mapping, and that no such mapping has matched.
     pub(crate) fn refuse_header(&self, line: &Document<'_>) -> Result<(), RecordError> {
         match self.format {

@@ -4,6 +4,7 @@
 
 pub mod capability;
 pub(crate) mod ddl;
+pub(crate) mod jdbc;
 pub(crate) mod mysql;
 pub(crate) mod names;
 pub(crate) mod postgres;

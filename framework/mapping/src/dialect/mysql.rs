@@ -35,6 +35,7 @@ pub static MYSQL: SqlDialect = SqlDialect {
         // The server rejects `Z`, and our sessions use UTC.
         has_unzoned_instants: true,
         has_long_times: true,
+        jdbc: Some(&super::jdbc::MYSQL),
         ..TypeRules::new(type_name)
     },
     ddl: DdlForms {

@@ -28,6 +28,7 @@ pub static POSTGRES: SqlDialect = SqlDialect {
     types: TypeRules {
         array: Some(|element| format!("{element}[]")),
         parameter: |class, is_text| (class == Class::Untyped && !is_text).then_some("json"),
+        jdbc: Some(&super::jdbc::POSTGRES),
         ..TypeRules::new(type_name)
     },
     ddl: DdlForms {

@@ -28,6 +28,7 @@ pub static SQLITE: SqlDialect = SqlDialect {
     },
     types: TypeRules {
         parameter: |class, _| (class == Class::Untyped).then_some("any"),
+        jdbc: Some(&super::jdbc::SQLITE),
         ..TypeRules::new(type_name)
     },
     ddl: DdlForms {

@@ -2,6 +2,7 @@
 
 use super::SqlDialect;
 use super::capability::Class;
+use super::jdbc::JdbcRules;
 
 /// A column type, independent of the database. Type inference from samples relies on the order of the
 /// variants up to `JsonText`.
@@ -88,6 +89,8 @@ pub struct TypeRules {
     pub has_unzoned_instants: bool,
     /// Whether a time column has the range -838:59:59 to 838:59:59.
     pub has_long_times: bool,
+    /// How the database stores what a JDBC sink sends, if that is known.
+    pub(crate) jdbc: Option<&'static JdbcRules>,
 }
 
 impl TypeRules {
@@ -102,6 +105,7 @@ impl TypeRules {
             has_exact_json: true,
             has_unzoned_instants: false,
             has_long_times: false,
+            jdbc: None,
         }
     }
 }

@@ -192,6 +192,7 @@ impl<T: Table> Mapping<T> {
         };
         mapping.find_sources(&section)?;
         mapping.check_sources()?;
+        mapping.apply_value_options()?;
         mapping.deletes_by_before = mapping.tombstones == TombstonePolicy::Delete
             && mapping
                 .key
@@ -294,7 +295,11 @@ impl<T: Table> Mapping<T> {
     ) -> Box<BadRecord> {
         let Column { name, type_name, .. } = &self.table.columns()[index];
         let (field, table) = (names::field(name), self.table.display());
-        let message = format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
+        let converter = &self.converters[index];
+        let may_round = fault.reason == Reason::Inexact && converter.can_round() && !converter.rounds;
+        let fix = if may_round { " (set round = true to round it)" } else { "" };
+        let message =
+            format!("field {field}: {}{fix} does not fit column {table}.{name} {type_name}", fault.what);
         Box::new(self.bad_record(record, fault.reason, message, Some(index)))
     }
 

@@ -3,7 +3,8 @@
 //! A [`mapping::Mapping`] is compiled once from the configuration and the table. For each record,
 //! [`row::RowBuilder`] follows it, and [`crate::convert::ColumnConverter`] converts each value.
 
-mod flatten;
+mod declared_fields;
+pub(crate) mod flatten;
 mod flattened;
 mod key_fields;
 pub(crate) mod mapping;
@@ -11,9 +12,10 @@ pub(crate) mod matcher;
 mod messages;
 pub(crate) mod projection;
 pub(crate) mod row;
-mod row_fields;
+pub(crate) mod row_fields;
 mod snapshot;
 pub(crate) mod source;
 #[cfg(test)]
 mod tests;
 mod unkeyed;
+mod value_options;

@@ -9,6 +9,7 @@ mod find;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
+use super::declared_fields;
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{self, UnmappedFieldPart, UnmappedFields};
 use super::row_fields::RowFields;
@@ -20,10 +21,10 @@ use crate::batch::rows::{RowGroups, RowPosition};
 use crate::convert::{ConversionContext, ValueProducerKind, no_non_finite};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::is_unavailable;
-use crate::decode::document::RowLocation;
+use crate::decode::document::{JsonNode, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::json;
-use crate::decode::object::{FieldValue, ObjectReader};
+use crate::decode::object::{FieldValue, Object, ObjectReader};
 use crate::decode::schema::Schema;
 use crate::decode::text::TextFormat;
 use crate::dialect::capability;
@@ -129,20 +130,48 @@ impl<'b> RowBuilder<'b> {
             self.fields.clear();
             return Ok(());
         };
-        match location {
-            RowLocation::TopLevel => {
-                self.schema = value.schema;
-                self.fields.fill(value.object()?, mapping, self.arena)?;
-            }
+        let follows_schema = mapping.section.convert_like.is_some() && step.action == RowAction::Write;
+        let mut fill = |row: &Object<'b>, schema: Option<&'b Schema>| {
+            self.schema = schema;
+            self.fields.fill(row, mapping, self.arena)?;
+            Ok::<_, RecordError>(
+                follows_schema
+                    && schema.is_some_and(|of| declared_fields::is_incomplete(row, of, &mapping.section)),
+            )
+        };
+        let is_incomplete = match location {
+            RowLocation::TopLevel => fill(value.object()?, value.schema)?,
             RowLocation::Nested(node) => {
-                self.schema = node.schema;
                 let row = self.nested_rows.read(node)?;
-                self.fields.fill(&row, mapping, self.arena)?;
+                let is_incomplete = fill(&row, node.schema)?;
                 self.nested_rows.recycle(row);
+                is_incomplete
             }
+        };
+        if is_incomplete {
+            self.read_declared_fields(mapping, value.row(location))?;
         }
         let Some(flatten) = &mapping.flatten else { return Ok(()) };
         flatten.spread(self.schema, &mut self.fields, self.arena, &|name| step.is_taken(name))
+    }
+
+    /// Replaces the fields of the current row with those that its schema declares.
+    #[inline(never)]
+    fn read_declared_fields<T: Table>(
+        &mut self,
+        mapping: &Mapping<T>,
+        node: JsonNode<'b>,
+    ) -> Result<(), RecordError> {
+        // A key field that the value omits must not contradict the record's key.
+        let key_fields = Vec::from_iter(
+            mapping.key_fields_in_value.iter().map(|(_, slot)| (*slot, self.fields.values[*slot])),
+        );
+        let raw = self.arena.keep(&declared_fields::complete(node, &mapping.section)?);
+        let row = self.nested_rows.read(JsonNode { raw, ..node })?;
+        self.fields.fill(&row, mapping, self.arena)?;
+        self.nested_rows.recycle(row);
+        key_fields.into_iter().for_each(|(slot, field)| self.fields.values[slot] = field);
+        Ok(())
     }
 
     /// Finds and converts the value of each column that has a source.
@@ -405,7 +434,8 @@ impl<'b> RowBuilder<'b> {
 fn is_stored_whole<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
     let mapping = step.mapping;
     let is_whole_value = || {
-        mapping.has(&ColumnSource::Value(Vec::new())) && step.row().is_some_and(|row| json::is_value(row.raw))
+        (mapping.has(&ColumnSource::Value(Vec::new())) || mapping.takes_any_value())
+            && step.row().is_some_and(|row| json::is_value(row.raw))
     };
     matches!(mapping.section.text, Some(TextFormat::Whole))
         || (!step.has_object_row()

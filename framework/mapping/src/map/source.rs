@@ -239,6 +239,11 @@ impl<T: Table> Mapping<T> {
             (_, Some(ValueConversion::Time)) if column.takes != AcceptedValueKind::Time => {
                 return unsuited("time");
             }
+            (_, Some(ValueConversion::TimeArray))
+                if !matches!(column.takes, AcceptedValueKind::Time | AcceptedValueKind::Text) =>
+            {
+                return unsuited("time-array");
+            }
             (_, Some(ValueConversion::Date)) if converter.class != Class::Date => return unsuited("date"),
             (_, Some(ValueConversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
             (_, Some(ValueConversion::Number)) if !takes_numbers => return unsuited("number"),

@@ -63,6 +63,7 @@ impl<T: Table> TopicMappings<T> {
                     .row()
                     .filter(|row| {
                         let may_be_whole = step.mapping.section.text.is_some()
+                            || step.mapping.takes_any_value()
                             || step.mapping.has(&ColumnSource::Value(Vec::new()));
                         (step.is_at_top() && !may_be_whole) || row.raw.starts_with('{')
                     })
@@ -79,6 +80,7 @@ impl<T: Table> TopicMappings<T> {
                     *known.entry((mapping.section.rows.clone(), name)).or_insert(false) |= is_known;
                 }
                 seen[step.section].add(step);
+                seen[step.section].readings.note(step, &arena);
                 collect_dropped_fields(step, &mut left);
                 Ok(())
             });
@@ -124,7 +126,6 @@ impl<T: Table> TopicMappings<T> {
 impl<'r> SamplesByPathRoot<'r> {
     fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
         let input = step.input;
-        self.readings.note(step);
         self.hides_snapshots |= step.hides_snapshots();
         self.rows.extend(
             step.row().filter(|_| step.action == RowAction::Write).map(|row| PathRoot::Json(row.raw)),

@@ -1,22 +1,25 @@
-//! Finds the columns whose values in a sample of change events are probably misread.
+//! Finds the columns whose values in a sample are probably misread, or are not stored as a JDBC sink did.
 //!
 //! A single value often has two valid readings: `"AAAA"` is both base64 and hexadecimal, and a number can be
 //! milliseconds or microseconds. Several values of one column usually show which reading is right.
 //!
-//! Invariant: this only warns, and never changes how a value is read. An `as` on the column ends the warning.
+//! Invariant: this only warns, and never changes how a value is read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::convert::options::EpochUnitOption;
-use crate::convert::{ColumnConverter, ValueProducerKind, is_hex};
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, is_hex};
+use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{SourceDatabase, is_unavailable};
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
+use crate::decode::object::ObjectReader;
 use crate::decode::schema::{Encoding, LogicalType};
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
+use crate::map::row_fields::RowFields;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
@@ -31,19 +34,31 @@ enum AlternativeReading {
     Unsigned,
 }
 
-/// For each column of a table mapping, the suspicion against each of its sampled values.
+/// Collects the evidence about the columns of one table mapping.
 #[derive(Default)]
-pub(crate) struct MisreadDetector(BTreeMap<usize, Vec<Option<AlternativeReading>>>);
+pub(crate) struct MisreadDetector {
+    /// For each column, the suspicion against each of its sampled values.
+    suspicions: BTreeMap<usize, Vec<Option<AlternativeReading>>>,
+    /// The columns in which `convert_like` differs from the JDBC sink, each with the difference.
+    differences: BTreeSet<(usize, &'static str)>,
+}
 
-/// Returns the columns of a table mapping whose values can have a second reading.
+/// Returns the columns of a table mapping whose sampled values can cause a warning.
 pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &ColumnConverter)> {
     mapping.converters.iter().enumerate().filter(|(_, converter)| {
-        mapping.section.is_debezium
-            && converter.form.reading.is_none()
-            && converter.conversion.is_none()
-            && (matches!(converter.class, Class::Bytes | Class::Decimal)
-                || (converter.is_time() && converter.times.is_some()))
+        converter.jdbc.is_some() || has_second_reading(converter, mapping.section.is_debezium)
     })
+}
+
+fn has_second_reading(converter: &ColumnConverter, is_debezium: bool) -> bool {
+    let has_unit = converter.times.is_some() || converter.form.unit().is_some();
+    let is_guessed = is_debezium && converter.form.reading.is_none() && converter.conversion.is_none();
+    match converter.class {
+        _ if converter.timestamp_converter.is_some() => false,
+        Class::Bytes | Class::Decimal => is_guessed,
+        Class::TimeOfDay => is_guessed && has_unit,
+        _ => converter.is_moment() && has_unit,
+    }
 }
 
 /// Warns if the mapping reads times without an offset as UTC, while other clients of the server read them in
@@ -72,20 +87,17 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
 
 impl MisreadDetector {
     /// Adds the values of one row.
-    pub(crate) fn note<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
+    pub(crate) fn note<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
         if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
-        let (mapping, writer) = (step.mapping, ValueProducerKind::Debezium(step.input.value));
-        let mut slots = vec![None; mapping.slots.len()];
-        if let Some(row) = step.row() {
-            for (name, raw) in json::fields(row.raw).unwrap_or_default() {
-                let schema = row.schema.and_then(|schema| schema.field(&name));
-                if let Some(slot) = mapping.slot_for(&name).and_then(|slot| slots.get_mut(slot)) {
-                    *slot = Some(JsonNode { raw, schema });
-                }
-            }
-        }
+        let (mapping, slots) = (step.mapping, slots(step, arena).unwrap_or_default());
+        let is_debezium = mapping.section.is_debezium;
+        let writer = if is_debezium {
+            ValueProducerKind::Debezium(step.input.value)
+        } else {
+            ValueProducerKind::Generic
+        };
         for (column, converter) in columns(mapping) {
             let mut sources = mapping.sources[column].iter().flat_map(ColumnSource::each);
             let Some(node) = sources.find_map(|source| find(step, &slots, column, source)) else { continue };
@@ -94,10 +106,17 @@ impl MisreadDetector {
             }
             let is_array = converter.detail.element.is_some();
             let values = if is_array { node.elements().unwrap_or_default() } else { vec![node] };
-            self.0
-                .entry(column)
-                .or_default()
-                .extend(values.iter().filter_map(|node| check_reading(converter, node, writer)));
+            for node in values {
+                let difference =
+                    converter.jdbc_difference(node.into(), ConversionContext { source: writer, arena });
+                self.differences.extend(difference.map(|text| (column, text)));
+                if has_second_reading(converter, is_debezium) {
+                    self.suspicions
+                        .entry(column)
+                        .or_default()
+                        .extend(check_reading(converter, &node, writer));
+                }
+            }
         }
     }
 
@@ -108,6 +127,14 @@ impl MisreadDetector {
             let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
             kinds.dedup();
             let suspicion = kinds.into_iter().max_by_key(|one| count(*one))?;
+            // An explicit unit in a change event confirms times near 1970, but not those beyond the year 9999.
+            let can_be_confirmed = match suspicion {
+                AlternativeReading::Unit(used, plausible) => {
+                    let rank = |unit| UNITS.iter().position(|other| *other == unit);
+                    mapping.section.is_debezium && rank(plausible) < rank(used)
+                }
+                _ => true,
+            };
             let (finding, word, otherwise) = match suspicion {
                 AlternativeReading::Hex if count(suspicion) == values.len() => (
                     "all sampled values consist of hexadecimal digits, but they are read as base64. If the \
@@ -138,18 +165,47 @@ impl MisreadDetector {
             let is_bare = name.chars().all(|char| char.is_ascii_alphanumeric() || matches!(char, '_' | '-'));
             let option = format!("columns.{}", if is_bare { name.clone() } else { json::string(name) });
             let fix = match mapping.section.columns.contains_key(name) {
+                _ if mapping.is_selection() || mapping.converters[*column].conversion.is_some() => {
+                    format!("set times = {word:?}")
+                }
                 true => format!("set as = {word:?} in {option}"),
                 false => format!("add the line {option} = {{ as = {word:?} }}"),
             };
             let place = format!("column {}.{name}", mapping.table.display());
-            let text = format!("{place}: {finding}, {fix}. Otherwise, as = {otherwise:?} ends this warning");
+            let mut text = format!("{place}: {finding}, {fix}");
+            text.extend(
+                can_be_confirmed.then(|| format!(". Otherwise, as = {otherwise:?} ends this warning")),
+            );
             Some((place, text))
         };
-        self.0.iter().filter_map(warning).collect()
+        let difference = |(column, text): &(usize, &str)| {
+            let (table, name) = (mapping.table.display(), &mapping.table.columns()[*column].name);
+            let text =
+                format!("column {table}.{name}: new rows can differ from those of Kafka Connect: {text}");
+            (text.clone(), text)
+        };
+        self.suspicions.iter().filter_map(warning).chain(self.differences.iter().map(difference)).collect()
     }
 }
 
-/// Returns the value of a column of the source's table. Metadata of the record or the event is left out.
+/// Returns the field in each slot of the mapping, or `None` if the row cannot be read.
+fn slots<'b, T: Table>(
+    step: &RowStep<'_, 'b, T>,
+    arena: &'b RecordArena,
+) -> Option<Vec<Option<JsonNode<'b>>>> {
+    let (row, mut fields) = (step.row()?, RowFields::new(step.mapping));
+    fields.fill(&ObjectReader::new().read(row).ok()?, step.mapping, arena).ok()?;
+    if let Some(flatten) = &step.mapping.flatten {
+        flatten.spread(row.schema, &mut fields, arena, &|_| false).ok()?;
+    }
+    let nodes = fields
+        .values
+        .iter()
+        .map(|field| field.map(|field| JsonNode { raw: arena.json(field.value), schema: field.schema }));
+    Some(nodes.collect())
+}
+
+/// Returns the value of a column. The metadata of a change event is left out.
 fn find<'b, T: Table>(
     step: &RowStep<'_, 'b, T>,
     slots: &[Option<JsonNode<'b>>],
@@ -162,6 +218,11 @@ fn find<'b, T: Table>(
         ColumnSource::Below(slot, path) => slots.get(*slot)?.as_ref()?.below(path),
         ColumnSource::Value(path) if matches!(path.first()?.as_str(), "before" | "after") => {
             step.input.value?.at(path).ok()?
+        }
+        ColumnSource::Value(path) if !step.mapping.section.is_debezium => step.input.value?.at(path).ok()?,
+        ColumnSource::Header(name) if !step.mapping.section.is_debezium => {
+            let raw = str::from_utf8(step.input.record.headers().find(name)??).ok()?;
+            raw.parse::<i64>().is_ok().then_some(JsonNode { raw, schema: None })
         }
         ColumnSource::Key(path) if !path.is_empty() => key?.at(path),
         ColumnSource::KeyColumn { .. } => match key? {
@@ -185,24 +246,35 @@ fn check_reading(
         return (schema.is_none() && raw.starts_with('"') && raw != "\"\"")
             .then(|| is_hex(raw).then_some(AlternativeReading::Hex));
     }
-    let count = raw.parse::<i64>().ok().filter(|count| *count != 0)?;
+    // A time can have a fraction, or be written as a string.
+    let whole = if converter.is_moment() { raw.trim_matches('"').split('.').next()? } else { raw };
+    let count = whole.parse::<i64>().ok().filter(|count| *count != 0)?;
     if converter.class == Class::Decimal {
         let is_overflow = count < 0
             && schema.is_none_or(|schema| schema.logical_type == LogicalType::Int64)
             && writer.database() == Some(SourceDatabase::Mysql);
         return is_overflow.then_some(Some(AlternativeReading::Unsigned));
     }
-    if schema.is_some_and(|schema| !matches!(schema.encoding, Encoding::Plain)) {
-        return None;
-    }
-    let used = converter.unit(raw, writer).ok()?.filter(|unit| *unit != EpochUnit::Days)?;
+    let (explicit, is_debezium) = (converter.form.unit(), matches!(writer, ValueProducerKind::Debezium(_)));
+    let used = match explicit {
+        Some(EpochUnit::Days)
+            if (YEAR_1 / DAY..YEAR_10000 / DAY).contains(&count) || markers::day(count).is_some() =>
+        {
+            return Some(None);
+        }
+        Some(unit) => unit,
+        None if schema.is_some_and(|schema| !matches!(schema.encoding, Encoding::Plain)) => return None,
+        None => converter.unit(raw, writer).ok()?.filter(|unit| *unit != EpochUnit::Days)?,
+    };
     if markers::timestamp(count, used).is_some() {
         return None;
     }
     // A unit that is 1,000 times too short gives the first weeks of 1970, or the first 86.4 seconds of a day.
     let (possible, usual, tiny) = match converter.class {
         Class::TimeOfDay => (-35 * DAY..35 * DAY, 0..DAY + 1, DAY / 1000),
-        _ => (YEAR_1..YEAR_10000, -70 * YEAR..230 * YEAR, YEAR),
+        _ if is_debezium && explicit.is_none() => (YEAR_1..YEAR_10000, -70 * YEAR..230 * YEAR, YEAR),
+        // A unit that the user has chosen is doubted only if another one gives the years 1990 to 2100.
+        _ => (YEAR_1..YEAR_10000, 20 * YEAR..130 * YEAR, if is_debezium { -1 } else { YEAR }),
     };
     let is_within = |unit, range: &std::ops::Range<i64>| {
         value::micros(raw, unit).is_ok_and(|micros| range.contains(&micros) && micros.abs() > tiny)
@@ -212,10 +284,13 @@ fn check_reading(
     }
     // With times = "adaptive", a number that is too large is judged when its record is written.
     if converter.times == Some(EpochUnitOption::Adaptive)
+        && explicit.is_none()
         && !value::micros(raw, used).is_ok_and(|micros| (-tiny..=tiny).contains(&micros))
     {
         return None;
     }
-    let plausible = UNITS.into_iter().find(|unit| is_within(*unit, &usual));
+    // Debezium itself never counts seconds.
+    let seconds = (!is_debezium || explicit.is_some()).then_some(EpochUnit::Seconds);
+    let plausible = UNITS.into_iter().chain(seconds).find(|unit| is_within(*unit, &usual));
     Some(plausible.map(|plausible| AlternativeReading::Unit(used, plausible)))
 }

@@ -118,6 +118,18 @@ impl<T: Table> TopicRoutes<T> {
         Some(TextDecoder { format, is_binary, skips_by_value })
     }
 
+    /// Returns the decoder for values that are not JSON, if nothing reads a field of the value.
+    fn plain_decoder(&self) -> Option<TextDecoder<'_>> {
+        let reads_no_field = self.mappings().next().is_some()
+            && self.mappings().all(Mapping::takes_any_value)
+            && !self.sections.iter().any(|section| section.when().reads_value());
+        reads_no_field.then(|| TextDecoder {
+            format: &TextFormat::Whole,
+            is_binary: !self.mappings().any(needs_value_as_text),
+            skips_by_value: false,
+        })
+    }
+
     #[cold]
     fn reject(&self, record: &Record<'_>, error: RecordError) -> Box<BadRecord> {
         Box::new(match self.sections.as_slice() {
@@ -184,6 +196,8 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     topic: &'t TopicRoutes<T>,
     values: DocumentDecoder<'b>,
     text: Option<TextDecoder<'t>>,
+    /// Decodes the values that have no known format, if the mappings accept them.
+    plain: Option<TextDecoder<'t>>,
     /// This is `None` if nothing reads the keys.
     keys: Option<DocumentDecoder<'b>>,
     takes_keys_raw: bool,
@@ -202,6 +216,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             topic,
             values: DocumentDecoder::new(opens_value, arena),
             text: topic.text_decoder(),
+            plain: topic.plain_decoder(),
             keys: reads_key.then(|| DocumentDecoder::new(opens_key, arena)),
             takes_keys_raw: topic.takes_keys_raw(),
             splits_arrays: !topic.mappings().any(|mapping| {
@@ -231,7 +246,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         take: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let key = self.key(record);
-        let decoded = match &self.text {
+        let decoded = match self
+            .text
+            .as_ref()
+            .or_else(|| self.plain.as_ref().filter(|plain| plain.is_needed(record)))
+        {
             None => self.values.value_of(record),
             Some(text) => text.value_of(record, &mut self.values),
         };

@@ -97,6 +97,14 @@ pub struct ColumnTypeDetail {
     pub is_sent_as_text: bool,
     /// The length of a bit string of fixed length.
     pub bits: u32,
+    /// The number of decimal places of a numeric type that limits them.
+    pub scale: Option<i64>,
+    /// The number of significant digits to which a decimal type limits a number with a fraction.
+    #[doc(hidden)]
+    pub significant_digits: Option<i64>,
+    /// Whether the server truncates the fraction of a second where others round it.
+    #[doc(hidden)]
+    pub truncates_times: bool,
 }
 
 /// A special time or number that JSON cannot express, but a schema or a change event can.

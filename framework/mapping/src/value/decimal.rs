@@ -1,6 +1,6 @@
 //! Parses a decimal number without converting it. The result borrows the digits of the text.
 //!
-//! Invariant: no digit is lost or rounded. Digit positions use saturating 64-bit arithmetic, so a huge
+//! Invariant: parsing loses no digit. Digit positions use saturating 64-bit arithmetic, so a huge
 //! exponent only makes the number out of range.
 
 use oncesink_engine::Reason;
@@ -111,6 +111,33 @@ impl<'t> Decimal<'t> {
         Ok(())
     }
 
+    /// Prints the number without an exponent, rounded half away from zero to `scale` decimal places. Returns
+    /// `None` if the result would be longer than any column with a scale allows.
+    pub(crate) fn rounded(&self, scale: i64) -> Option<String> {
+        const DIGITS_MAX: i64 = 2000;
+        let high = self.integer_digits().unwrap_or(0).max(1);
+        if high > DIGITS_MAX || !(-DIGITS_MAX..=DIGITS_MAX).contains(&scale) {
+            return None;
+        }
+        let (mut reversed, mut carry) = (String::new(), u8::from(self.digit(-scale - 1) >= 5));
+        for power in -scale.max(0)..=high {
+            let mut digit = 0;
+            if power >= -scale {
+                let sum = self.digit(power) + carry;
+                (digit, carry) = (sum % 10, sum / 10);
+            }
+            reversed.push(char::from(b'0' + digit));
+        }
+        let digits: String = reversed.trim_end_matches('0').chars().rev().collect();
+        let (sign, places) =
+            (if self.negative && !digits.is_empty() { "-" } else { "" }, scale.max(0) as usize);
+        let mut text = format!("{sign}{digits:0>width$}", width = places + 1);
+        if places > 0 {
+            text.insert(text.len() - places, '.');
+        }
+        Some(text)
+    }
+
     /// Returns the digit (0 to 9) at a power of ten.
     pub fn digit(&self, power: i64) -> u8 {
         let index = self.point().saturating_sub(1).saturating_sub(power);
@@ -184,6 +211,25 @@ mod tests {
                 (integer_digits, fraction_digits, scale),
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn halves_are_rounded_away_from_zero() {
+        for (text, scale, expected) in [
+            ("59.97000000000001", 2, Some("59.97")),
+            ("-1.005", 2, Some("-1.01")),
+            ("99.995", 2, Some("100.00")),
+            ("-0.004", 2, Some("0.00")),
+            (".5", 0, Some("1")),
+            ("950", -2, Some("1000")),
+            ("950", -3, Some("1000")),
+            ("950", -4, Some("0")),
+            ("12e2", 0, Some("1200")),
+            ("1e-99999999999", 1, Some("0.0")),
+            ("1e99999999999", 1, None),
+        ] {
+            assert_eq!(Decimal::parse(text).unwrap().rounded(scale).as_deref(), expected, "{text} {scale}");
         }
     }
 

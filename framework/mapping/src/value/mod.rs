@@ -27,8 +27,10 @@ pub mod time_text;
 pub use bytes::bytes;
 mod sum;
 pub(crate) use sum::DecimalSum;
+pub(crate) mod array_literal;
+pub(crate) mod time_pattern;
 pub(crate) mod unscaled;
-mod wall_time;
+pub(crate) mod wall_time;
 
 use std::borrow::Cow;
 

@@ -234,6 +234,10 @@ fn epoch_unit(raw: &str, form: &ColumnReadOptions) -> Result<Option<EpochUnit>, 
             Reason::WrongType,
             "a number (set the option as to its unit, such as \"epoch-ms\")",
         )),
+        (None, Some(b'[')) => Err(ConversionError::new(
+            Reason::WrongType,
+            "an array (set as = \"time-array\" if it lists the parts of a time, as in [2026,11,30])",
+        )),
         _ => Err(wrong_type(raw)),
     }
 }

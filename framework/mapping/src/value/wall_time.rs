@@ -9,25 +9,25 @@ const SECONDS_OF_DAY: i32 = 86_400;
 
 /// The fields of a parsed timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ParsedTimestamp {
+pub(crate) struct ParsedTimestamp {
     /// The year as in ISO 8601, where 0 is the year 1 BC.
-    pub(super) year: i32,
+    pub(crate) year: i32,
     /// The month, from 1 to 12.
-    pub(super) month: i8,
+    pub(crate) month: i8,
     /// The day of the month, from 1 to 31.
-    pub(super) day: i8,
+    pub(crate) day: i8,
     /// Seconds since midnight.
-    pub(super) second: i32,
+    pub(crate) second: i32,
     /// Microseconds of the second.
-    pub(super) micros: i64,
+    pub(crate) micros: i64,
     /// The offset in seconds east of Greenwich, if the text has one.
-    pub(super) offset: Option<i32>,
+    pub(crate) offset: Option<i32>,
 }
 
 impl ParsedTimestamp {
     /// Parses `YYYY-MM-DDThh:mm[:ss[.digits]][Z|+hh:mm|+hhmm|+hh]`. A space can replace the `T`, and `-` can
     /// replace the `+`.
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let bytes = text.as_bytes();
         let is_separator = |byte: &u8| matches!(byte, b'T' | b't' | b' ');
         let length = 10 + bytes.get(10..)?.iter().position(is_separator)?;
@@ -38,7 +38,7 @@ impl ParsedTimestamp {
     }
 
     /// Microseconds since 1970-01-01 of this wall time, without its offset. Returns `None` on overflow.
-    pub(super) fn micros_since_epoch(&self) -> Option<i64> {
+    pub(crate) fn micros_since_epoch(&self) -> Option<i64> {
         let days = days_since_epoch(self.year, self.month, self.day);
         (days * 86_400 + i64::from(self.second)).checked_mul(1_000_000)?.checked_add(self.micros)
     }
@@ -47,7 +47,7 @@ impl ParsedTimestamp {
 /// Parses `hh:mm[:ss[.digits]]`. Returns the seconds since midnight, the microseconds of the second, and the
 /// remaining bytes.
 #[inline(always)]
-pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
+pub(crate) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
     let ([h1, h2, b':', m1, m2], rest) = bytes.split_first_chunk::<5>()? else {
         return None;
     };
@@ -66,7 +66,7 @@ pub(super) fn time_of_day(bytes: &[u8]) -> Option<(i32, i64, &[u8])> {
 
 /// Reads `YYYY-MM-DD`. A year outside 0001 to 9999 needs a sign, and can have up to seven digits.
 #[inline(always)]
-pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
+pub(crate) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
     let [year @ .., b'-', m1, m2, b'-', d1, d2] = bytes else {
         return None;
     };
@@ -88,7 +88,7 @@ pub(super) fn date(bytes: &[u8]) -> Option<(i32, i8, i8)> {
 }
 
 /// Returns the days since 1970-01-01 of a date in the Gregorian calendar.
-pub(super) fn days_since_epoch(year: i32, month: i8, day: i8) -> i64 {
+pub(crate) fn days_since_epoch(year: i32, month: i8, day: i8) -> i64 {
     // A year that begins in March has its leap day at the end, and every five months then have 153 days.
     let (year, month, day) = (i64::from(year), i64::from(month), i64::from(day));
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
@@ -127,7 +127,7 @@ fn fraction(bytes: &[u8]) -> Option<(i64, &[u8])> {
 }
 
 /// Parses the end of a time, which is empty, `Z`, or an offset in hours with optional minutes and seconds.
-pub(super) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
+pub(crate) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
     // The local mean times that preceded standard time zones have seconds.
     let (bytes, extra) = match bytes {
         [_, _, _, b':', _, _, b':', s1, s2] => (bytes.get(..6)?, two_digits(*s1, *s2)?),
@@ -145,4 +145,10 @@ pub(super) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
     let seconds = hours * 3600 + minutes * 60 + extra;
     let exists = hours <= 23 && minutes <= 59 && extra <= 59;
     exists.then_some(Some(if *sign == b'-' { -seconds } else { seconds }))
+}
+
+/// Returns the fraction of a second in a valid time, in nanoseconds.
+pub(crate) fn fraction_nanos(text: &str) -> i64 {
+    let digits = text.split_once('.').map_or("", |(_, rest)| rest).bytes().take_while(u8::is_ascii_digit);
+    digits.chain([b'0'; 9]).take(9).fold(0, |nanos, digit| nanos * 10 + i64::from(digit - b'0'))
 }

@@ -1,13 +1,14 @@
 //! Tests that `check` and the start of `run` warn about columns that a sample shows to be misread.
 
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::postgres::Schema;
 
 use crate::harness::{PATIENCE, Sqlite, TestDatabase, TestPipeline};
 
 const HEX: &str = r#"add the line columns.hash = { as = "hex" }"#;
 const MILLISECONDS: &str = r#"add the line columns.at = { as = "epoch-ms" }"#;
 
-async fn output(pipeline: &TestPipeline<Sqlite>, command: &[&str]) -> String {
+async fn output<P: TestDatabase>(pipeline: &TestPipeline<P>, command: &[&str]) -> String {
     let (code, lines) = pipeline.command(command).run(PATIENCE).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     assert_eq!(code, 0, "{text}");
@@ -46,4 +47,30 @@ async fn check_and_run_name_the_line_for_a_misread_column() {
     }
     let photos = pipeline.schema.texts("SELECT hex(photo) FROM t ORDER BY id").await;
     assert_eq!(photos, ["000000", "DEADBEEF", "000000"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_and_run_name_the_likely_unit_of_a_number_in_plain_json() {
+    let mut pipeline = TestPipeline::<Schema>::of("unit", 1).await;
+    pipeline
+        .schema
+        .execute("CREATE TABLE t (late timestamptz, in_early timestamp, day date, good timestamp)")
+        .await;
+    let value =
+        r#"{"late":"1796040000900","in":{"early":1796040000.5},"day":1796040000,"good":1796040000900}"#;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value)]).await;
+    pipeline.sink_lines = "table = { table = 't', times = 'epoch-ms', flatten = '_', \
+        columns.late = { as = 'epoch-s' }, columns.day = { as = 'epoch-days' } }"
+        .to_owned();
+    for command in [&["check"][..], &["run", "--until-end"]] {
+        let text = output(&pipeline, command).await.replace("\\\"", "\"");
+        for fix in [
+            r#"set as = "epoch-ms" in columns.late"#,
+            r#"add the line columns.in_early = { as = "epoch-s" }"#,
+            r#"set as = "epoch-s" in columns.day"#,
+        ] {
+            assert!(text.contains(fix), "{fix}: {text}");
+        }
+        assert!(!text.contains("columns.good") && !text.contains("1796040000"), "{text}");
+    }
 }

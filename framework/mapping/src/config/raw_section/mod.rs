@@ -15,7 +15,7 @@ use super::{ColumnOptions, FieldPath, RecordFilter};
 use super::{TableMappingSection, TruncateAction, WriteMode};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
-use crate::convert::options::EpochUnitOption;
+use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
 use crate::table::mode::Mode;
@@ -120,6 +120,11 @@ pub(super) struct RawSection {
     delete_events: Option<DeleteEventAction>,
     times: Option<EpochUnitOption>,
     non_finite: Option<NonFiniteOption>,
+    #[serde(default)]
+    round: bool,
+    convert_like: Option<JdbcSink>,
+    #[serde(default)]
+    schema_defaults: bool,
     newer: Option<Located<String>>,
     sql: Option<Located<String>>,
     missing_row: Option<MissingRowOption>,
@@ -180,6 +185,9 @@ impl TryFrom<RawSection> for TableMappingSection {
         let write_mode = written.mode.unwrap_or(if implied { WriteMode::Upsert } else { WriteMode::Insert });
         if let Some(conflict) = written.conflict(write_mode) {
             return Err(conflict.to_owned());
+        }
+        if written.schema_defaults && written.convert_like.is_none() {
+            return Err("schema_defaults requires convert_like; set that, or remove this option".to_owned());
         }
         let mode = match write_mode {
             WriteMode::Upsert => Mode::Upsert,
@@ -254,6 +262,9 @@ impl TryFrom<RawSection> for TableMappingSection {
             events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },
             times,
             nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
+            rounds: written.round,
+            convert_like: written.convert_like,
+            schema_defaults: written.schema_defaults,
             newer,
             sql,
             ignores_missing_row,

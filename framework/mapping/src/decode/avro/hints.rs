@@ -3,11 +3,13 @@
 //! As the Avro specification requires, a logical type is ignored if it is unknown or does not suit the
 //! underlying type.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::AvroLayout;
 use super::wire::AvroScalar::{self, Bytes, Fixed, Int, Long};
-use crate::decode::schema::{Encoding, LogicalType, Schema};
+use crate::decode::schema::{AbsentField, Encoding, LogicalType, Schema};
 use crate::value::EpochUnit::{Microseconds, Milliseconds, Nanoseconds};
 
 /// Returns the layout and the schema of a scalar type, given the JSON that declares it.
@@ -105,4 +107,16 @@ fn plain(scalar: &AvroScalar, tree: &Value) -> Schema {
         Bytes | Fixed(_) => (Encoding::Bytes, LogicalType::Bytes),
     };
     Schema::new(encoding, logical_type)
+}
+
+/// Converts the default of a field to its JSON form. Avro writes bytes as the characters U+0000 to U+00FF.
+pub(super) fn absent_field(default: &Value, schema: &Schema) -> AbsentField {
+    let default = match (default, &schema.encoding) {
+        (Value::Null, _) => None,
+        (Value::String(text), Encoding::Bytes | Encoding::Decimal(_) | Encoding::Bits(_)) => {
+            Some(format!("\"{}\"", STANDARD.encode(Vec::from_iter(text.chars().map(|byte| byte as u8)))))
+        }
+        _ => Some(default.to_string()),
+    };
+    AbsentField { default, is_required: false }
 }

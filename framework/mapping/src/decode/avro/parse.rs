@@ -125,9 +125,13 @@ impl SchemaParser {
         let again = self.add(AvroLayout::Again(0), Schema::document(), 0)?;
         let fields = self.fields(tree, name.rsplit_once('.').map_or("", |(space, _)| space))?;
         let schema = hints::record(&name, tree).unwrap_or_else(|| {
+            let absent = |(nth, field): (usize, &RecordField)| {
+                hints::absent_field(&tree["fields"][nth]["default"], &self.schema(field.of))
+            };
             Schema::structure(
                 fields.iter().map(|field| (field.name.clone(), self.schema(field.of))).collect(),
             )
+            .with_absent_fields(fields.iter().enumerate().map(absent).collect())
         });
         let height = fields.iter().map(|field| self.heights[field.of]).max().unwrap_or(0) + 1;
         let record = self.add(AvroLayout::Record(fields), schema.named(Some(&name)), height)?;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use oncesink_engine::names;
 
 use super::tree::{RefTargets, SchemaDocument, SchemaTree};
-use crate::decode::schema::{DEPTH_MAX, Encoding, LogicalType, Schema};
+use crate::decode::schema::{AbsentField, DEPTH_MAX, Encoding, LogicalType, Schema};
 
 /// The deepest nesting of a schema. One level of values may take three levels of the schema: a choice with
 /// null, a `$ref` and the object.
@@ -173,8 +173,14 @@ impl<'f> TypeResolver<'f> {
         members.sort_by_cached_key(|(_, tree)| {
             tree.get("connect.index").and_then(|index| index.raw.parse().ok()).unwrap_or(usize::MAX)
         });
+        let defaults = members
+            .iter()
+            .map(|(_, tree)| tree.get("default").map(|default| default.raw).filter(|raw| *raw != "null"));
+        let absent = Vec::from_iter(
+            defaults.map(|raw| AbsentField { default: raw.map(str::to_owned), is_required: false }),
+        );
         let fields = members.into_iter().map(|(name, tree)| Ok((name.to_string(), self.schema(Some(tree))?)));
-        Ok(Schema::structure(fields.collect::<Result<_, String>>()?))
+        Ok(Schema::structure(fields.collect::<Result<_, String>>()?).with_absent_fields(absent))
     }
 
     /// Returns the type of an array. Kafka Connect writes a map whose keys are not strings as an array of its

@@ -5,6 +5,7 @@ use oncesink_engine::{Reason, Record};
 use super::RowBuilder;
 use crate::convert::ConversionContext;
 use crate::convert::options::ValueConversion;
+use crate::convert::timestamp_converter::TIMESTAMP;
 use crate::decode::debezium::invalid_delete_mark;
 use crate::decode::error::RecordError;
 use crate::decode::json;
@@ -129,6 +130,9 @@ impl<'b> RowBuilder<'b> {
             ColumnSource::Topic => Some(Value::Text(record.topic())),
             ColumnSource::Partition => Some(Value::Int(record.partition().into())),
             ColumnSource::Offset => Some(Value::Int(record.offset())),
+            ColumnSource::Timestamp if converter.imitates_connect() => record.timestamp().map(|millis| {
+                convert_metadata(FieldValue { value: Value::Int(millis), schema: Some(&TIMESTAMP) })
+            }),
             ColumnSource::Timestamp => self
                 .timestamp(mapping, column, record)
                 .map(|time| converter.day_only(time, arena).unwrap_or_else(|fault| arena.invalid(fault))),

@@ -1,0 +1,47 @@
+//! Applies the options `round`, `convert_like` and `timestamp_converter` to the converters of a mapping.
+
+use super::mapping::Mapping;
+use super::source::ColumnSource;
+use crate::convert::jdbc::JdbcWriter;
+use crate::convert::options::ValueConversion;
+use crate::table::column::Table;
+
+impl<T: Table> Mapping<T> {
+    /// The sources of the columns must be known.
+    pub(super) fn apply_value_options(&mut self) -> Result<(), String> {
+        let jdbc =
+            match (self.section.convert_like, self.table.dialect().and_then(|dialect| dialect.types.jdbc)) {
+                (Some(sink), Some(rules)) => Some(JdbcWriter { sink, rules }),
+                (Some(_), None) => {
+                    return Err("this connector does not support convert_like; remove it".to_owned());
+                }
+                (None, _) => None,
+            };
+        for (index, column) in self.table.columns().iter().enumerate() {
+            let (converter, name) = (&mut self.converters[index], &column.name);
+            (converter.jdbc, converter.rounds) = (jdbc, self.section.rounds && converter.can_round());
+            let Some(entry) = self.section.columns.get(name) else { continue };
+            let options = &entry.value;
+            if options.round == Some(true) && !converter.can_round() {
+                return Err(entry.mistake(&format!(
+                    "columns.{name}: round needs a numeric column, but {}.{name} is {}; remove this option",
+                    self.table.display(),
+                    column.type_name
+                )));
+            }
+            converter.rounds = options.round.unwrap_or(converter.rounds);
+            // The parameter of an expression stands for the input of a transform, which is the field itself.
+            if options.reading.is_some()
+                || options.conversion.is_some_and(|how| how != ValueConversion::BigEndian)
+                || options.field.is_some()
+            {
+                converter.jdbc = None;
+            }
+            // The transform changes a field of the value, and not the key's field of the same name.
+            if !matches!(self.sources[index], Some(ColumnSource::KeyColumn { .. })) {
+                converter.timestamp_converter.clone_from(&options.timestamp_converter);
+            }
+        }
+        Ok(())
+    }
+}
