@@ -4,7 +4,7 @@ use super::draft::ConfigDraft;
 use super::registry;
 use super::settings::ConnectorSettings;
 
-const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
+pub(super) const JSON: &str = "org.apache.kafka.connect.json.JsonConverter";
 pub(super) const NULL_DEFAULT: &str = "replace.null.with.default";
 
 /// The beginnings of settings that affect only how records are written or cached, or that the JSON, string
@@ -47,11 +47,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
             // Connect uses the options of a converter only from the file that names the converter.
             return settings.replace_all(&format!("{key}."), &format!("ignored, because {key} is not set"));
         }
-        Some(JSON) => settings.replace(
-            key,
-            "JSON is detected automatically, with or without a schema; null is not replaced by the field's \
-             default",
-        ),
+        Some(JSON) => settings.replace(key, "JSON is detected automatically, with or without a schema"),
         Some(class) if is_string(class) || (is_key && is_number(class)) => {
             settings.take(key, "a single value, which an entry in columns reads");
         }
@@ -77,7 +73,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
 fn option(settings: &mut ConnectorSettings, key: &str, name: &str) {
     let Some(value) = settings.get(key) else { return };
     match name {
-        NULL_DEFAULT => keep_nulls(settings, key),
+        NULL_DEFAULT => settings.replace(key, "no option is needed; a record with a null in its key is bad"),
         "schema.content" => settings.refuse(
             key,
             "oncesink cannot apply a schema to plain JSON. Import without this setting, and then set as in \
@@ -95,15 +91,4 @@ fn option(settings: &mut ConnectorSettings, key: &str, name: &str) {
         }
         _ => {}
     }
-}
-
-/// Accepts `replace.null.with.default=false`, which converters, transforms and Confluent's sink have.
-pub(super) fn keep_nulls(settings: &mut ConnectorSettings, key: &str) {
-    if settings.flag(key) == Some(true) {
-        settings.refuse(
-            key,
-            "oncesink always writes null as NULL. If no optional field has a default, remove this setting",
-        );
-    }
-    settings.take(key, "null stays NULL");
 }

@@ -5,8 +5,8 @@ use oncesink::config::{KafkaPropertyValidator, LibrdkafkaValidator};
 use oncesink::kafka::FORCED_PROPERTIES;
 
 use super::draft::ConfigDraft;
+use super::kubernetes;
 use super::settings::{ConnectorSettings, OVERRIDE};
-use super::strimzi;
 
 /// The prefixes of properties that only tune or name the Java consumer.
 const TUNING: [&str; 13] = [
@@ -81,7 +81,7 @@ fn property(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str
     let is_pem = settings.get(&format!("{OVERRIDE}ssl.truststore.type")).is_some_and(|kind| kind == "PEM");
     match name {
         "sasl.jaas.config" => login(settings, draft, key, &value),
-        _ if name.starts_with(strimzi::LOGIN) => settings.refuse(
+        _ if name.starts_with(kubernetes::LOGIN) => settings.refuse(
             key,
             "refers to Kubernetes secrets, which cannot be imported. Remove this section from the copy, and \
              set security.protocol and the credentials in [kafka] after the import",

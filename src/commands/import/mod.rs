@@ -9,17 +9,18 @@ mod database;
 mod draft;
 mod expressions;
 mod kafka;
+mod kubernetes;
 mod read;
 mod registry;
 mod remaining;
 mod rows;
 mod settings;
-mod strimzi;
 mod tables;
 #[cfg(test)]
 mod tests;
 mod transforms;
 mod unwrap;
+mod values;
 
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -86,6 +87,7 @@ fn translate(
     database::translate(settings, &mut draft);
     let chain = transforms::read(settings, draft.kind);
     tables::translate(settings, &mut draft, vendor, &chain);
+    values::translate(settings, &mut draft, vendor, &chain);
     rows::translate(settings, &mut draft, vendor, chain);
     remaining::translate(settings, vendor);
     if settings.is_refused() {
@@ -114,7 +116,7 @@ fn vendor(settings: &mut ConnectorSettings) -> Option<ConnectorVendor> {
             settings.refuse(
                 KEY,
                 "is missing. The file must be a Java properties file, the JSON of the Connect REST API with \
-                 nothing else around it, or a Strimzi KafkaConnector",
+                 nothing else around it, or a Kubernetes resource of Strimzi or Confluent",
             );
             return None;
         }

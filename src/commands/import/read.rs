@@ -1,13 +1,15 @@
-//! Reads settings from a Java properties file, from the JSON of Connect's REST API, or from Strimzi's YAML.
+//! Reads settings from a Java properties file, from the JSON of Connect's REST API, or from Kubernetes YAML.
 
 use std::path::Path;
 
 use oncesink::config::Config;
 use serde_json::Value;
 
+use super::kubernetes;
 use super::settings::ConnectorSettings;
-use super::strimzi;
 use crate::exit::CliError;
+
+pub(super) const EXPECTED_VALUE: &str = "expected a string, a number, a boolean or a list of these";
 
 /// What a file configures. One YAML file can have both.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,7 +33,7 @@ pub(super) fn text(text: &str, name: &str, role: ConnectFileRole) -> Result<Conn
     if bare.trim_start().starts_with(['{', '[']) {
         json(&bare, name, role)
     } else if text.lines().any(|line| line.trim_start().starts_with("apiVersion:")) {
-        strimzi::settings(&without_lines(text, &["```"]), name, role)
+        kubernetes::settings(&without_lines(text, &["```"]), name, role)
     } else {
         properties(text, name)
     }
@@ -48,7 +50,7 @@ fn json(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettin
     let whole: Value =
         serde_json::from_str(text).map_err(|error| format!("{name}: this is not JSON: {error}"))?;
     if whole.get("apiVersion").is_some() {
-        return strimzi::settings(&whole.to_string(), name, role);
+        return kubernetes::settings(&whole.to_string(), name, role);
     }
     let config = whole.get("config").unwrap_or(&whole).as_object();
     let config = config.ok_or_else(|| {
@@ -57,14 +59,24 @@ fn json(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettin
     let mut settings = ConnectorSettings::new(name);
     let outer = whole.get("name").map(|value| ("name", value));
     for (key, value) in outer.into_iter().chain(config.iter().map(|(key, value)| (key.as_str(), value))) {
-        match value {
-            Value::Null => {}
-            Value::String(text) => settings.add(key, text, name),
-            Value::Bool(_) | Value::Number(_) => settings.add(key, &value.to_string(), name),
-            _ => return Err(format!("{name}: {key}: expected a string; lists are written with commas")),
-        }
+        let text = match value {
+            Value::Null => continue,
+            Value::Array(items) => {
+                items.iter().map(scalar).collect::<Option<Vec<_>>>().map(|items| items.join(","))
+            }
+            _ => scalar(value),
+        };
+        settings.add(key, &text.ok_or_else(|| format!("{name}: {key}: {EXPECTED_VALUE}"))?, name);
     }
     Ok(settings)
+}
+
+fn scalar(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Bool(_) | Value::Number(_) => Some(value.to_string()),
+        _ => None,
+    }
 }
 
 fn properties(text: &str, name: &str) -> Result<ConnectorSettings, String> {

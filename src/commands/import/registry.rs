@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::converters::{NULL_DEFAULT, keep_nulls};
+use super::converters::NULL_DEFAULT;
 use super::draft::{self, ConfigDraft};
 use super::settings::ConnectorSettings;
 
@@ -88,8 +88,10 @@ fn setting(settings: &mut ConnectorSettings, keys: &mut RegistryOptions, key: &s
             return settings.replace(key, "each record is read with the schema that it was written with");
         }
         ("connect.meta.data", "true") => return settings.replace(key, "logical types are always read"),
-        ("ignore.default.for.nullables", "true") => return settings.take(key, "null stays NULL"),
-        (NULL_DEFAULT, _) => return keep_nulls(settings, key),
+        ("ignore.default.for.nullables", "true") => {
+            return settings.take(key, "the converter passes null on");
+        }
+        (NULL_DEFAULT, _) => return settings.replace(key, "ignored, because only JsonConverter has it"),
         _ if UNNEEDED.iter().any(|begin| name.starts_with(begin)) => {
             return settings.replace(key, "not needed");
         }

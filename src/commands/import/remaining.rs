@@ -2,7 +2,7 @@
 //! ones.
 
 use super::ConnectorVendor;
-use super::converters::{NULL_DEFAULT, keep_nulls};
+use super::converters::NULL_DEFAULT;
 use super::settings::ConnectorSettings;
 
 /// The prefixes of settings that need no option, each with an explanation of what oncesink does instead.
@@ -76,11 +76,15 @@ const VENDOR_SPECIFIC: [(&[ConnectorVendor], &[&str]); 4] = [
 
 /// The beginnings of settings that no sink reads: those of source connectors and workers, and common
 /// misspellings.
-const NOT_FOR_SINKS: [&str; 19] = [
+const NOT_FOR_SINKS: [&str; 27] = [
+    "binary.handling.mode",
     "collection.table.format",
+    "connection.driver",
     "consumer.auto.",
     "consumer.fetch.",
     "consumer.max.",
+    "decimal.handling.mode",
+    "include.schema.changes",
     "incrementing.column.name",
     "internal.key.converter",
     "internal.value.converter",
@@ -91,9 +95,13 @@ const NOT_FOR_SINKS: [&str; 19] = [
     "producer.",
     "schema.registry.url",
     "schemas.enable",
+    "snapshot.mode",
+    "table.include.list",
     "table.whitelist",
     "task.max",
+    "time.precision.mode",
     "timestamp.column.name",
+    "tombstones.on.delete",
     "topic.creation.",
     "topic.prefix",
 ];
@@ -131,14 +139,56 @@ pub(super) fn translate(settings: &mut ConnectorSettings, vendor: ConnectorVendo
             settings.replace(key, "no option is needed");
         }
     }
-    if vendor == ConnectorVendor::Confluent {
-        keep_nulls(settings, NULL_DEFAULT);
-    }
     for key in settings.unhandled("") {
-        if settings.has(&key) {
-            settings.refuse(&key, "is not supported, or is not a setting of this connector");
+        if key.ends_with(".plugin.version") {
+            settings.replace(&key, "oncesink loads no plugins");
+        } else if settings.has(&key) {
+            settings.refuse(&key, refusal(&key, vendor));
         } else {
             settings.replace(&key, "ignored, because it is empty");
         }
     }
+}
+
+/// Says whether an unhandled setting has an effect in Connect. If not, it can simply be removed.
+fn refusal(key: &str, vendor: ConnectorVendor) -> String {
+    let begins = |beginnings: &[&str]| beginnings.iter().any(|begin| key.starts_with(begin));
+    let is_transform = key.starts_with("transforms.");
+    let reader = match vendor {
+        _ if begins(&["key.converter.", "value.converter."]) => "Connect passes it to the converter",
+        _ if is_transform
+            && [
+                ".route.by.field",
+                ".drop.fields.",
+                ".field.syntax.version",
+                ".operation.header",
+                ".add.source.fields",
+            ]
+            .iter()
+            .any(|name| key.contains(name)) =>
+        {
+            "The transform reads it"
+        }
+        _ if begins(&["admin.override.", "confluent.", "csfle.", "principal."]) => "The worker reads it",
+        ConnectorVendor::Debezium if begins(&["hibernate."]) => "The connector passes it to Hibernate",
+        ConnectorVendor::Debezium
+            if begins(&["cloud.events.", "collection.naming.", "column.naming.", "openlineage."]) =>
+        {
+            "The connector reads it"
+        }
+        ConnectorVendor::Confluent if begins(&["jdbc.credentials.", "timestamp.fields.list"]) => {
+            "The connector reads it"
+        }
+        ConnectorVendor::Confluent | ConnectorVendor::Aiven if begins(&["connection."]) => {
+            "The connector may pass it to the JDBC driver"
+        }
+        _ => {
+            let owner = if is_transform { "transform" } else { "connector" };
+            return format!(
+                "is not a setting of this {owner} in any version that oncesink knows, so Connect ignores it. \
+                 Remove it"
+            );
+        }
+    };
+    format!("is not supported. {reader}, so check what it does before you remove it")
 }

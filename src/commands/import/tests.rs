@@ -21,12 +21,22 @@ fn imported(more: &str) -> Result<(String, String), String> {
 #[test]
 fn what_has_no_like_is_refused_by_name() {
     for (more, says) in [
-        ("frobnicate=1", "c.properties:5: frobnicate: is not supported"),
+        ("frobnicate=1", "c.properties:5: frobnicate: is not a setting of this connector"),
+        ("hibernate.jdbc.time_zone=CET", "is not supported. The connector passes it to Hibernate"),
+        (
+            "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\ntimestamp.fields.list=a",
+            "is not supported. The connector reads it",
+        ),
+        ("transforms=u\ntransforms.u.type=@Unwrap\ntransforms.u.route.by.field=a", "The transform reads it"),
+        (
+            "transforms=t\ntransforms.t.type=@TimestampConverter$Value\ntransforms.t.field=a\n\
+             transforms.t.target.type=Date\ntransforms.t.format=dd MMM yyyy",
+            "\"MMM\" in the format is not supported",
+        ),
         ("column.naming.strategy=com.acme.Names", "column.naming.strategy: \"com.acme.Names\" is not"),
         ("consumer.override.interceptor.classes=com.acme.Decrypt", "may change the records"),
         ("value.converter=@Json\nvalue.converter.schema.content={}", "cannot apply a schema"),
         ("value.converter=@Json\nvalue.converter.novel=1", "value.converter.novel: is not supported"),
-        ("value.converter=@Json\nvalue.converter.replace.null.with.default=true", "always writes null"),
         (
             "primary.key.mode=record_key\nprimary.key.fields=k\nkey.converter=a.StringConverter\n\
              key.converter.converter.encoding=ISO-8859-1",
@@ -118,6 +128,15 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         (
             "transforms=c\ntransforms.c.type=@Cast$Value\ntransforms.c.spec=price:INT32",
             r#"columns.price = { sql = "trunc(:price::numeric)::integer" }"#,
+        ),
+        (
+            "decimal.handling.mode=double\nconnection.driver_class=a.B",
+            "convert_like = \"debezium-jdbc\"\nround = true",
+        ),
+        (
+            "transforms=t\ntransforms.t.type=@TimestampConverter$Value\ntransforms.t.field=a\n\
+             transforms.t.target.type=Timestamp\ntransforms.t.format=yyyy-MM-dd'T'HH:mm:ss",
+            "format = \"yyyy-MM-dd'T'HH:mm:ss\"",
         ),
         ("consumer.override.group.id : old", "start = \"group:old\""),
         ("consumer.override.group.id=oncesink-orders_sink", "group = \"oncesink-orders_sink-2\""),
@@ -337,7 +356,7 @@ fn case_is_ignored_where_the_connector_ignores_it() {
 #[test]
 fn yaml_and_decorated_json_give_the_same_file_as_properties() {
     let class = "io.debezium.connector.jdbc.JdbcSinkConnector";
-    let config = r#"{"topics": "orders", "connection.url": "jdbc:postgresql://db/shop", "batch.size": 7}"#;
+    let config = r#"{"topics": ["orders"], "connection.url": "jdbc:postgresql://db/shop", "batch.size": 7}"#;
     let spec = format!(r#"{{"class": "{class}", "tasksMax": 2, "config": {config}}}"#);
     let yaml = format!(
         "apiVersion: v1\nkind: KafkaConnect\nspec:\n  bootstrapServers: k:9092\n---\n\
@@ -356,7 +375,11 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
         settings.inherit(read::text(worker, "w", ConnectFileRole::Worker).unwrap());
         translate(&mut settings, None, &crate::Command::bundled().registry).map_err(|failed| failed.message)
     };
-    for text in [&yaml, &resource, &fenced] {
+    let confluent = format!(
+        "apiVersion: platform.confluent.io/v1beta1\nkind: Connector\nmetadata:\n  name: other\n\
+         spec:\n  name: Orders Sink\n  class: {class}\n  taskMax: 2\n  configs: {config}\n"
+    );
+    for text in [&yaml, &resource, &fenced, &confluent] {
         assert_eq!(import(text, &yaml), Ok(imported("batch.size=7").unwrap().0), "{text}");
     }
     let with_tls = yaml.replace("k:9092", "k:9092\n  tls: {}");
@@ -370,15 +393,35 @@ fn yaml_and_decorated_json_give_the_same_file_as_properties() {
 fn a_file_that_cannot_be_read_is_named() {
     for (text, says) in [
         ("{\"a\": 1,}", "line 1"),
-        ("apiVersion: v1\nkind: Secret", "expected one resource of kind KafkaConnector, but found 0"),
+        ("apiVersion: v1\nkind: Secret", "or Connector, but found 0. The file has: Secret"),
         ("apiVersion: v1\nkind: [", "this is not YAML"),
         ("[{}]", "one connector"),
-        ("{\"topics\": []}", "commas"),
+        ("{\"topics\": [{}]}", "a list of these"),
         ("\na=C:\\users", "f:2: \\u"),
     ] {
         assert!(
             read::text(text, "f", ConnectFileRole::Connector).is_err_and(|said| said.contains(says)),
             "{text}"
         );
+    }
+}
+
+#[test]
+fn defaults_replace_nulls_unless_every_step_keeps_them() {
+    const KEEPS: &str =
+        "value.converter=@Json\nvalue.converter.~=false\ntransforms.t.type=@InsertField$Value";
+    for (more, replaces) in [
+        ("", false),
+        ("value.converter.~=true", true),
+        ("value.converter=", true),
+        ("transforms=t", true),
+        ("transforms=t\ntransforms.t.~=false", false),
+        ("transforms=t\ntransforms.t.type=@Unwrap", false),
+        ("connector.class=io.confluent.connect.jdbc.JdbcSinkConnector", true),
+        ("connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\n~=false", false),
+    ] {
+        let (text, _) =
+            imported(&format!("{KEEPS}\n{more}").replace('~', converters::NULL_DEFAULT)).expect(more);
+        assert_eq!(text.contains("schema_defaults = true"), replaces, "{more}");
     }
 }

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink::plan::RegexRouter;
 use toml::Table;
 
-use super::converters::{NULL_DEFAULT, keep_nulls};
+use super::converters::NULL_DEFAULT;
 use super::settings::ConnectorSettings;
 use super::unwrap::{CLASS as UNWRAP, OLD_CLASS as OLD_UNWRAP};
+use super::values::replaces_nulls;
 
 const APACHE: &str = "org.apache.kafka.connect.transforms.";
 const IS_TOMBSTONE: &str = "org.apache.kafka.connect.transforms.predicates.RecordIsTombstone";
@@ -49,6 +50,8 @@ pub(super) struct TransformChain {
     /// Whether only the fields in `columns` are written.
     pub(super) is_allow_list: bool,
     pub(super) changes_headers: bool,
+    /// Whether a transform replaces null with the default value of its field.
+    pub(super) replaces_nulls: bool,
     /// The delimiter that joins the names of nested fields.
     pub(super) flatten: Option<String>,
     /// The fields of the value from which `ValueToKey` builds the key.
@@ -77,7 +80,7 @@ impl TransformOptions<'_> {
         self.settings.get(&key)
     }
 
-    fn required(&mut self, name: &str) -> Result<String, String> {
+    pub(super) fn required(&mut self, name: &str) -> Result<String, String> {
         self.get(name).ok_or_else(|| format!("its setting {name} is missing"))
     }
 
@@ -105,7 +108,16 @@ pub(super) fn read(settings: &mut ConnectorSettings, database: &'static str) -> 
         match chain.follow(&class, &mut TransformOptions { settings, prefix: prefix.clone() }) {
             Ok(equivalent) => {
                 settings.replace(&key, equivalent);
-                keep_nulls(settings, &format!("{prefix}{NULL_DEFAULT}"));
+                let is_enabled = replaces_nulls(settings, &format!("{prefix}{NULL_DEFAULT}"));
+                // A transform applies the defaults when it copies the fields of a row.
+                chain.replaces_nulls |= match class.strip_prefix(APACHE).unwrap_or(&class) {
+                    "Flatten$Value" => true,
+                    "ExtractField$Value" => false,
+                    UNWRAP | OLD_UNWRAP => {
+                        is_enabled && chain.delete_events == DeleteEventHandling::Rewritten
+                    }
+                    name => is_enabled && name.ends_with("$Value"),
+                };
             }
             Err(why) => {
                 settings.refuse(&key, format!("{class}: {why}"));
@@ -255,30 +267,6 @@ impl TransformChain {
             }
         }
         Ok("columns")
-    }
-
-    fn convert_time(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
-        if options.required("target.type")? != "Timestamp" || options.get("format").is_some() {
-            return Err("only the conversion of numbers to Timestamp is supported. Date and time columns \
-                 accept ISO 8601 strings without a transform"
-                .to_owned());
-        }
-        let unit = match options
-            .one_of("unix.precision", &["seconds", "milliseconds", "microseconds", "nanoseconds"])
-        {
-            Some("seconds") => "epoch-s",
-            Some("microseconds") => "epoch-us",
-            Some("nanoseconds") => "epoch-ns",
-            _ => "epoch-ms",
-        };
-        let field = options.required("field")?;
-        if self.computed_fields().any(|computed| *computed == field) {
-            return Err(format!("{field} is masked or cast by an earlier transform"));
-        }
-        if self.has(&field) {
-            self.columns.entry(field).or_default().insert("as".to_owned(), unit.into());
-        }
-        Ok("the unit in columns")
     }
 
     fn has_original_key(&self) -> bool {

@@ -53,7 +53,7 @@ struct Arguments {
     /// Run only the second part of --move, which compares imported configurations with their connectors.
     /// Names restrict it to those cases.
     #[arg(long, exclusive = true, num_args = 0.., value_delimiter = ',', value_name = "CASE")]
-    #[arg(value_parser = PossibleValuesParser::new(differential::CASES.iter().map(|case| case.name)))]
+    #[arg(value_parser = PossibleValuesParser::new(differential::CASES.iter().map(|case| case.name).chain([differential::VALUES])))]
     import: Option<Vec<String>>,
 }
 

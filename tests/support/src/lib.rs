@@ -11,6 +11,7 @@ mod cache;
 mod child;
 mod clock;
 mod conda;
+pub mod connector_values;
 pub mod control;
 pub mod database;
 mod dice;

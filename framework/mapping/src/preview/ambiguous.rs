@@ -127,7 +127,7 @@ impl MisreadDetector {
             let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
             kinds.dedup();
             let suspicion = kinds.into_iter().max_by_key(|one| count(*one))?;
-            // An explicit unit in a change event confirms times near 1970, but not those beyond the year 9999.
+            // An explicit unit in a change event confirms times near 1970, but none after the year 9999.
             let can_be_confirmed = match suspicion {
                 AlternativeReading::Unit(used, plausible) => {
                     let rank = |unit| UNITS.iter().position(|other| *other == unit);

@@ -1,6 +1,6 @@
 //! Parses and prints times with the numeric patterns of Java's `SimpleDateFormat`, in UTC.
 //!
-//! As in Java, text after the end of the pattern is ignored, and `S` is a number of milliseconds, however many
+//! As in Java, text after the pattern is ignored, and `S` is a number of milliseconds, however many
 //! digits it has. Unlike in Java, a date or time that does not exist is an error.
 
 use serde::Deserialize;

@@ -6,7 +6,9 @@
 
 mod cases;
 mod records;
+mod sparse;
 mod target;
+mod values;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -27,6 +29,9 @@ const COMMAND_PATIENCE: Duration = Duration::from_secs(180);
 const PARALLEL: usize = 4;
 /// The option for the default time zone of the MySQL test server.
 const SERVER_ZONE: &str = "zone = \"+05:00\"";
+
+/// The name that selects the comparison of all pairs of a value and a column type.
+pub(crate) const VALUES: &str = "values";
 
 /// A case while it runs.
 struct Run {
@@ -82,6 +87,11 @@ pub(crate) async fn run(kafka: &Kafka, servers: &Servers, only: &[String]) -> Ve
     }
     let (versions, equal) = (Connect::jdbc_versions(), runs.len() - faults.len());
     println!("import: {equal} of {} configurations give the same tables as {versions}", runs.len());
+    if only.is_empty() || only.iter().any(|name| name == VALUES) {
+        for kind in [Kind::Postgres, Kind::Mysql] {
+            faults.extend(values::run(kafka, servers, kind).await);
+        }
+    }
     faults
 }
 

@@ -3,6 +3,7 @@
 mod import;
 mod mirror;
 mod start;
+mod values;
 
 use std::time::Duration;
 

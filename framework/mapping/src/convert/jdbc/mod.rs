@@ -1,6 +1,6 @@
 //! The option `convert_like`, which converts values as a JDBC sink, its driver and the database do together.
 //!
-//! Invariant: a value that the JDBC sink can write gives the same stored value, or is rejected, or is reported
+//! Invariant: a value that the sink can write gives the same stored value, or is rejected, or is reported
 //! by [`ColumnConverter::jdbc_difference`]. Where these rules return `None`, the ordinary ones apply.
 
 mod differences;

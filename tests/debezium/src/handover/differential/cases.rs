@@ -4,6 +4,7 @@
 //! are written once.
 
 use super::records::Shape;
+use super::sparse;
 use crate::place::Kind;
 
 /// The settings of every case. A case overrides them, and removes one by giving it an empty value.
@@ -49,6 +50,10 @@ const USUAL: Case = Case {
 const PATTERN: Case = Case { later_topics: &["@.public.Late"], ..USUAL };
 /// Unless it quotes names, the connector itself fails on MySQL when it adds a column with a capital letter.
 const MYSQL: Case = Case { kind: Kind::Mysql, new_field: Some("home_port"), ..USUAL };
+
+const OMITTED: Case =
+    Case { shape: Shape::Sparse, setup: sparse::TABLE, settings: sparse::FLATTENED, ..USUAL };
+const TRANSFORMED: Case = Case { setup: sparse::TRANSFORMED_TABLE, settings: sparse::TRANSFORMS, ..OMITTED };
 
 /// Masks a string and a number. The deleted rows that are kept have nulls, which must stay null.
 const MASKED: &str = "transforms=unwrap,text,number
@@ -260,4 +265,9 @@ pub(crate) const CASES: &[Case] = &[
         settings: "collection.name.format=boats",
         ..MYSQL
     },
+    Case { name: "omitted_fields", ..OMITTED },
+    Case { name: "mysql_omitted_fields", kind: Kind::Mysql, ..OMITTED },
+    Case { name: "nulls_kept", settings: sparse::NULLS_KEPT, ..OMITTED },
+    Case { name: "transformed_values", ..TRANSFORMED },
+    Case { name: "mysql_transformed_values", kind: Kind::Mysql, ..TRANSFORMED },
 ];

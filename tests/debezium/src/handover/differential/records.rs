@@ -31,6 +31,8 @@ pub(super) enum Shape {
     Nested,
     /// Rows without deletes.
     Log,
+    /// Rows of many types, some of whose fields are omitted or null.
+    Sparse,
 }
 
 /// Operations and ids. Each half ends with a write, because the connector commits no offset for a record that
@@ -158,6 +160,7 @@ impl Change<'_> {
                 row.push(field("__op", "string", self.op));
             }
             _ if is_delete => return None,
+            Shape::Sparse => return Some(super::sparse::value(self.id, self.step)),
             Shape::Nested => row = vec![field("kind", "string", "boat"), nested("data", "Boat", &row, true)],
             Shape::Flat | Shape::StringKeys | Shape::Log => {}
         }

@@ -14,7 +14,7 @@ pub(super) struct Target {
     /// The connector's settings for the connection.
     pub(super) connection: String,
     kind: Kind,
-    url: String,
+    pub(super) url: String,
 }
 
 #[derive(Default, PartialEq)]
@@ -39,7 +39,11 @@ impl Target {
             Kind::Postgres => {
                 place.execute(&[format!("CREATE DATABASE {name}")]).await;
                 let database = format!("{server}/{name}");
-                (format!("postgres://postgres@{database}"), format!("postgresql://{database}"), "postgres")
+                (
+                    format!("postgres://postgres@{database}"),
+                    format!("postgresql://{database}?stringtype=unspecified"),
+                    "postgres",
+                )
             }
             Kind::Mysql => {
                 let grant = format!("GRANT ALL ON {}.* TO {name}", place.name);
