@@ -78,7 +78,7 @@ async fn search(
     tx.sql().execute(START_AGAIN).await?;
     let mut findings = send(tx, &plan).await?;
     if findings.is_empty() {
-        // Only the order of the merged changes was at fault.
+        // Only the order of the merged changes was at fault, or an upsert had to become an update.
         return Ok(plan.written);
     }
     if batch.parts().len() > 1 && !findings.rejected.is_empty() {

@@ -128,6 +128,8 @@ tests! {
     optional_upserts_with_newer,
     optional_updates,
     optional_sums,
+    partial_upserts,
+    partial_upserts_with_newer,
     statement,
     upsert_or_statement,
     orders_with_lines,

@@ -5,6 +5,7 @@
 //! Without it, a column that lost digits would silently round our values. A table that was changed to a
 //! non-transactional engine would keep rows after a rollback.
 
+mod before_triggers;
 mod charset;
 pub(crate) mod declared;
 mod kind;

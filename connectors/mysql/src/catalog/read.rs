@@ -9,6 +9,7 @@ use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSect
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
+use super::before_triggers::BeforeTriggers;
 use super::kind::CatalogColumnType;
 use super::omissions::Omissions;
 use super::triggers::{self, SqlOperation};
@@ -51,12 +52,6 @@ const UNIQUE: &str = "
       FROM information_schema.STATISTICS
      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND NON_UNIQUE = 0
      ORDER BY INDEX_NAME = 'PRIMARY' DESC, INDEX_NAME, SEQ_IN_INDEX";
-
-/// Counts the table's BEFORE triggers that our account can see. They may fill in columns.
-const FILLED: &str = "
-    SELECT CAST(COUNT(*) AS SIGNED)
-      FROM information_schema.TRIGGERS
-     WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? AND ACTION_TIMING = 'BEFORE'";
 
 /// Lists the parent tables whose deletes change or delete rows of this table.
 const PARENTS: &str = "
@@ -152,11 +147,10 @@ pub(crate) async fn read(
     table.definition =
         definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
-    let filled: i64 =
-        sqlx::query_scalar(FILLED).bind(&table.schema).bind(&table.name).fetch_one(tx.sql()).await?;
+    let before = BeforeTriggers::read(tx, &table).await?;
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     for row in &rows {
-        add_column(&mut table, row, filled > 0, &session)?;
+        add_column(&mut table, row, &before, &session)?;
     }
     table.omissions = Omissions::of(&table);
     read_unique(tx, &mut table).await?;
@@ -463,7 +457,7 @@ async fn cascades(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
 fn add_column(
     table: &mut Table,
     row: &MySqlRow,
-    filled_by_trigger: bool,
+    triggers: &BeforeTriggers,
     session: &SessionFacts,
 ) -> Result<(), sqlx::Error> {
     let name = text(row, "name")?.unwrap_or_default();
@@ -494,7 +488,8 @@ fn add_column(
     if auto_increment && !session.zero {
         table.auto_increment = Some(table.columns.len());
     }
-    let not_null = text(row, "nullable")?.as_deref() == Some("NO") && !filled_by_trigger;
+    let not_null = text(row, "nullable")?.as_deref() == Some("NO");
+    let is_filled = generated || auto_increment || flag("filled")? || triggers.may_fill(&name);
     let may = |word: &str| granted.split(',').any(|granted| granted == word);
     table.columns.push(Column {
         name,
@@ -504,8 +499,8 @@ fn add_column(
             Some(kind) => kind.takes(),
             None => AcceptedValueKind::Unsupported,
         },
-        not_null,
-        required: not_null && !generated && !auto_increment && !flag("filled")?,
+        not_null: not_null && !triggers.exist(),
+        required: not_null && !is_filled,
         insert_only: false,
         insertable: may("insert"),
         updatable: may("update"),

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use oncesink_sql::plan::{Changes, EncodedCellIter, MergeRules, RecordPosition, SelectedRows, WriteTarget};
+use oncesink_sql::plan::{
+    Changes, EncodedCellIter, MergeRules, Mode, RecordPosition, SelectedRows, WriteTarget,
+};
 
 use super::values::{NULL, OMITTED, Values};
 use super::{Block, Input, StepSource, StepStatement};
@@ -100,7 +102,7 @@ impl<'c> BlockBuilder<'c> {
         let (mut values, mut statements, mut numbers) = (Values::default(), Vec::new(), vec![0; kinds.len()]);
         for ((target, shape), kind) in &kinds {
             numbers[kind.id] = statements.len();
-            statements.push(kind.statement(&targets[*target], shape.action, &mut values));
+            statements.push(kind.statement(&targets[*target], shape, is_by_record, &mut values));
         }
         let (mut program, mut ends, mut sources) = (Vec::new(), Vec::new(), Vec::new());
         for of_record in steps.chunk_by(|one, next| one.record == next.record) {
@@ -122,7 +124,8 @@ impl StepKind<'_> {
     fn statement<'c>(
         &self,
         target: &'c WriteTarget<Table>,
-        action: Action,
+        shape: &Shape,
+        is_by_record: bool,
         values: &mut Values<'c>,
     ) -> StepStatement {
         let columns: Vec<usize> = (0..self.uses.len()).filter(|column| self.uses[*column] > 0).collect();
@@ -132,11 +135,19 @@ impl StepKind<'_> {
             let storage = values.storage(target.table.column_type(column)?);
             Some(Input { column, storage, is_optional: optional.contains(&column) })
         };
+        let action = shape.action;
+        let is_upsert = action == Action::Insert && target.mode == Mode::Upsert;
+        // Catching an error costs a subtransaction for each row, so the merged write tries without that.
+        let sql = if is_by_record && is_upsert && target.table.may_require_more {
+            single_row::upsert_or_update(target, self.merge, shape, &columns, &optional)
+        } else {
+            single_row::sql(target, self.merge, action, &columns, &optional)
+        };
         StepStatement {
             table: Arc::clone(&target.table),
             action,
             inputs: columns.iter().filter_map(input).collect(),
-            sql: single_row::sql(target, self.merge, action, &columns, &optional),
+            sql,
         }
     }
 }

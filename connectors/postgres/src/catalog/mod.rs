@@ -79,6 +79,9 @@ pub struct Table {
     pub(crate) has_children: bool,
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
+    /// Whether a new row may need columns that are not marked as required. Only the server knows which columns
+    /// a trigger fills, and whether a domain over another domain accepts NULL.
+    pub(crate) may_require_more: bool,
     /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
     pub(crate) overriding: bool,
     /// The columns of each unique index that is not partial, deferrable or on an expression.

@@ -44,11 +44,12 @@ const RELATION: &str = "
        AND c.relnamespace = ANY (ARRAY(SELECT s.oid FROM pg_catalog.pg_namespace s WHERE s.nspname = ANY (current_schemas(true) || $1::text::name)))
        AND CASE WHEN $1::text IS NULL THEN pg_catalog.pg_table_is_visible(c.oid) ELSE n.nspname::text = $1 END";
 
-/// Lists the columns in the table's order. A domain counts as having a default, because it may define one.
+/// Lists the columns in the table's order. A domain can have a default and be NOT NULL too.
 const COLUMNS: &str = "
     SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, a.attnotnull AS not_null,
            a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
-           a.atthasdef OR a.attidentity <> '' OR t.typtype = 'd' AS filled,
+           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS filled,
+           t.typtype = 'd' AS is_domain, a.attnotnull OR t.typnotnull AS needs_value,
            has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
            EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose,
            @omission
@@ -376,6 +377,7 @@ fn add_column(
     if row.try_get("loose")? {
         table.nondeterministic.push(name.clone());
     }
+    table.may_require_more |= filled_by_trigger || row.try_get("is_domain")?;
     table.overriding |= identity == "a";
     table.omissions.push(Omission::from_row(row)?);
     table.types.push(column_type);
@@ -384,7 +386,10 @@ fn add_column(
         type_name: row.try_get("type_name")?,
         takes,
         not_null,
-        required: not_null && generated.is_empty() && !row.try_get::<bool, _>("filled")?,
+        required: row.try_get("needs_value")?
+            && !filled_by_trigger
+            && generated.is_empty()
+            && !row.try_get::<bool, _>("filled")?,
         insert_only: identity == "a",
         insertable: row.try_get("insertable")?,
         updatable: row.try_get("updatable")?,

@@ -103,6 +103,24 @@ pub(crate) fn sql(
     }
 }
 
+/// Returns an upsert that updates the existing row if the new row lacks a value. `ON CONFLICT` alone fails
+/// then, because the server checks the new row before it looks for a conflict.
+pub(crate) fn upsert_or_update(
+    target: &WriteTarget<Table>,
+    merge: &MergeRules,
+    shape: &Shape,
+    columns: &[usize],
+    optional: &[usize],
+) -> String {
+    let [upsert, probe, update] = [Action::Insert, Action::Probe, Action::Update]
+        .map(|action| sql(target, merge, action, columns, optional));
+    let update = if shape.updates { &update } else { "NULL" };
+    format!(
+        "BEGIN {upsert}; EXCEPTION WHEN not_null_violation THEN {probe}; IF NOT FOUND THEN RAISE; END IF; \
+         {update}; END"
+    )
+}
+
 /// Returns the default of a column, unless it is NULL like the variable of an omitted column. It is cast to
 /// the type of the variable, because CASE could otherwise convert the variable to the type of the default.
 fn default(table: &Table, column: usize) -> Option<String> {

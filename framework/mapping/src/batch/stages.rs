@@ -402,7 +402,9 @@ fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> MissingR
             MissingRowAction::Upsert
         }
         RowAction::Delete => MissingRowAction::UpdateIfExists,
-        _ if mapping.mode == Mode::Update || row.is_partial => MissingRowAction::Update,
+        _ if mapping.mode == Mode::Update || row.is_partial || row.omitted_required.is_some() => {
+            MissingRowAction::Update
+        }
         _ => MissingRowAction::Upsert,
     }
 }

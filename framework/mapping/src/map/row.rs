@@ -49,6 +49,8 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) cells: Vec<Option<Value<'b>>>,
     /// The source has left out a value that only the row in the table has.
     pub(crate) is_partial: bool,
+    /// The first column that an upsert omits although a new row needs it. The row must then exist.
+    pub(crate) omitted_required: Option<usize>,
     pub(crate) version: Option<RowVersion>,
     /// The row is a snapshot event that replaces the stored version, even if that is higher.
     pub(crate) clears_version: bool,
@@ -65,6 +67,7 @@ impl<'b> RowBuilder<'b> {
             outer_unmapped: Vec::new(),
             cells: vec![None; mapping.table.columns().len()],
             is_partial: false,
+            omitted_required: None,
             version: None,
             clears_version: false,
         }

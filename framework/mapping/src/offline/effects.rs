@@ -36,7 +36,10 @@ impl<T: Table> TopicMappings<T> {
             let mapping = step.mapping;
             let mut effect = RowEffect {
                 table: name(mapping, record),
-                verb: action_name(mapping, step.action),
+                verb: match (step.action, row.omitted_required) {
+                    (RowAction::Write, Some(_)) => Mode::Update.name(),
+                    (action, _) => action_name(mapping, action),
+                },
                 cells: Vec::new(),
                 adds: Vec::new(),
             };

@@ -117,6 +117,7 @@ impl<T: Table> TopicMappings<T> {
         account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
+        account.misread.extend(super::incomplete::warnings(topic, records));
         account.unmet = unmet.collect();
         account.without_schema = topic.without_schema(records);
         Some(account)

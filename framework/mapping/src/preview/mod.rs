@@ -2,5 +2,6 @@
 
 pub(crate) mod account;
 pub(crate) mod ambiguous;
+mod incomplete;
 pub(crate) mod rows;
 pub(crate) mod summary;

@@ -7,6 +7,7 @@
 mod changes;
 mod database;
 mod guards;
+mod missing_rows;
 mod open;
 
 use std::collections::BTreeSet;
@@ -110,7 +111,11 @@ impl<D: Database, C> TableSink<D, C> {
         for (table, from) in D::truncates(plan) {
             self.may_truncate(tx, batch, &table.display(), from).await?;
         }
-        D::write(tx, batch, &self.mappings, plan).await
+        let mut written = D::write(tx, batch, &self.mappings, plan).await;
+        if let Err(SinkError::Bad(bad)) = &mut written {
+            self.mappings.explain_missing_rows(batch, bad);
+        }
+        written
     }
 }
 

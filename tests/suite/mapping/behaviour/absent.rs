@@ -1,6 +1,6 @@
 //! A column is left unchanged if the record has no field for it.
 
-use super::case::{Case, kv, v};
+use super::case::{Case, gone, kv, v};
 
 cases!(
     c051_an_absent_field_leaves_default_and_value_alone,
@@ -8,6 +8,9 @@ cases!(
     c169_partial_updates_of_one_key_are_merged,
     records_of_many_shapes_keep_the_order_of_each_key,
     records_of_many_shapes_are_inserted_as_they_are,
+    an_upsert_without_a_required_field_needs_its_row,
+    a_sum_without_a_required_field_needs_its_row,
+    a_newer_record_without_a_required_field_needs_its_row,
 );
 
 fn c051_an_absent_field_leaves_default_and_value_alone() -> Case {
@@ -70,6 +73,38 @@ fn c169_partial_updates_of_one_key_are_merged() -> Case {
         [v(r#"{"id":{n},"a":1}"#), v(r#"{"id":{n},"b":1}"#), v(r#"{"id":{n},"a":1,"b":2}"#)],
         "DELETE FROM t WHERE id >= 1000",
     )
+}
+
+/// Row 1 exists, row 2 is created after its first partial record, and row 3 is deleted before its last one.
+fn partial_upserts(options: &str, rows: [&str; 2]) -> Case {
+    Case::new(
+        "CREATE TABLE t (id integer PRIMARY KEY, name varchar(9) NOT NULL, n integer);
+         INSERT INTO t VALUES (1, 'a', 1), (3, 'c', 1)",
+        &format!(r#""mode":"upsert","delete":"tombstone"{options}"#),
+    )
+    .records([
+        kv("1", r#"{"n":6}"#),
+        kv("2", r#"{"n":9}"#),
+        kv("2", r#"{"name":"b","n":2}"#),
+        kv("2", r#"{"n":3}"#),
+        gone("3"),
+        kv("3", r#"{"n":4}"#),
+        kv("1", r#"{"n":5}"#),
+    ])
+    .rows("SELECT id, name, n FROM t ORDER BY id", rows)
+    .bad([("t", 0, 1, "missing_field", Some("name")), ("t", 0, 5, "missing_field", Some("name"))])
+}
+
+fn an_upsert_without_a_required_field_needs_its_row() -> Case {
+    partial_upserts("", ["1|a|5", "2|b|3"]).books([2, 2, 1, 0])
+}
+
+fn a_sum_without_a_required_field_needs_its_row() -> Case {
+    partial_upserts(r#","columns":{"n":{"add":true}}"#, ["1|a|12", "2|b|5"]).books([2, 2, 1, 0])
+}
+
+fn a_newer_record_without_a_required_field_needs_its_row() -> Case {
+    partial_upserts(r#","newer":"n""#, ["1|a|6", "2|b|3"]).books([3, 1, 1, 0])
 }
 
 /// Each record carries other fields: 64 shapes, each key many times.

@@ -121,9 +121,11 @@ impl<'t> Reference<'t> {
             fields.insert("n", Field::integer(0));
         }
         self.reject_invalid(&fields);
+        let mut is_incomplete = false;
         for column in columns {
             match fields.get(column.name) {
                 Some(Field::Null) if column.is_not_null => self.reject("null_in_not_null"),
+                None if column.is_required() && mapping.mode == Mode::Upsert => is_incomplete = true,
                 None if column.is_required() && !needs_row => self.reject("missing_field"),
                 _ => {}
             }
@@ -139,6 +141,8 @@ impl<'t> Reference<'t> {
         let Some(stored) = stored else {
             return if needs_row {
                 self.reject("missing_row")
+            } else if is_incomplete {
+                self.reject("missing_field")
             } else {
                 self.store(mapping, key, new, &fields)
             };

@@ -8,7 +8,7 @@ use super::{Backlog, PARTITIONS, Row, Workload};
 pub const PLAIN_UPSERTS: Workload = workload("upserts", |backlog| upserts(backlog, None));
 
 /// All workloads.
-pub const ALL: [Workload; 24] = [
+pub const ALL: [Workload; 26] = [
     workload("inserts", |backlog| inserts(backlog, None)),
     PLAIN_UPSERTS,
     workload("changes", |backlog| changes(backlog, Stream::Plain)),
@@ -25,6 +25,8 @@ pub const ALL: [Workload; 24] = [
     workload("optional_upserts_with_newer", |backlog| optional(backlog, Write::Newer, None)),
     workload("optional_updates", |backlog| optional(backlog, Write::Update, None)),
     workload("optional_sums", |backlog| optional(backlog, Write::Sum, None)),
+    workload("partial_upserts", |backlog| partial_upserts(backlog, UPSERT)),
+    workload("partial_upserts_with_newer", |backlog| partial_upserts(backlog, r#"newer = "amount""#)),
     workload("statement", |backlog| statements(backlog, false)),
     workload("upsert_or_statement", |backlog| statements(backlog, true)),
     workload("orders_with_lines", orders),
@@ -245,6 +247,21 @@ fn optional(backlog: &mut Backlog, write: Write, default: Option<u64>) {
             }
         }
         backlog.push(0, id, Some(format!("{{{members}}}")));
+    }
+}
+
+/// Half of the upserts of an existing row omit a NOT NULL column.
+fn partial_upserts(backlog: &mut Backlog, options: &str) {
+    backlog.add_table(&format!("{ACCOUNT} NOT NULL"));
+    backlog.map_with(options);
+    while let Some(n) = backlog.next_number() {
+        let id = backlog.dice.within(0..KEYS);
+        if let Some(row) = backlog.tables[0].get_mut(&id).filter(|_| backlog.dice.chance(50)) {
+            row[1] = cell(n);
+            backlog.push(0, id, Some(format!(r#"{{"id":{id},"amount":{n}}}"#)));
+        } else {
+            write_account(backlog, id, n, "");
+        }
     }
 }
 

@@ -20,6 +20,7 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     pub(super) fn check<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
         let (mapping, record, writes) = (step.mapping, step.input.record, step.action == RowAction::Write);
+        self.omitted_required = None;
         if writes && !self.fields.unmapped.is_empty() {
             self.check_unmapped(step)?;
         }
@@ -36,10 +37,17 @@ impl<'b> RowBuilder<'b> {
         }
         mapping.check_parameters(record, self.is_partial, |column| self.carries(column))?;
         for column in &mapping.constrained {
-            if matches!(self.cells[*column], None | Some(Value::Null))
-                && let Some(bad) = self.null_or_missing_error(mapping, record, *column)
-            {
+            if !matches!(self.cells[*column], None | Some(Value::Null)) {
+                continue;
+            }
+            if let Some(bad) = self.null_or_missing_error(mapping, record, *column) {
                 return Err(Box::new(bad));
+            }
+            if mapping.mode == Mode::Upsert
+                && !self.carries(*column)
+                && mapping.table.columns()[*column].required
+            {
+                self.omitted_required.get_or_insert(*column);
             }
         }
         Ok(())
@@ -94,7 +102,7 @@ impl<'b> RowBuilder<'b> {
         Ok(())
     }
 
-    /// Returns the error if the row leaves out a required column, or sets a NOT NULL column to null.
+    /// Returns the error if a new row leaves out a required column, or if a row sets a NOT NULL column to null.
     fn null_or_missing_error<T: Table>(
         &self,
         mapping: &Mapping<T>,
@@ -112,6 +120,8 @@ impl<'b> RowBuilder<'b> {
                 Reason::NullInNotNull,
                 "is NOT NULL, but the field is null",
             )),
+            // A connector without a dialect need not write `Changes::updates`, so it gets only whole rows.
+            None if mapping.mode == Mode::Upsert && mapping.table.dialect().is_some() => None,
             None if column.required
                 && mapping.mode != Mode::Update
                 && !(self.is_partial && mapping.mode.folds()) =>
