@@ -1,5 +1,6 @@
 //! `check`: performs the startup checks of `run`, and prints one line with a result for each.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
@@ -335,13 +336,14 @@ async fn check_target(
             return Ok(None);
         }
     };
-    let targets =
-        context.registry.connector(sink)?.targets(sink, topics, &operator_name()).await.map_err(|error| {
-            match error {
-                SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
-                bad => bad,
+    let (targets, warnings) =
+        match context.registry.connector(sink)?.inspect(sink, topics, &operator_name()).await {
+            Ok(found) => (Ok(found.targets), found.warnings),
+            Err(SinkError::Failed(failure)) => {
+                (Err(SinkError::Failed(failure.of_sink(&sink.name))), BTreeSet::new())
             }
-        });
+            Err(bad) => (Err(bad), BTreeSet::new()),
+        };
     findings.checks.push(CheckFinding::new(
         "target",
         &shown,
@@ -357,6 +359,9 @@ async fn check_target(
         },
     ));
     findings.checks.extend(CheckFinding::from_advice("target", &shown, advice));
+    for warning in warnings {
+        findings.checks.push(CheckFinding::warning("table", warning.table, warning.message));
+    }
     if promised.is_some() && targets.is_ok() {
         for topic in topics {
             findings.checks.extend(mapping(context, sink, topic).await);

@@ -91,10 +91,11 @@ pub(super) async fn mapping(
         // This connector cannot preview records.
         Err(_) => return None,
     };
-    let statements = match super::tables::check_pending_statements(context, sink, topic, &previewed).await {
-        Ok(statements) => statements,
-        Err(why) => return Some(CheckFinding::new("mapping", topic, Err(why))),
-    };
+    let (statements, after_statements) =
+        match super::tables::check_pending_statements(context, sink, topic, &previewed).await {
+            Ok(statements) => statements,
+            Err(why) => return Some(CheckFinding::new("mapping", topic, Err(why))),
+        };
     let outlook = previewed.outlook?;
     let schemas = Vec::from_iter(schemas_used(sink, &records));
     let place = format!("{topic} -> {}", previewed.target);
@@ -148,9 +149,10 @@ pub(super) async fn mapping(
         || takes_none
         || bad.len() == sampled
         || previewed.account.places.iter().any(FieldPathMatch::is_missing);
-    let is_doubtful = !bad.is_empty() || at_the_end.is_some();
+    let is_doubtful = !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
     let further = stops.into_iter().chain(at_the_end).collect();
-    let said = [takeover, remarks, schemas, vec![said], further, statements].concat().join("; ");
+    let said =
+        [takeover, remarks, schemas, vec![said], further, statements, after_statements].concat().join("; ");
     Some(
         CheckFinding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(is_doubtful || has_warnings),

@@ -136,16 +136,16 @@ async fn previewed(
         .map_err(|error| CliError::preflight(format!("{topic}: {error}")))
 }
 
-/// Returns a remark for each statement that `run` would execute first, or the reason why it could not execute
-/// one. This is a part of `check`.
+/// Returns a remark for each statement that `run` would execute first, and the warnings about them. The
+/// error says why it could not execute one. This is a part of `check`.
 pub(super) async fn check_pending_statements(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     first: &TopicPreview,
-) -> Result<Vec<String>, String> {
+) -> Result<(Vec<String>, Vec<String>), String> {
     if first.managed.is_empty() {
-        return Ok(Vec::new());
+        return Ok((Vec::new(), Vec::new()));
     }
     // Sample the newest records too, because a new schema, or the first one, appears there.
     let (kafka, sampled) = (&context.config.kafka, super::check::SAMPLED);
@@ -168,7 +168,7 @@ pub(super) async fn check_pending_statements(
         }
         remarks.push(format!("will run {}", alteration.line().trim_end_matches(';')));
     }
-    previewed.account.without_schema.map_or(Ok(remarks), Err)
+    previewed.account.without_schema.map_or(Ok((remarks, previewed.alteration_warnings)), Err)
 }
 
 /// Allows the sink to create the dropped tables of a topic again, after a `reset` of the whole topic. Returns

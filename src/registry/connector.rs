@@ -1,5 +1,6 @@
 //! Connectors as trait objects, with the operations that every connector has.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -9,12 +10,20 @@ use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSetting
 use oncesink::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::store::StoredSinkName;
 use oncesink::store::operator_rules::CommandError;
+use oncesink::tables::TableWarning;
 use oncesink::{
     ConfigSource, Failure, OperableStore, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
 };
 
 use super::preview::{SampledRecords, TopicPreview, previewed};
 use super::store::{AnyStore, StoreAdapter};
+
+/// What opening a sink shows about its targets.
+pub(crate) struct InspectedTargets {
+    /// Each topic with its target.
+    pub(crate) targets: Vec<(Arc<str>, String)>,
+    pub(crate) warnings: BTreeSet<TableWarning>,
+}
 
 /// A connector, which is a sink type together with its store type, as a trait object.
 #[async_trait]
@@ -73,7 +82,17 @@ pub(crate) trait AnyConnector: Send + Sync {
         sink: &SinkSection,
         topics: &[Arc<str>],
         who: &str,
-    ) -> Result<Vec<(Arc<str>, String)>, SinkError>;
+    ) -> Result<Vec<(Arc<str>, String)>, SinkError> {
+        Ok(self.inspect(sink, topics, who).await?.targets)
+    }
+
+    /// Does the same as [`AnyConnector::targets`], and also returns the warnings about the tables.
+    async fn inspect(
+        &self,
+        sink: &SinkSection,
+        topics: &[Arc<str>],
+        who: &str,
+    ) -> Result<InspectedTargets, SinkError>;
 
     /// Returns whether the target of a topic has rows that would be duplicated if the topic were read again.
     /// The check runs in a transaction that is rolled back.
@@ -187,14 +206,15 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         oncesink::rehearse::<S, K>(kafka, sink, &store, &self.config_source(sink)).await
     }
 
-    async fn targets(
+    async fn inspect(
         &self,
         sink: &SinkSection,
         topics: &[Arc<str>],
         who: &str,
-    ) -> Result<Vec<(Arc<str>, String)>, SinkError> {
+    ) -> Result<InspectedTargets, SinkError> {
         if sink.target.lacks_connector() {
-            return Ok(stored_targets(&S::of(sink, &sink.group, who)?, sink, topics).await?);
+            let targets = stored_targets(&S::of(sink, &sink.group, who)?, sink, topics).await?;
+            return Ok(InspectedTargets { targets, warnings: BTreeSet::new() });
         }
         let config = self.config_source(sink)()?;
         let store = S::of(sink, &sink.group, who)?;
@@ -202,10 +222,10 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         let mut tx = store.begin(session, K::STATEMENTS).await?;
         let names: Vec<String> = topics.iter().map(|topic| topic.to_string()).collect();
         let opened = K::open(config, &names, &mut tx).await;
-        let targets = opened
-            .map(|opened| topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))).collect());
         store.rollback(tx).await;
-        targets
+        let opened = opened?;
+        let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
+        Ok(InspectedTargets { warnings: TableWarning::all(&opened, &targets), targets })
     }
 
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {

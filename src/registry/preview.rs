@@ -27,6 +27,8 @@ pub(crate) struct TopicPreview {
     /// The statements that the sink would run on its tables first. The other fields assume that they have
     /// run.
     pub(crate) alterations: Vec<TableAlteration>,
+    /// What the operator should know about these statements.
+    pub(crate) alteration_warnings: Vec<String>,
 }
 
 /// Asks an opened sink what it would do with the records.
@@ -55,6 +57,7 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
     });
     Ok(TopicPreview {
         managed,
+        alteration_warnings: alterations.iter().filter_map(|one| opened.alteration_warning(one)).collect(),
         alterations,
         target: opened.target(topic),
         outlook: opened.outlook(topic, &fields),

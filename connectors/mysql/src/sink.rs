@@ -38,7 +38,11 @@ impl Database for Mysql {
         section: &str,
         keys: &TableMappingSection,
     ) -> Result<Table, SinkError> {
-        catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await
+        let mut table = catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await?;
+        if keys.is_copy() || tx.is_replica() {
+            table.objects = catalog::read_objects(tx, &table).await?;
+        }
+        Ok(table)
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {

@@ -35,9 +35,12 @@ impl Database for Postgres {
         section: &str,
         keys: &TableMappingSection,
     ) -> Result<Table, SinkError> {
-        let table = catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await?;
+        let mut table = catalog::read(tx, name, section, RequiredOperations::from_section(keys)).await?;
         let key = if keys.key().is_empty() { &table.primary } else { keys.key() };
         catalog::check_identity(tx, &table, RequiredOperations::from_section(keys), key).await?;
+        if keys.is_copy() || tx.is_replica() {
+            table.objects = catalog::read_objects(tx, &table).await?;
+        }
         Ok(table)
     }
 

@@ -35,9 +35,13 @@ impl Database for Sqlite {
         tx: &mut Tx,
         name: &TableName,
         section: &str,
-        _: &TableMappingSection,
+        keys: &TableMappingSection,
     ) -> Result<Table, SinkError> {
-        catalog::read(tx, name, section).await
+        let mut table = catalog::read(tx, name, section).await?;
+        if keys.is_copy() || tx.is_replica() {
+            table.objects = catalog::read_objects(tx, &table).await?;
+        }
+        Ok(table)
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {

@@ -29,6 +29,7 @@ pub mod offline;
 mod origin;
 mod preview;
 mod read_tables;
+mod replica;
 mod scratch;
 #[doc(hidden)]
 pub mod sink;

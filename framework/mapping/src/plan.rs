@@ -56,6 +56,13 @@ pub mod dialect {
     pub use crate::dialect::{Capabilities, SqlDialect, TextFunctions};
 }
 
+/// What a connector needs for replica mode. It may change in any version.
+#[doc(hidden)]
+pub mod replica {
+    pub use crate::replica::is_configured;
+    pub use crate::table::object::TableObject;
+}
+
 // These names were released, and must keep working.
 #[doc(hidden)]
 pub use self::{

@@ -9,6 +9,7 @@ mod before_triggers;
 mod charset;
 pub(crate) mod declared;
 mod kind;
+mod objects;
 mod omissions;
 mod read;
 mod triggers;
@@ -16,6 +17,7 @@ pub(crate) mod unique;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
+use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
@@ -24,6 +26,7 @@ pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
+pub(crate) use objects::read_objects;
 pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
 pub(crate) use unique::UniqueIndex;
 
@@ -66,6 +69,8 @@ pub struct Table {
     pub(crate) unique: Vec<UniqueIndex>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    /// The objects that can make a copy wrong. They are read only if the table is a copy.
+    pub(crate) objects: Vec<TableObject>,
     /// The default time zone of the server's sessions, unless it is UTC.
     pub(crate) server_zone: Option<String>,
     /// Whether the server truncates the fractions of a second that other clients send, as MariaDB does.
@@ -204,6 +209,10 @@ impl plan::Table for Table {
 
     fn check_accepted(&self, mode: Mode, key: &[usize], accepted: &[String]) -> Result<(), String> {
         unique::check_accepted(self, mode, key, accepted)
+    }
+
+    fn objects(&self) -> &[TableObject] {
+        &self.objects
     }
 
     fn deletes_reach_other_rows(&self) -> bool {

@@ -154,7 +154,7 @@ pub(crate) async fn read(
     }
     table.omissions = Omissions::of(&table);
     read_unique(tx, &mut table).await?;
-    table.cascades = cascades(tx, &table).await?;
+    table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
     refuse_unreplicated(tx, &table, needs).await?;
     triggers::refuse_nontransactional_writes(tx, &table, &needs.operations()).await?;
@@ -195,7 +195,7 @@ fn is_denied(error: &sqlx::Error) -> bool {
 }
 
 /// Quotes an account for a GRANT statement.
-fn grantee(account: &str) -> String {
+pub(super) fn grantee(account: &str) -> String {
     account.split('@').map(quote::identifier).collect::<Vec<_>>().join("@")
 }
 

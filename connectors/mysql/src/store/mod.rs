@@ -91,6 +91,7 @@ pub struct Mysql {
     primary: CurrentPrimary,
     group: Arc<str>,
     who: Arc<str>,
+    is_replica: bool,
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
     /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
@@ -131,12 +132,20 @@ impl Mysql {
             primary: CurrentPrimary::default(),
             group: group.into(),
             who: format!("oncesink {group}").into(),
+            is_replica: false,
             spare: Mutex::new(None),
             unanswered: Mutex::new(HashMap::new()),
             lock_holders: RowLockHolders::default(),
             sessions_ended: AtomicU64::new(0),
             incomplete_rollback: AtomicBool::new(false),
         })
+    }
+
+    /// Turns replica mode on or off. In that mode, a sink's writes ignore foreign keys.
+    #[must_use]
+    pub fn with_replica_mode(mut self, is_replica: bool) -> Self {
+        self.is_replica = is_replica;
+        self
     }
 
     /// Sets the name that is recorded as the author of events in `oncesink_events`.
@@ -172,7 +181,7 @@ impl Mysql {
     /// Opens a new session on the primary.
     async fn session(&self) -> Result<Session, Failure> {
         let connect = |server, options| async move {
-            session::connect(server, &options, self.timeouts(), &self.group).await
+            session::connect(server, &options, self.timeouts(), &self.group, self.is_replica).await
         };
         self.primary.find(url::servers(&self.config)?, connect).await
     }

@@ -10,6 +10,7 @@ use oncesink_engine::{Failure, OperableStore};
 use oncesink_sql::offsets;
 use oncesink_sql::outbox::SqlOutbox;
 use oncesink_sql::plan::capability::{self, Target};
+use oncesink_sql::plan::replica;
 
 use super::{Mysql, MysqlConfig};
 
@@ -32,7 +33,8 @@ oncesink_sql::with_shared_methods! {
             let mut config = MysqlConfig::new(sink.target.url.clone()).with_offsets(&sink.target.offsets);
             config.password.clone_from(&sink.target.password);
             config.timeouts.statement = sink.timeout;
-            Ok(Self::new(config, group)?.acting_as(who))
+            let is_replica = replica::is_configured(sink, Target::Mysql.dialect());
+            Ok(Self::new(config, group)?.with_replica_mode(is_replica).acting_as(who))
         }
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {

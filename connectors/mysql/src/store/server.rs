@@ -21,6 +21,8 @@ pub struct ServerInfo {
     pub(super) has_old_names: bool,
     /// The index of the server among the hosts of the URL.
     pub(super) host_index: usize,
+    /// Whether the store uses this server in replica mode.
+    pub(super) is_replica: bool,
 }
 
 /// The oldest supported versions.

@@ -66,6 +66,7 @@ pub(super) async fn connect(
     options: &MySqlConnectOptions,
     timeouts: &Timeouts,
     group: &str,
+    is_replica: bool,
 ) -> Result<Session, Failure> {
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let turn = turn(options, &place, timeouts.connect).await;
@@ -73,7 +74,7 @@ pub(super) async fn connect(
         let connected = encryption::connect(options, timeouts.connect).await;
         drop(turn);
         match connected {
-            Ok(connection) => initialize(connection, host_index, options, timeouts, group).await,
+            Ok(connection) => initialize(connection, host_index, options, timeouts, group, is_replica).await,
             Err(error) => Err(connect_failure(error, options).await),
         }
     };
@@ -114,6 +115,7 @@ async fn initialize(
     options: &MySqlConnectOptions,
     timeouts: &Timeouts,
     group: &str,
+    is_replica: bool,
 ) -> Result<Session, Failure> {
     let row = connection.fetch_one(FIRST_QUERY).await?;
     let version: String = row.try_get_unchecked(0)?;
@@ -151,6 +153,7 @@ async fn initialize(
         encryption,
         has_old_names,
         host_index,
+        is_replica,
     };
     connection
         .execute(&*session_settings::statement(&server, timeouts))

@@ -69,7 +69,7 @@ fn settings(server: &ServerInfo, timeouts: &Timeouts) -> Vec<SessionVariable> {
         // These override server defaults that would change how a transaction ends, or would hide rows or
         // errors.
         word("completion_type", "NO_CHAIN"),
-        variable("foreign_key_checks", "1"),
+        variable("foreign_key_checks", u8::from(!server.is_replica)),
         variable("unique_checks", "1"),
         variable("sql_safe_updates", "0"),
         variable("sql_select_limit", u64::MAX),

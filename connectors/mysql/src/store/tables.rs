@@ -102,6 +102,10 @@ impl SqlStore for Mysql {
         &self.group
     }
 
+    fn is_replica(&self) -> bool {
+        self.is_replica
+    }
+
     fn who(&self) -> &str {
         &self.who
     }

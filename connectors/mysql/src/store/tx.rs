@@ -76,6 +76,11 @@ impl Tx {
         &self.server
     }
 
+    /// Returns whether the store is in replica mode.
+    pub(crate) fn is_replica(&self) -> bool {
+        self.server.is_replica
+    }
+
     /// Returns the name of the database that contains the offsets table.
     pub fn database(&self) -> &str {
         &self.names.schema

@@ -7,6 +7,7 @@
 pub(crate) mod declared;
 mod identity;
 mod kind;
+mod objects;
 mod omission;
 mod read;
 mod syntax;
@@ -17,6 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
+use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
@@ -25,6 +27,7 @@ pub(crate) use identity::check_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
+pub(crate) use objects::read_objects;
 pub(crate) use omission::omissions;
 pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, fingerprints, read, vacancy};
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
@@ -68,6 +71,8 @@ pub struct Table {
     pub(crate) row_security: bool,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    /// The objects that can make a copy wrong. They are read only if the table is a copy.
+    pub(crate) objects: Vec<TableObject>,
     /// Whether a constraint between rows of this table is checked at the end of a statement, as a foreign key
     /// to the table itself is. Rows can then be valid together, but not one at a time.
     pub(crate) checks_rows_together: bool,
@@ -238,6 +243,10 @@ impl plan::Table for Table {
              deferrable nor partial ({has}). {advice}",
             wanted.join(", ")
         ))
+    }
+
+    fn objects(&self) -> &[TableObject] {
+        &self.objects
     }
 
     fn deletes_reach_other_rows(&self) -> bool {

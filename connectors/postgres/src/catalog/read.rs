@@ -17,7 +17,7 @@ use crate::store::Tx;
 use crate::{quote, value};
 
 /// Finds the relation with a given name, together with our privileges on it. Names are bound as parameters.
-/// Without a schema, the session's `search_path` decides.
+/// Without a schema, the session's `search_path` decides. `$3` says whether the store is in replica mode.
 const RELATION: &str = "
     SELECT c.oid AS oid, n.nspname::text AS schema, c.relname::text AS name, c.relkind::text AS kind, c.relpersistence::text AS persistence,
            has_schema_privilege(n.oid, 'USAGE') AS reachable,
@@ -34,7 +34,8 @@ const RELATION: &str = "
            EXISTS (SELECT FROM pg_catalog.pg_constraint k WHERE k.conrelid = c.oid
                       AND (k.confrelid = c.oid OR (k.contype IN ('p', 'u', 'x') AND k.condeferrable))) AS checks_rows_together,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
-           EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal) AS filled,
+           EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal
+                      AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS filled,
            (SELECT min(l.oid::regclass::text) FROM pg_catalog.pg_class l
              WHERE c.relkind = 'p' AND l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
                AND (l.relkind = 'f' OR l.relpersistence <> 'p')) AS unfit_partition,
@@ -170,6 +171,7 @@ pub(crate) async fn read(
         .persistent(false)
         .bind(&name.schema)
         .bind(&name.table)
+        .bind(tx.is_replica())
         .fetch_optional(tx.sql())
         .await?;
     let Some(relation) = relation else {
@@ -180,7 +182,7 @@ pub(crate) async fn read(
         schema: relation.try_get("schema")?,
         name: relation.try_get("name")?,
         row_security: relation.try_get("row_security")?,
-        cascades: relation.try_get("cascades")?,
+        cascades: relation.try_get("cascades")? && !tx.is_replica(),
         checks_rows_together: relation.try_get("checks_rows_together")?,
         has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,

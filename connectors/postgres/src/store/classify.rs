@@ -84,6 +84,7 @@ fn classify(error: ServerError<'_>) -> Failure {
     let own_text = lacks_partition
         .then_some(NO_PARTITION)
         .or(ends_transaction)
+        .or((state == "23503").then(|| foreign_key_condition(error.message)))
         .or(condition(state))
         .or(raised.then_some(RAISED));
     let message = match own_text {
@@ -217,6 +218,20 @@ fn reason(state: &str) -> Reason {
     }
 }
 
+const STILL_REFERENCED: &str = "other rows still refer to the row";
+
+/// Both sides of a foreign key fail with the same SQLSTATE and fields. Only the server's message tells them
+/// apart, and it may be in another language.
+fn foreign_key_condition(message: &str) -> &'static str {
+    if message.starts_with("insert or update") {
+        "foreign key refers to a row that does not exist"
+    } else if message.starts_with("update or delete") {
+        STILL_REFERENCED
+    } else {
+        "foreign key violated"
+    }
+}
+
 /// Returns our own text for a SQLSTATE whose message may quote a value, and `None` for all others.
 fn condition(state: &str) -> Option<&'static str> {
     Some(match state {
@@ -232,7 +247,7 @@ fn condition(state: &str) -> Option<&'static str> {
         "22P04" => "malformed COPY data",
         "22P05" => "text with a character that cannot be converted",
         "23502" => "null in a NOT NULL column",
-        "23503" => "foreign key refers to a row that does not exist",
+        "23001" => STILL_REFERENCED,
         "23505" => "duplicate value for a unique key",
         "23514" => "check constraint violated",
         "23P01" => "exclusion constraint violated",

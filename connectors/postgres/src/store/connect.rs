@@ -37,6 +37,7 @@ const FIRST_QUERY: &str = "
            pg_is_in_recovery() AS recovering,
            current_setting('default_transaction_read_only') = 'on' AS read_only,
            current_setting('server_version') AS version,
+           current_user::text AS role,
            COALESCE(
                (SELECT n.nspname
                 FROM pg_class AS c
@@ -91,7 +92,16 @@ impl Postgres {
             return Err(Failure::new(Class::WrongServer, what));
         }
         let names = self.table_names(row.try_get("schema")?)?;
-        Ok(Session { connection, id, names, version: version.into(), server, was_used: false })
+        Ok(Session {
+            connection,
+            id,
+            names,
+            version: version.into(),
+            role: row.try_get::<&str, _>("role")?.into(),
+            is_replica: self.is_replica,
+            server,
+            was_used: false,
+        })
     }
 
     async fn open(&self, server: usize, direct: &PgConnectOptions) -> Result<NewConnection, Failure> {

@@ -33,6 +33,10 @@ impl ControlTransaction {
         Arc::clone(&self.session.names)
     }
 
+    pub(super) fn session(&self) -> &Session {
+        &self.session
+    }
+
     pub(super) fn id(&self) -> SessionId {
         self.session.id
     }

@@ -22,6 +22,7 @@ pub use url::check_url;
 mod connect;
 mod connect_failure;
 mod encryption;
+mod replica;
 mod session;
 mod session_settings;
 pub use session::{Session, SessionId};
@@ -89,6 +90,7 @@ pub struct Postgres {
     primary: CurrentPrimary,
     group: Arc<str>,
     who: Arc<str>,
+    is_replica: bool,
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
     /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
@@ -129,9 +131,17 @@ impl Postgres {
             primary: CurrentPrimary::default(),
             group: group.into(),
             who: names::application_name(group).into(),
+            is_replica: false,
             spare: Mutex::new(None),
             sessions_ended: AtomicU64::new(0),
         })
+    }
+
+    /// Turns replica mode on or off. In that mode, a sink's writes ignore foreign keys and triggers.
+    #[must_use]
+    pub fn with_replica_mode(mut self, is_replica: bool) -> Self {
+        self.is_replica = is_replica;
+        self
     }
 
     /// Sets the name that is recorded as the author of events in `oncesink_events`.
@@ -327,13 +337,13 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
-            let mut tx = self.begin_on(session, SessionSettings::begin_rows, tx::begin).await?;
+            let mut tx = self.begin_on(session, SessionSettings::begin_rows, tx::begin_rows).await?;
             tx.needs_guard = statements == Statements::Foreign;
             Ok(tx)
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
-            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, tx::begin).await?;
+            let mut tx = self.begin_on(session, SessionSettings::begin_serializable, tx::begin_rows).await?;
             tx.is_serializable = true;
             Ok(tx)
         }

@@ -10,6 +10,7 @@ use oncesink_engine::{Failure, OperableStore};
 use oncesink_sql::offsets;
 use oncesink_sql::outbox::SqlOutbox;
 use oncesink_sql::plan::capability::{self, Target};
+use oncesink_sql::plan::replica;
 
 use super::{Postgres, PostgresConfig};
 
@@ -39,7 +40,8 @@ oncesink_sql::with_shared_methods! {
             config.timeouts.statement = sink.timeout;
             config.durability = sink.target.durability;
             config.pooler = sink.target.pooler;
-            Ok(Self::new(config, group)?.acting_as(who))
+            let is_replica = replica::is_configured(sink, Target::Postgres.dialect());
+            Ok(Self::new(config, group)?.with_replica_mode(is_replica).acting_as(who))
         }
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {

@@ -97,6 +97,9 @@ pub struct Session {
     pub(super) id: SessionId,
     pub(super) names: Arc<OwnTableNames>,
     pub(super) version: Arc<str>,
+    pub(super) role: Arc<str>,
+    /// Whether the store is in replica mode.
+    pub(super) is_replica: bool,
     /// The index of the session's server among the hosts of the URL.
     pub(super) server: usize,
     /// Whether a connector has had a transaction on this session, and may rely on its mode.

@@ -126,6 +126,15 @@ impl SqlTransaction for ControlTransaction {
         Ok(found.map(|(oid, columns)| table_id(&oid, &columns)))
     }
 
+    async fn apply_replica_mode(&mut self) -> Result<(), Failure> {
+        match self.session().replica_setting() {
+            "" => Ok(()),
+            setting => {
+                self.script(setting).await.map_err(|failure| self.session().explain_replica_refusal(failure))
+            }
+        }
+    }
+
     async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
         self.script("SET LOCAL row_security = off").await
     }

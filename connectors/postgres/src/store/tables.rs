@@ -74,6 +74,10 @@ impl SqlStore for Postgres {
         &self.group
     }
 
+    fn is_replica(&self) -> bool {
+        self.is_replica
+    }
+
     fn who(&self) -> &str {
         &self.who
     }

@@ -48,6 +48,11 @@ impl Tx {
         self.session.id
     }
 
+    /// Returns whether the store is in replica mode.
+    pub(crate) fn is_replica(&self) -> bool {
+        self.session.is_replica
+    }
+
     pub(crate) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.session.names)
     }
@@ -71,8 +76,16 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
     let free_names = if session.id.is_pooled() { FREE_STATEMENT_NAMES } else { "" };
     let begin = format!("{settings}{}{free_names}; SAVEPOINT {savepoint}", session.id.mark());
     session.was_used = true;
-    SqlxTransactionManager::begin(&mut session.connection, Some(begin.into())).await.map_err(begin_failed)?;
+    SqlxTransactionManager::begin(&mut session.connection, Some(begin.into()))
+        .await
+        .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
     Ok(Tx { session, savepoint, needs_guard: true, is_serializable: false })
+}
+
+/// Begins a transaction that writes a sink's rows, in replica mode if the store has it.
+pub(super) async fn begin_rows(session: Session, settings: String) -> Result<Tx, Failure> {
+    let settings = settings + session.replica_setting();
+    begin(session, settings).await
 }
 
 /// Advances all offsets in one statement. A row is updated only if it has our fence and the expected offset,

@@ -31,6 +31,11 @@ pub trait SqlStore: Store {
     /// Returns the name that is recorded as the author of events.
     fn who(&self) -> &str;
 
+    /// Returns whether the store is in replica mode, in which foreign keys are not checked and do not cascade.
+    fn is_replica(&self) -> bool {
+        false
+    }
+
     /// Begins a transaction for reading.
     async fn begin_read(&self) -> Result<Self::Transaction, Failure>;
 
@@ -154,6 +159,11 @@ pub trait SqlTransaction: Sized + Send {
 
     /// Makes the following statements fail if the database would hide rows from them.
     async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// Applies the store's replica mode before rows of a sink are changed, unless every session already has it.
+    async fn apply_replica_mode(&mut self) -> Result<(), Failure> {
         Ok(())
     }
 

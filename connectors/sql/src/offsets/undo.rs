@@ -75,7 +75,7 @@ pub async fn reset_and_delete<S: SqlStore>(
 ) -> Result<ResetOutcome, CommandError> {
     let (topic, mut ranges) = (&*reset.topic.name, undone_ranges(&planned)?);
     let unlocked = &mut Session::Unlocked(store);
-    tables::check(unlocked, topic, &ranges, deletion).await?;
+    tables::check(unlocked, topic, &ranges, deletion, store.is_replica()).await?;
     let mut check = RecordCheck::new(store, reset, deletion).await?;
     check.extend_to(unlocked, &ranges).await?;
     let warnings = later_rows(store, topic, &ranges, deletion.tables).await?;
@@ -98,7 +98,8 @@ pub async fn reset_and_delete<S: SqlStore>(
     let ranges = undone_ranges(&moves)?;
     let locked = &mut Session::<S>::Locked(&mut transaction);
     check.extend_to(locked, &ranges).await?;
-    tables::check(locked, topic, &ranges, deletion).await?;
+    tables::check(locked, topic, &ranges, deletion, store.is_replica()).await?;
+    transaction.apply_replica_mode().await?;
     // Rows that refer to others are written after them, so they are deleted first.
     for (table, checked) in deletion.tables.iter().zip(&check.counts).rev() {
         delete(&mut transaction, table, topic, &ranges, *checked).await?;

@@ -7,10 +7,12 @@
 mod clauses;
 pub(crate) mod declared;
 mod kind;
+mod objects;
 mod read;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
+use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, TypedValue, quote};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
@@ -18,6 +20,7 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 #[cfg(feature = "testing")]
 pub(crate) use kind::NAMES;
 pub(crate) use kind::{ColumnType, DecimalBounds};
+pub(crate) use objects::read_objects;
 pub(crate) use read::{fingerprint, read, schema_version, vacancy};
 
 use crate::value;
@@ -41,6 +44,8 @@ pub struct Table {
     pub(crate) unique: Vec<UniqueIndex>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    /// The objects that can make a copy wrong. They are read only if the table is a copy.
+    pub(crate) objects: Vec<TableObject>,
     /// The columns of the primary key.
     pub(crate) primary: Vec<String>,
     /// Set if this describes a custom statement from the configuration instead of a table.
@@ -175,6 +180,10 @@ impl plan::Table for Table {
             quote::identifier(table),
             quote::list(self.names(columns))
         ))
+    }
+
+    fn objects(&self) -> &[TableObject] {
+        &self.objects
     }
 
     fn deletes_reach_other_rows(&self) -> bool {

@@ -74,7 +74,8 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
         name: name.table.clone(),
         fingerprint: fingerprint(tx, &name.table).await?,
         schema_version: schema_version(tx).await?,
-        cascades: sqlx::query_scalar(CASCADES).bind(&name.table).fetch_one(tx.sql()).await?,
+        cascades: !tx.is_replica()
+            && sqlx::query_scalar(CASCADES).bind(&name.table).fetch_one(tx.sql()).await?,
         ..Table::default()
     };
     let (without_rowid, strict): (bool, bool) = (relation.try_get("wr")?, relation.try_get("strict")?);

@@ -56,6 +56,19 @@ impl<'a> LockedConnection<'a> {
         unsafe { native::sqlite3_limit(self.raw().as_ptr(), native::SQLITE_LIMIT_ATTACHED, 0) };
     }
 
+    /// Keeps the triggers of the file from firing on this connection.
+    pub(super) fn disable_triggers(&mut self) -> Result<(), Failure> {
+        let (handle, option) = (self.raw().as_ptr(), native::SQLITE_DBCONFIG_ENABLE_TRIGGER);
+        // SAFETY: The handle is open and locked. This option takes an int and a pointer that may be null.
+        let status =
+            unsafe { native::sqlite3_db_config(handle, option, c_int::from(false), null_mut::<c_int>()) };
+        if status == native::SQLITE_OK {
+            Ok(())
+        } else {
+            Err(Failure::fatal(format!("SQLite cannot turn off triggers for replica = true (code {status})")))
+        }
+    }
+
     /// Defines [`HASH_FUNCTION`] on this connection. SQLite has no hash function of its own.
     pub(super) fn add_hash_function(&mut self) -> Result<(), Failure> {
         let name = CString::new(HASH_FUNCTION).unwrap_or_default();

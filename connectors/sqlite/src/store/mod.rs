@@ -76,6 +76,7 @@ pub struct Sqlite {
     names: Arc<OwnTableNames>,
     group: Arc<str>,
     who: Arc<str>,
+    is_replica: bool,
     /// The lock that excludes other processes. It is taken by the first claim at the latest, and held until
     /// the store is dropped.
     process: OnceLock<Arc<ProcessLock>>,
@@ -111,10 +112,18 @@ impl Sqlite {
             who: format!("oncesink {group}").into(),
             process: OnceLock::new(),
             queue: OnceLock::new(),
+            is_replica: false,
             spare: Mutex::new(None),
             named: Mutex::new(None),
             read_only: false,
         })
+    }
+
+    /// Turns replica mode on or off. In that mode, a sink's writes ignore foreign keys and triggers.
+    #[must_use]
+    pub fn with_replica_mode(mut self, is_replica: bool) -> Self {
+        self.is_replica = is_replica;
+        self
     }
 
     /// Sets the name that is recorded as the author of events in `oncesink_events`.
@@ -148,8 +157,16 @@ impl Sqlite {
 
     async fn open(&self, lock: Duration, timeout: Duration, create: bool) -> Result<Session, Failure> {
         let (durability, read_only) = (Durability::Synchronous, self.read_only);
-        session::open(&SessionOptions { path: &self.path, lock, timeout, create, read_only, durability })
-            .await
+        session::open(&SessionOptions {
+            path: &self.path,
+            lock,
+            timeout,
+            create,
+            read_only,
+            is_replica: self.is_replica,
+            durability,
+        })
+        .await
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
@@ -252,6 +269,7 @@ oncesink_sql::with_shared_methods! {
                 timeout,
                 create: false,
                 read_only: self.read_only,
+                is_replica: self.is_replica,
                 durability,
             })
             .await

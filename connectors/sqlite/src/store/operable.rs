@@ -7,6 +7,7 @@ use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, OperableStore};
 use oncesink_sql::offsets;
 use oncesink_sql::plan::capability::{self, Target};
+use oncesink_sql::plan::replica;
 
 use super::{Sqlite, SqliteConfig};
 
@@ -34,7 +35,8 @@ oncesink_sql::with_shared_methods! {
             let url = sink.target.url.current().map_err(Failure::fatal)?;
             let mut config = SqliteConfig::new(url).with_offsets(&sink.target.offsets);
             config.durability = sink.target.durability;
-            Ok(Self::new(config, group)?.acting_as(who))
+            let is_replica = replica::is_configured(sink, Target::Sqlite.dialect());
+            Ok(Self::new(config, group)?.with_replica_mode(is_replica).acting_as(who))
         }
 
         async fn migration_text(&self) -> Result<String, CommandError> {

@@ -118,6 +118,7 @@ pub struct Session {
     number: u64,
     path: PathBuf,
     file: Option<FileId>,
+    pub(super) is_replica: bool,
     pub(super) connection: SqliteConnection,
 }
 
@@ -166,6 +167,8 @@ pub(super) struct SessionOptions<'a> {
     pub(super) create: bool,
     /// Whether to open the file read-only. Its journal mode then stays unchanged.
     pub(super) read_only: bool,
+    /// Whether foreign keys and triggers are turned off.
+    pub(super) is_replica: bool,
     /// Whether commits wait for the disk. A commit that waits also syncs all earlier ones, because they share
     /// one log.
     pub(super) durability: Durability,
@@ -188,7 +191,7 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
         .create_if_missing(opening.create)
         .read_only(opening.read_only)
         .busy_timeout(opening.lock)
-        .foreign_keys(true)
+        .foreign_keys(!opening.is_replica)
         .synchronous(match opening.durability {
             Durability::Synchronous => SqliteSynchronous::Full,
             Durability::Asynchronous => SqliteSynchronous::Normal,
@@ -221,6 +224,7 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
         number,
         path: path.to_owned(),
         file,
+        is_replica: opening.is_replica,
         connection,
     };
     if !opening.read_only {
@@ -233,6 +237,9 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
     locked
         .handle()
         .set_progress_handler(PROGRESS_HANDLER_STEPS, move || !gate.abandoned.load(Ordering::SeqCst));
+    if opening.is_replica {
+        locked.disable_triggers()?;
+    }
     drop(locked);
     Ok(session)
 }

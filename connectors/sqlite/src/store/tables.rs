@@ -106,6 +106,10 @@ impl SqlStore for Sqlite {
         &self.group
     }
 
+    fn is_replica(&self) -> bool {
+        self.is_replica
+    }
+
     fn who(&self) -> &str {
         &self.who
     }

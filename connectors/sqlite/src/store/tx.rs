@@ -45,6 +45,11 @@ impl Tx {
         self.session.id()
     }
 
+    /// Returns whether the store is in replica mode.
+    pub(crate) fn is_replica(&self) -> bool {
+        self.session.is_replica
+    }
+
     /// Returns the maximum number of parameters in one statement, which depends on how SQLite was built.
     ///
     /// # Errors

@@ -114,6 +114,12 @@ impl TargetSection {
         self.lacks_connector
     }
 
+    /// Returns whether one of the connector's own options is `true`. The connector reports an invalid value.
+    #[doc(hidden)]
+    pub fn is_enabled(&self, option: &str) -> bool {
+        self.own.get(option).is_some_and(|node| section::boolean(node) == Ok(true))
+    }
+
     pub(crate) fn set_cluster(&mut self, kafka: &KafkaSection) {
         if self.known.is_some_and(|kind| kind.writes_to_kafka()) {
             self.url = Secret::literal(format!("kafka://{}", kafka.brokers()));

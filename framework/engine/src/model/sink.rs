@@ -1,5 +1,7 @@
 //! The [`Sink`] trait, which a connector implements to write rows into the open transaction.
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
@@ -9,7 +11,7 @@ use crate::model::error::SinkError;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::store::Store;
-use crate::model::tables::{Foreseen, Managed};
+use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning};
 
 /// The kind of SQL statements that a sink runs in its transactions. It decides how strictly the store must
 /// protect a transaction from them.
@@ -227,6 +229,21 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, crate::Failure> {
         let _ = records;
         Ok(None)
+    }
+
+    /// Returns what an operator should know after a change. Ask the sink that [`Sink::foresee`] returned.
+    #[doc(hidden)]
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+        let _ = alteration;
+        None
+    }
+
+    /// Returns what can make the tables of a topic differ from the tables that they copy. `written` has all
+    /// tables of the sink, including those of topics that it was not opened for.
+    #[doc(hidden)]
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+        let _ = (topic, written);
+        Vec::new()
     }
 
     /// Converts the batch into whatever `write` needs, without using the database.

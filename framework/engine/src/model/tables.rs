@@ -8,9 +8,11 @@
 //! - A table that was in use is never created a second time.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::{Class, Failure, command_hints};
 
@@ -148,6 +150,30 @@ impl TableOwners {
     }
 }
 
+/// Something in a table's definition that can make it a wrong copy of its source.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct TableWarning {
+    pub table: String,
+    /// The object, its effect and the fix.
+    pub message: String,
+    /// Whether the fix is replica mode.
+    pub needs_replica_mode: bool,
+}
+
+impl TableWarning {
+    pub fn new(table: &str, message: String, needs_replica_mode: bool) -> Self {
+        Self { table: table.to_owned(), message, needs_replica_mode }
+    }
+
+    /// Returns the distinct warnings of a sink. `targets` has all of its topics, each with its target.
+    pub fn all<S: Store, K: Sink<S>>(sink: &K, targets: &[(Arc<str>, String)]) -> BTreeSet<Self> {
+        let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
+        targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()
+    }
+}
+
 /// Splits the [target](crate::Sink::target) of a table sink into the names of its tables.
 #[doc(hidden)]
 pub fn target_tables(target: &str) -> impl Iterator<Item = &str> {
@@ -223,17 +249,18 @@ pub(crate) struct TablePreparation {
 impl TablePreparation {
     /// Runs the needed DDL and returns whether the sink may write. If not, the caller must reopen the sink
     /// and call this again.
-    pub(crate) async fn is_ready(
+    pub(crate) async fn is_ready<S: Store, K: Sink<S>>(
         &mut self,
         tables: &dyn Tables,
         managed: &[Managed],
-        needed: Vec<TableAlteration>,
+        foreseen: Option<Foreseen<K>>,
     ) -> Result<bool, Failure> {
         if managed.iter().any(|table| table.creates)
             && !self.note_use(tables, managed).await.map_err(waited_for)?
         {
             return Ok(false);
         }
+        let Some(Foreseen { alterations: needed, sink }) = foreseen else { return Ok(true) };
         if let Some((alteration, outcome)) = self.tried.take().filter(|(tried, _)| needed.contains(tried)) {
             return Err(match outcome {
                 Ok(()) => alteration
@@ -244,6 +271,9 @@ impl TablePreparation {
         }
         for alteration in needed {
             let outcome = tables.alter(&alteration).await;
+            if let (Ok(()), Some(warning)) = (&outcome, sink.alteration_warning(&alteration)) {
+                tracing::warn!("{warning}");
+            }
             if self.tried.insert((alteration, outcome)).1.is_err() {
                 break;
             }

@@ -38,11 +38,19 @@ pub struct TopicMappings<T> {
     /// Whether a database receives the changes. It may reject a delete, so a later update of the same row is
     /// not known to be bad.
     pub(crate) deletes_may_fail: bool,
+    /// The warnings for the DDL that these mappings assume to have run, by the text of its statements.
+    pub(crate) alteration_warnings: BTreeMap<String, String>,
 }
 
 impl<T> Default for TopicMappings<T> {
     fn default() -> Self {
-        Self { by_topic: BTreeMap::new(), targets: Vec::new(), usages: None, deletes_may_fail: false }
+        Self {
+            by_topic: BTreeMap::new(),
+            targets: Vec::new(),
+            usages: None,
+            deletes_may_fail: false,
+            alteration_warnings: BTreeMap::new(),
+        }
     }
 }
 

@@ -66,6 +66,9 @@ struct RawTableMappings {
     table: SectionList,
     #[serde(default)]
     tables: BTreeMap<String, SectionList>,
+    /// This option is only validated here. The store applies it.
+    #[serde(default, rename = "replica")]
+    _replica: bool,
 }
 
 impl From<ConfigWithTopics<RawTableMappings>> for ConfiguredTableMappings {

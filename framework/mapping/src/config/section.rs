@@ -101,6 +101,12 @@ impl TableMappingSection {
         &self.config.key
     }
 
+    /// Returns whether the mapping keeps a copy of a source table, as opposed to a history of its changes.
+    #[doc(hidden)]
+    pub fn is_copy(&self) -> bool {
+        self.is_debezium && self.mode().folds()
+    }
+
     /// Returns whether this mapping can delete rows from its table.
     pub fn deletes(&self) -> bool {
         let by_key = self.config.mode.folds()

@@ -27,12 +27,18 @@ use crate::decode::arena::RecordArena;
 use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::projection::Projection;
+use crate::replica::new_columns;
 use crate::route::step::RowStep;
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
 /// A mapping with the table or the columns that it lacks for a record.
-type RequiredTableLayout<'m, T> = (&'m Mapping<T>, Result<TableLayout, String>);
+struct RequiredTableLayout<'m, T> {
+    mapping: &'m Mapping<T>,
+    layout: Result<TableLayout, String>,
+    /// What the operator should know once the columns have been added.
+    warning: Option<String>,
+}
 
 /// The index of a table mapping, with the schemas of a row and of its record key.
 type SeenSchemas = (usize, [Option<*const Schema>; 2]);
@@ -90,7 +96,7 @@ impl<T: Table> TopicMappings<T> {
             });
             // Create tables first, because a new table may take fields for which another table would
             // otherwise get columns.
-            needs.sort_by_key(|(mapping, _)| mapping.absent.is_none());
+            needs.sort_by_key(|need| need.mapping.absent.is_none());
             match needs.into_iter().next().map(|need| self.generate_ddl(need, table_factory, record)) {
                 Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
                 Some(Err(failure)) => _ = refusal.get_or_insert(failure),
@@ -104,7 +110,7 @@ impl<T: Table> TopicMappings<T> {
     /// resulting table.
     fn generate_ddl(
         &self,
-        (mapping, layout): RequiredTableLayout<'_, T>,
+        RequiredTableLayout { mapping, layout, warning }: RequiredTableLayout<'_, T>,
         table_factory: TableFactory<T>,
         record: &Record<'_>,
     ) -> Result<(TableAlteration, Self), Failure> {
@@ -137,8 +143,10 @@ impl<T: Table> TopicMappings<T> {
         if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, dialect) {
             return Err(alteration.refused(why));
         }
-        let next =
+        let mut next =
             self.with_table(&Arc::new(result), table_factory).map_err(|why| alteration.refused(why))?;
+        next.alteration_warnings.clone_from(&self.alteration_warnings);
+        next.alteration_warnings.extend(warning.map(|warning| (alteration.sql.clone(), warning)));
         Ok((alteration, next))
     }
 
@@ -187,11 +195,13 @@ impl<T: Table> TopicRoutes<T> {
         let mut inputs = column_inputs(mapping);
         self.gather(step, &mut inputs);
         if mapping.absent.is_some() {
-            return Some((mapping, inputs.table()));
+            return Some(RequiredTableLayout { mapping, layout: inputs.table(), warning: None });
         }
         let columns = inputs.added(mapping.table.columns(), &|name| step.is_taken(name));
         let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
-        Some((mapping, columns.map(|columns| TableLayout { columns, ..TableLayout::default() })))
+        let warning = columns.as_ref().ok().and_then(|columns| new_columns::warning(step, columns));
+        let layout = columns.map(|columns| TableLayout { columns, ..TableLayout::default() });
+        Some(RequiredTableLayout { mapping, layout, warning })
     }
 
     fn gather<'s, 'b: 's>(&self, step: &RowStep<'_, 'b, T>, inputs: &mut ColumnTypeEvidence<'s>) {

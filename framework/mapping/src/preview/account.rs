@@ -18,6 +18,7 @@ use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::paths;
 use crate::map::source::ColumnSource;
+use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::RecordRouter;
 use crate::table::column::Table;
@@ -39,6 +40,7 @@ struct SamplesByPathRoot<'r> {
     headers: Vec<PathRoot<'r>>,
     readings: MisreadDetector,
     hides_snapshots: bool,
+    lost_cascades: Option<(String, String)>,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -91,6 +93,7 @@ impl<T: Table> TopicMappings<T> {
         {
             misread.extend(seen.readings.warnings(mapping));
             misread.extend(seen.hides_snapshots.then(|| mapping.hidden_snapshot_warning()));
+            misread.extend(seen.lost_cascades.clone());
             let rows = mapping.section.rows.iter().filter(|path| !path.is_empty());
             places.extend(
                 rows.map(|path| {
@@ -115,6 +118,7 @@ impl<T: Table> TopicMappings<T> {
         account.has_ambiguous_columns =
             topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());
         account.has_ambiguous_columns |= topic.mappings().any(Mapping::has_source_version);
+        account.has_ambiguous_columns |= topic.mappings().flat_map(disabled_actions).next().is_some();
         account.misread = misread;
         account.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
         account.misread.extend(super::incomplete::warnings(topic, records));
@@ -128,6 +132,7 @@ impl<'r> SamplesByPathRoot<'r> {
     fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
         let input = step.input;
         self.hides_snapshots |= step.hides_snapshots();
+        self.lost_cascades = self.lost_cascades.take().or_else(|| lost_cascades(step));
         self.rows.extend(
             step.row().filter(|_| step.action == RowAction::Write).map(|row| PathRoot::Json(row.raw)),
         );

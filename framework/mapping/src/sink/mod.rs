@@ -15,7 +15,7 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::store::Store;
-use oncesink_engine::tables::{Foreseen, Managed};
+use oncesink_engine::tables::{Foreseen, Managed, TableAlteration, TableWarning};
 use oncesink_engine::{
     Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink, SinkError,
     Statements, Touches, Written,
@@ -187,6 +187,14 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.mappings.touches(record)
+    }
+
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+        self.mappings.table_warnings(topic, written)
+    }
+
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+        self.mappings.alteration_warnings.get(&alteration.sql).cloned()
     }
 
     fn managed(&self, topic: &str) -> Vec<Managed> {

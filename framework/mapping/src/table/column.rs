@@ -6,6 +6,7 @@ use std::fmt;
 use oncesink_engine::Reason;
 
 use super::mode::Mode;
+use super::object::TableObject;
 use super::quote;
 use super::typed::TypedValue;
 use crate::dialect::SqlDialect;
@@ -275,6 +276,12 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// self-referencing foreign key. If so, writes are never reordered across a delete.
     fn deletes_reach_other_rows(&self) -> bool {
         false
+    }
+
+    /// Returns the objects that can make the table a wrong copy of its source, if it is a copy.
+    #[doc(hidden)]
+    fn objects(&self) -> &[TableObject] {
+        &[]
     }
 
     /// Returns the names of the column types that can hold a JSON document, for use in messages.

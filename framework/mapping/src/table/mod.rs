@@ -4,5 +4,6 @@
 pub(crate) mod column;
 pub(crate) mod index_advice;
 pub(crate) mod mode;
+pub(crate) mod object;
 pub mod quote;
 pub(crate) mod typed;

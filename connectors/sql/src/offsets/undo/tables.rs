@@ -20,13 +20,16 @@ pub(super) async fn check<S: SqlStore>(
     topic: &str,
     ranges: &OffsetRanges,
     deletion: RowDeletion<'_>,
+    is_replica: bool,
 ) -> Result<(), CommandError> {
     refuse_other_topics(session, topic, deletion.tables).await?;
     for table in deletion.tables {
         if !deletion.write_again {
             refuse_untraced_rows(session, topic, table, ranges).await?;
         }
-        refuse_cascades(session, topic, table, deletion.tables, ranges).await?;
+        if !is_replica {
+            refuse_cascades(session, topic, table, deletion.tables, ranges).await?;
+        }
     }
     Ok(())
 }

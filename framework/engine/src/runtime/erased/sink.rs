@@ -1,6 +1,7 @@
 //! A [`Sink`] whose concrete type is hidden.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
@@ -16,7 +17,7 @@ use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::sink::{Isolation, Sink, Statements};
 use crate::model::store::Store;
-use crate::model::tables::{Foreseen, Managed};
+use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning};
 
 /// The configuration of any sink. It knows the type of the sink, and so it can open one.
 pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
@@ -91,6 +92,8 @@ trait OpenSink: Any + Send + Sync {
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary>;
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account>;
     fn touches(&self, record: &Record<'_>) -> Touches;
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning>;
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String>;
     fn managed(&self, topic: &str) -> Vec<Managed>;
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<ErasedSink>>, Failure>;
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError>;
@@ -143,6 +146,14 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.0.touches(record)
+    }
+
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+        self.0.table_warnings(topic, written)
+    }
+
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+        self.0.alteration_warning(alteration)
     }
 
     fn managed(&self, topic: &str) -> Vec<Managed> {
@@ -240,6 +251,14 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.0.touches(record)
+    }
+
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+        self.0.table_warnings(topic, written)
+    }
+
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+        self.0.alteration_warning(alteration)
     }
 
     fn managed(&self, topic: &str) -> Vec<Managed> {

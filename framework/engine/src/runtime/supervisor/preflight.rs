@@ -36,6 +36,7 @@ use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Identity, Store};
+use crate::model::tables::TableWarning;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
@@ -242,6 +243,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         retry.wait(AwaitedService::Database, refuse).await?;
     }
     retry.wait(AwaitedService::Database, || check_connector::<S, K>(store, settings, wait)).await?;
+    warn_about_tables(opened.sink.as_ref().filter(|_| wait), &opened.tables);
     let sink = opened.sink.map(Arc::new);
     let samples = match &sink {
         Some(sink) if wait => samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?,
@@ -324,7 +326,14 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     let past = partitions.keys().cloned().collect();
     refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &past).await?;
     note_origins(subscription, opened.sink.as_ref(), partitions.keys());
+    warn_about_tables(opened.sink.as_ref(), &tables);
     Ok(opened.tables)
+}
+
+fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[(Arc<str>, String)]) {
+    for warning in sink.into_iter().flat_map(|sink| TableWarning::all(sink, targets)) {
+        tracing::warn!("table {}: {}", warning.table, warning.message);
+    }
 }
 
 fn note_origins<'t, S: Store, K: Sink<S>>(

@@ -46,16 +46,14 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 if !is_new {
                     return Ok(false);
                 }
-                let foreseen = sink
-                    .sink
+                sink.sink
                     .foresee(&Vec::from_iter(self.batch.records()))
-                    .map_err(TransactionOutcome::RolledBack)?;
-                foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default()
+                    .map_err(TransactionOutcome::RolledBack)?
             }
-            _ => Vec::new(),
+            _ => None,
         };
         let tables = tables::of(&*self.store).map_err(TransactionOutcome::RolledBack)?;
-        self.call("making tables", rounds.is_ready(&*tables, &managed, needed))
+        self.call("making tables", rounds.is_ready::<S, K>(&*tables, &managed, needed))
             .await?
             .map_err(TransactionOutcome::RolledBack)
     }

@@ -243,8 +243,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let (letters, mut rounds) = (Vec::from_iter(part.records()), TablePreparation::default());
         loop {
             let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
-            let needed = foreseen.map(|foreseen| foreseen.alterations).unwrap_or_default();
-            if self.timed(rounds.is_ready(&*tables, &pass.sink.managed(&pass.place.topic), needed)).await? {
+            let managed = pass.sink.managed(&pass.place.topic);
+            if self.timed(rounds.is_ready::<S, K>(&*tables, &managed, foreseen)).await? {
                 return Ok(());
             }
             pass.sink = self.sink(&pass.place).await?;

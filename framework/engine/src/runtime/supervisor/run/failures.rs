@@ -20,8 +20,10 @@ impl<S: Store> Supervisor<S> {
     fn start_foreign_key_wait(&mut self, bad: &BadRecord, read: i64) {
         self.foreign_key_waits.record_missing_row(&bad.place, bad.offset, read, Instant::now());
         let (message, wait) = (&bad.message, show_duration(self.settings.foreign_key_wait));
-        let reason =
-            format!("offset {}: {message}; waiting up to {wait} for the row that it refers to", bad.offset);
+        let reason = format!(
+            "offset {}: {message}; waiting up to {wait} for the records of the related rows",
+            bad.offset
+        );
         self.status_logger.report_failure(&bad.place, &reason, None, "");
     }
 

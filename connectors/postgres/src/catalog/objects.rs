@@ -1,0 +1,21 @@
+//! Reads the objects of a table that can make it a wrong copy of its source.
+
+use oncesink_sql::plan::replica::TableObject;
+
+use super::Table;
+use crate::store::Tx;
+
+pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
+    let query =
+        sqlx::query_as(include_str!("objects.sql")).persistent(false).bind(table.oid).bind(tx.is_replica());
+    let rows: Vec<(String, String, String, Vec<String>)> = query.fetch_all(tx.sql()).await?;
+    let objects = rows.into_iter().map(|(kind, name, detail, columns)| match kind.as_str() {
+        "foreign key" => TableObject::ForeignKey { name, parent: detail },
+        "disabled action" => TableObject::DisabledAction { name },
+        "trigger" => TableObject::Trigger { name },
+        "persistent trigger" => TableObject::PersistentTrigger { name, fix: detail },
+        "unique index" => TableObject::UniqueIndex { name, columns, fix: Some(detail) },
+        kind => TableObject::Ancestor { name, is_partitioned: kind == "partitioned table" },
+    });
+    Ok(objects.collect())
+}

@@ -1,0 +1,57 @@
+-- Lists the objects of table $1 and of its partitions that can make a copy wrong. $2 says whether the store is
+-- in replica mode. Each row has a kind, a name, another table or a statement, and the columns of an index.
+WITH RECURSIVE mode AS (
+    SELECT $2 OR current_setting('session_replication_role') = 'replica' AS is_replica
+), tree AS (
+    SELECT $1::oid || ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree($1::oid) p) AS oids
+), ancestors (oid) AS (
+    SELECT $1::oid
+    UNION
+    SELECT UNNEST(ARRAY(SELECT i.inhparent FROM pg_catalog.pg_inherits i WHERE i.inhrelid = a.oid)) FROM ancestors a
+)
+SELECT CASE WHEN is_replica THEN 'disabled action' ELSE 'foreign key' END, k.conname::text,
+       (SELECT n.nspname || '.' || c.relname
+          FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = k.confrelid),
+       '{}'::text[]
+  FROM mode, pg_catalog.pg_constraint k
+ WHERE k.contype = 'f' AND k.conrelid = ANY ((SELECT oids FROM tree)::oid[])
+   AND (NOT is_replica OR k.confdeltype IN ('c', 'n', 'd') OR k.confupdtype IN ('c', 'n', 'd'))
+   -- The server repeats a foreign key for each partition on either side.
+   AND (SELECT p.conrelid = ANY (oids) FROM tree, pg_catalog.pg_constraint p WHERE p.oid = k.conparentid) IS NOT TRUE
+UNION ALL
+SELECT CASE WHEN t.tgenabled = 'O' THEN 'trigger' ELSE 'persistent trigger' END, t.tgname::text,
+       format('ALTER TABLE %s ENABLE TRIGGER %I;', (pg_identify_object('pg_class'::regclass, t.tgrelid, 0)).identity, t.tgname),
+       '{}'
+  FROM mode, pg_catalog.pg_trigger t
+ WHERE t.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND NOT t.tgisinternal AND (t.tgparentid = 0 OR t.tgrelid = $1)
+   -- The bits stand for INSERT, DELETE and UPDATE. TimescaleDB puts its trigger on every hypertable.
+   AND t.tgtype & 28 <> 0 AND t.tgname <> 'ts_insert_blocker'
+   AND t.tgenabled::text IN ('A', CASE WHEN is_replica THEN 'R' ELSE 'O' END)
+UNION ALL
+SELECT 'unique index', (SELECT c.relname::text FROM pg_catalog.pg_class c WHERE c.oid = i.indexrelid),
+       concat(
+           -- A foreign key can refer only to an index that is checked immediately.
+           (SELECT string_agg(format('ALTER TABLE %s DROP CONSTRAINT %I; ',
+                                     (pg_identify_object('pg_class'::regclass, f.conrelid, 0)).identity, f.conname), '')
+              FROM pg_catalog.pg_constraint f WHERE f.contype = 'f' AND f.conindid = i.indexrelid AND f.conparentid = 0),
+           COALESCE(
+               (SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', (pg_identify_object('pg_class'::regclass, i.indrelid, 0)).identity, k.conname)
+                       || CASE WHEN is_replica THEN format(', ADD CONSTRAINT %I %s DEFERRABLE;', k.conname, pg_get_constraintdef(k.oid))
+                               ELSE format('; %s;', plain.sql) END
+                  FROM pg_catalog.pg_constraint k
+                 WHERE k.conrelid = i.indrelid AND k.conindid = i.indexrelid AND k.contype IN ('u', 'x')),
+               format('DROP INDEX %s; %s;', (pg_identify_object('pg_class'::regclass, i.indexrelid, 0)).identity, plain.sql))),
+       ARRAY(SELECT a.attname::text FROM pg_catalog.pg_attribute a
+              WHERE i.indisunique AND a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]))
+  FROM mode, pg_catalog.pg_index i,
+       regexp_replace(pg_get_indexdef(i.indexrelid), '^CREATE (?:UNIQUE )?INDEX ((?:"[^"]*")+|[^ "]+) ON (?:ONLY )?',
+                      'CREATE INDEX \1 ON ') AS plain (sql)
+ WHERE i.indexrelid = ANY (ARRAY(SELECT COALESCE(pg_partition_root(x.indexrelid)::oid, x.indexrelid)
+                                   FROM pg_catalog.pg_index x WHERE x.indrelid = ANY ((SELECT oids FROM tree)::oid[])))
+   -- A deferrable constraint is checked by a trigger, which does not fire in replica mode.
+   AND (i.indisunique OR i.indisexclusion) AND NOT i.indisprimary AND (i.indimmediate OR NOT is_replica)
+UNION ALL
+SELECT CASE WHEN c.relkind = 'p' THEN 'partitioned table' ELSE 'parent table' END, n.nspname || '.' || c.relname, '', '{}'
+  FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+ WHERE c.oid = ANY (ARRAY(SELECT oid FROM ancestors)) AND c.oid <> $1
+ ORDER BY 1, 2

@@ -1,0 +1,61 @@
+//! What a copy needs from the source database and its connector.
+
+use crate::decode::debezium::{SourceDatabase, source_database};
+use crate::map::mapping::Mapping;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+use crate::table::object::TableObject;
+
+/// Each setting, with the only source that needs it.
+const SETTINGS: [(Option<SourceDatabase>, &str); 5] = [
+    (None, "skipped.operations=none, or a TRUNCATE is not copied"),
+    (
+        None,
+        "value.converter.replace.null.with.default=false, or the JSON converter turns NULL into the column's \
+         default. Confluent's converters need ignore.default.for.nullables=true instead",
+    ),
+    (
+        Some(SourceDatabase::Postgres),
+        "publish.via.partition.root=true, with the partitions in table.exclude.list, or a partitioned table \
+         gets no changes",
+    ),
+    (
+        Some(SourceDatabase::Postgres),
+        "REPLICA IDENTITY FULL on tables with large values, or a changed key or a resent event stops the sink",
+    ),
+    (
+        Some(SourceDatabase::Mysql),
+        "no ON DELETE or ON UPDATE actions in foreign keys, unless the server writes their changes to the binlog",
+    ),
+];
+
+/// Returns the settings to check for a source, or those of all sources if the events do not name theirs.
+pub(crate) fn settings(source: Option<SourceDatabase>) -> Vec<&'static str> {
+    let needed =
+        SETTINGS.into_iter().filter(|(only, _)| only.is_none() || source.is_none() || *only == source);
+    needed.map(|(_, setting)| setting).collect()
+}
+
+/// Returns the foreign keys whose actions replica mode has turned off.
+pub(crate) fn disabled_actions<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &str> {
+    mapping.table.objects().iter().filter_map(|object| match object {
+        TableObject::DisabledAction { name } => Some(name.as_str()),
+        _ => None,
+    })
+}
+
+/// Returns a named warning if neither the source of this event nor the target carries out cascades.
+pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<(String, String)> {
+    let keys = Vec::from_iter(disabled_actions(step.mapping));
+    if keys.is_empty() || source_database(step.input.value?)? != SourceDatabase::Mysql {
+        return None;
+    }
+    let table = step.mapping.table.display();
+    let text = format!(
+        "table {table} misses the changes of cascading foreign keys ({}), unless the source writes them to its \
+         binlog, because replica = true turns them off in the copy. Let the application change the child rows \
+         itself, or see docs/guides/copying-a-database.md for the servers that log cascades",
+        keys.join(", ")
+    );
+    Some((format!("cascades of {table}"), text))
+}

@@ -1,0 +1,116 @@
+//! Warns about the foreign keys, triggers, unique indexes and partitions of a copied table.
+//!
+//! If statements fix a problem, they follow `Run: ` at the end of the message.
+
+use std::collections::BTreeSet;
+
+use oncesink_engine::tables::TableWarning;
+
+use crate::batch::encode::TopicMappings;
+use crate::map::mapping::Mapping;
+use crate::table::column::Table;
+use crate::table::object::TableObject;
+
+const USE_REPLICA_MODE: &str = "Set replica = true in the sink's target";
+
+const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.via.partition.root=true and list the \
+    partitions in table.exclude.list. Then remove their topics from the sink, and copy the table again";
+
+impl<T: Table> TopicMappings<T> {
+    /// See [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
+    pub(crate) fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+        let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
+        for mapping in mappings.iter().filter(|mapping| mapping.mode.folds() && mapping.absent.is_none()) {
+            let table = mapping.table.display();
+            for object in mapping.table.objects() {
+                let needs_replica_mode =
+                    matches!(object, TableObject::ForeignKey { .. } | TableObject::Trigger { .. });
+                let message = describe(object, mapping, written);
+                warnings
+                    .extend(message.map(|message| TableWarning::new(&table, message, needs_replica_mode)));
+            }
+            let message = self.describe_separate_partitions(topic, mapping);
+            warnings.extend(message.map(|message| TableWarning::new(&table, message, false)));
+        }
+        warnings
+    }
+
+    /// Recognizes a partitioned source table whose partitions have become unrelated tables, as they do with
+    /// `create = true`. The events do not show partitioning, so this goes by names and columns.
+    fn describe_separate_partitions(&self, topic: &str, mapping: &Mapping<T>) -> Option<String> {
+        let columns = |mapping: &Mapping<T>| -> BTreeSet<String> {
+            mapping.table.columns().iter().map(|column| column.name.clone()).collect()
+        };
+        let is_partition = |object: &TableObject| matches!(object, TableObject::Ancestor { .. });
+        let prefix = format!("{topic}_");
+        let similar: BTreeSet<String> = self
+            .by_topic
+            .range(prefix.clone()..)
+            .take_while(|(name, _)| mapping.section.is_copy() && name.starts_with(&prefix))
+            .flat_map(|(_, routes)| routes.mappings())
+            .filter(|other| {
+                columns(other) == columns(mapping) && !other.table.objects().iter().any(is_partition)
+            })
+            .map(|other| other.table.display())
+            .collect();
+        // A single similar table is more likely an archive.
+        (similar.len() > 1).then(|| {
+            format!(
+                "the tables {} look like partitions of this table. If they are in the source, this table gets \
+                 no changes after its snapshot. {PUBLISH_VIA_ROOT}",
+                Vec::from_iter(similar).join(", ")
+            )
+        })
+    }
+}
+
+/// Returns the warning for an object, or `None` if it is harmless for this mapping.
+fn describe<T: Table>(
+    object: &TableObject,
+    mapping: &Mapping<T>,
+    written: &BTreeSet<&str>,
+) -> Option<String> {
+    let has_key = |columns: &[String]| {
+        mapping.key.iter().all(|key| columns.contains(&mapping.table.columns()[*key].name))
+    };
+    Some(match object {
+        TableObject::ForeignKey { name, parent } => format!(
+            "foreign key {name} to {parent} can stop the sink or lose rows, because changes do not arrive in \
+             the order that it needs. {USE_REPLICA_MODE}"
+        ),
+        // This depends on the source, which only the records show.
+        TableObject::DisabledAction { .. } => return None,
+        TableObject::Trigger { name } => {
+            format!("trigger {name} fires for copied rows, and can change the copy. {USE_REPLICA_MODE}")
+        }
+        TableObject::PersistentTrigger { name, fix } => format!(
+            "trigger {name} fires even with replica = true, and can change the copy. Keep it only if it was \
+             written for the copy. Run: {fix}"
+        ),
+        TableObject::HiddenTriggers { fix } => format!(
+            "triggers fire even with replica = true, and this account cannot see whether there are any. Run: {fix}"
+        ),
+        TableObject::UniqueIndex { name, columns, .. }
+            if has_key(columns) || mapping.merge.accepted_indexes.contains(name) =>
+        {
+            return None;
+        }
+        TableObject::UniqueIndex { name, fix, .. } => format!(
+            "index {name} rejects conflicting rows, so it can stop the sink when a value moves to another row. {}",
+            fix.as_ref().map_or_else(
+                || "Create the table without that UNIQUE constraint".to_owned(),
+                |fix| format!("Run: {fix}")
+            )
+        ),
+        TableObject::Ancestor { name, .. } if !written.contains(name.as_str()) => return None,
+        TableObject::Ancestor { name, is_partitioned: true } => format!(
+            "it is a partition of {name}, which the sink also writes, so an old snapshot can undo updates and \
+             bring back deleted rows. {PUBLISH_VIA_ROOT}"
+        ),
+        TableObject::Ancestor { name, is_partitioned: false } => format!(
+            "it inherits from {name}, which the sink also writes, so its rows can be copied twice. Remove the \
+             topic of {name} from the sink, or snapshot that table with SELECT * FROM ONLY in \
+             snapshot.select.statement.overrides"
+        ),
+    })
+}
