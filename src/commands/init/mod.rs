@@ -5,6 +5,7 @@
 
 pub(crate) mod create;
 mod files;
+mod replica;
 pub(crate) mod target;
 mod topics;
 
@@ -17,6 +18,7 @@ use serde_json::json;
 
 use self::create::DdlScript;
 use self::files::{ExistingInitFiles, NewFilesGuard};
+use self::replica::ExistingCopies;
 use self::target::{PASSWORD, TargetOption};
 use self::topics::SampledTopic;
 use crate::exit::{CliError, Exit};
@@ -54,9 +56,10 @@ pub(crate) struct InitArgs {
     #[arg(long)]
     offsets: bool,
 
-    /// Also create the target tables and the offsets table. Without this flag, init does not connect to the
-    /// database. To review the SQL first, run `init` without this flag, and then repeat the command with it.
-    /// The second command runs the existing SQL file, including your changes
+    /// Also create the target tables and the offsets table. Without this flag, init connects to the database
+    /// only to inspect the tables of Debezium topics. To review the SQL first, run `init` without this flag,
+    /// and then repeat the command with it. The second command runs the existing SQL file, including your
+    /// changes
     #[arg(long)]
     create: bool,
 }
@@ -78,7 +81,7 @@ pub(crate) fn run(
     if earlier.is_none() {
         files::must_be_new(&[path, &sql_path])?;
     }
-    let target = TargetOption::from_url(&init.target, registry)?;
+    let mut target = TargetOption::from_url(&init.target, registry)?;
     let runtime = tokio::runtime::Runtime::new()
         .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
     // Sinks and relays that the environment defines belong to another configuration file.
@@ -95,6 +98,10 @@ pub(crate) fn run(
         runtime.block_on(topics::sample_and_propose(registry, &read(&[])?, init))?;
     let config = read(&topics)?;
     topics.iter_mut().try_for_each(|topic| note_bad_records(registry, &config.sinks[0], topic))?;
+    let existing = runtime.block_on(ExistingCopies::read(registry, &config.sinks[0], &topics))?;
+    if existing.needs_replica_mode {
+        target.set_replica_mode();
+    }
     let creator = registry.table_creator(&config.sinks[0])?;
     let offline_sql = sql_file(&topics);
     let mut added_keys = Vec::new();
@@ -119,12 +126,16 @@ pub(crate) fn run(
     files.keep();
     let schema = schema::write_beside(path);
 
-    let (hints, next) = (hints(init, &topics), next_steps(init, &target, &sql_path));
+    let (mut hints, source_settings) = (hints(init, &topics), replica::source_settings(&topics));
+    // With --create, the tables that could not be inspected have just been created.
+    hints.extend(existing.hints.into_iter().filter(|_| !init.create || existing.needs_replica_mode));
+    let next = next_steps(init, &target, (existing.count < topics.len()).then_some(&sql_path));
     let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
     let summaries: Vec<_> = topics.iter().map(SampledTopic::json).collect();
-    let result = json!({ "config": path, "tables": sql_path, "topics": summaries, "left_out": lines, "created": created, "hints": hints, "next": next });
+    let result = json!({ "config": path, "tables": sql_path, "topics": summaries, "left_out": lines, "created": created, "hints": hints, "source_settings": source_settings, "next": next });
     lines.extend(topics.iter().map(SampledTopic::text));
     lines.extend(hints.iter().map(|hint| format!("hint: {hint}")));
+    lines.extend(source_settings.iter().map(|setting| format!("check at the source: {setting}")));
     lines.push(format!("{} {path} and {sql_path}", if earlier.is_some() { "kept" } else { "wrote" }));
     lines.extend(schema.map(|schema| format!("wrote {} for your editor", schema.display())));
     lines.extend(created);
@@ -146,17 +157,15 @@ fn hints(init: &InitArgs, topics: &[SampledTopic]) -> Vec<String> {
     snake_case.into_iter().chain(offsets).collect()
 }
 
-fn next_steps(init: &InitArgs, target: &TargetOption, sql: &Path) -> Vec<String> {
+/// `sql` is the file with the table definitions, unless all tables exist.
+fn next_steps(init: &InitArgs, target: &TargetOption, sql: Option<&Path>) -> Vec<String> {
     let mut next = Vec::new();
     if target.given != target.written {
         next.push(format!("export {PASSWORD}=...    # the password is not in the file"));
     }
     if !init.create {
-        next.extend([
-            format!("review {} and run it in the database", sql.display()),
-            command("migrate"),
-            command("check"),
-        ]);
+        next.extend(sql.map(|sql| format!("review {} and run it in the database", sql.display())));
+        next.extend([command("migrate"), command("check")]);
     }
     next.push(command("run"));
     next
@@ -218,7 +227,7 @@ start = \"earliest\"          # used until an offset is stored; or \"latest\", o
 on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the record and continues
 "
     );
-    for SampledTopic { name: topic, proposal, .. } in topics {
+    for sampled @ SampledTopic { name: topic, proposal, .. } in topics {
         text += &format!(
             "\n# Records are {}. Each field is written to the column with the same name.\n",
             proposal.format
@@ -227,6 +236,9 @@ on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the re
             proposal.notes.iter().map(|note| format!("# Note: {}\n", note.replace(char::is_control, " "))),
         );
         text += &format!("[sinks.{name}.tables.{}]\n{}", toml_string(topic), proposal.keys);
+        if sampled.is_copy() {
+            text += "truncate = \"apply\"          # a TRUNCATE at the source empties the table\n";
+        }
     }
     text
 }

@@ -39,6 +39,12 @@ impl TargetOption {
             if bare == url { String::new() } else { format!(", password = \"${{env:{PASSWORD}}}\"") };
         Ok(Self { given: keys(url, ""), written: keys(&bare, &password) })
     }
+
+    pub(super) fn set_replica_mode(&mut self) {
+        for table in [&mut self.given, &mut self.written] {
+            table.insert_str(table.len() - " }".len(), ", replica = true");
+        }
+    }
 }
 
 /// Removes the password from a URL, where it can follow the user name or be a query parameter. A `${env:...}`

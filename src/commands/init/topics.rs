@@ -30,6 +30,11 @@ impl SampledTopic {
         self.parts.iter().flat_map(Part::records).collect()
     }
 
+    /// Returns whether the proposed table is a copy of a source table.
+    pub(super) fn is_copy(&self) -> bool {
+        !self.proposal.source_settings.is_empty()
+    }
+
     pub(super) fn text(&self) -> String {
         let TableProposal { table, format, notes, .. } = &self.proposal;
         let notes: String = notes.iter().map(|note| format!("\n  note: {note}")).collect();

@@ -24,6 +24,7 @@ use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Encoding;
 use crate::dialect::types::ColumnType;
+use crate::replica::source;
 use crate::table::column::Table;
 
 /// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
@@ -65,6 +66,8 @@ pub struct TableProposal {
     pub camel_case: Option<String>,
     /// Whether each record adds rows, instead of changing the row of its key.
     pub appends: bool,
+    /// The settings to check at the source. The list is empty unless the table is a copy of a source table.
+    pub source_settings: Vec<&'static str>,
 }
 
 struct ProposedColumn {
@@ -124,6 +127,11 @@ pub(super) fn propose<T: Table>(
     Ok(TableProposal {
         camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
         appends: draft.primary.is_empty(),
+        source_settings: if draft.primary.is_empty() {
+            Vec::new()
+        } else {
+            source::settings(sample.source_database)
+        },
         sql: draft.sql(&table),
         keys: draft.section(&table),
         table,

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use oncesink_engine::Record;
 
 use crate::decode::arena::RecordArena;
-use crate::decode::debezium::{ChangeEvent, is_unavailable};
+use crate::decode::debezium::{ChangeEvent, SourceDatabase, is_unavailable, source_database};
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json::{self};
@@ -25,6 +25,7 @@ pub(super) struct RecordSample<'b> {
     keys: Vec<Option<JsonNode<'b>>>,
     /// The database, schema and table that each change event comes from.
     sources: BTreeSet<[Option<&'b str>; 3]>,
+    pub(super) source_database: Option<SourceDatabase>,
     pub(super) is_debezium: bool,
     pub(super) has_envelopes: bool,
     pub(super) is_registered: bool,
@@ -97,6 +98,7 @@ impl<'b> RecordSample<'b> {
             Ok(ChangeEvent::Delete(before)) => self.deleted_rows.extend(before.map(|row| value.row(row))),
             _ => return,
         }
+        self.source_database = self.source_database.or_else(|| source_database(value));
         self.keys.push(key.filter(|key| key.members().is_some()).and_then(|key| key.at(&[])));
         self.sources.insert(["db", "schema", "table"].map(|name| {
             let whole = json::below(value.node().raw, &["source".to_owned(), name.to_owned()]);
