@@ -231,6 +231,7 @@ mod tests {
             timeout,
             create: false,
             read_only: false,
+            is_replica: false,
             durability,
         };
         let mut session = open(&opening).await.unwrap();

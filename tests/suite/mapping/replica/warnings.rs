@@ -1,0 +1,149 @@
+//! `check`, `run` and `init` name what would make a copy wrong, and their fixes work.
+
+use oncesink_test_support::postgres::Schema;
+use serde_json::{Value, json};
+
+use super::{REPLICA, event, event_from, pipeline, tombstone};
+use crate::harness::{Folder, Mysql, Sqlite, TestDatabase, TestPipeline, on_all};
+
+on_all!(
+    the_printed_fixes_end_all_warnings,
+    cascades_of_a_source_that_does_not_log_them_are_named,
+    init_proposes_replica_mode_for_a_table_that_needs_it
+);
+
+/// Asserts that `check` gives exactly one warning with each of these texts, and runs their statements.
+async fn fix_warnings<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &[&str]) {
+    for warning in expect_warnings(pipeline, expected).await {
+        pipeline.schema.execute(warning.split_once("Run: ").expect(&warning).1).await;
+    }
+}
+
+async fn expect_warnings<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &[&str]) -> Vec<String> {
+    let report: Value = serde_json::from_str(&pipeline.cli("check --json").await.done()).unwrap();
+    let warnings = report["checks"].as_array().unwrap().iter().filter(|finding| finding["warning"] == true);
+    let warnings = Vec::from_iter(warnings.map(|finding| finding["says"].as_str().unwrap().to_owned()));
+    assert_eq!(warnings.len(), expected.len(), "{warnings:#?}");
+    assert!(warnings.iter().zip(expected).all(|(warning, text)| warning.contains(text)), "{warnings:#?}");
+    warnings
+}
+
+async fn the_printed_fixes_end_all_warnings<P: TestDatabase>() {
+    let mut pipeline = pipeline::<P>().await;
+    pipeline
+        .schema
+        .execute(
+            r#"CREATE UNIQUE INDEX "by email" ON t (email); CREATE UNIQUE INDEX harmless ON t (email, id)"#,
+        )
+        .await;
+    let warnings = expect_warnings(&pipeline, &["foreign key ", "index by email ", "trigger logs "]).await;
+    pipeline.cli("run --until-end").await.failed(0, &warnings[0]);
+
+    pipeline.target_keys = REPLICA.into();
+    let remaining = if P::KIND == "mysql" { 2 } else { 1 };
+    fix_warnings(&pipeline, &["index by email ", "trigger logs "][..remaining]).await;
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, [1, 2].map(|id| event(&json!({ "id": id, "email": "same" }))))
+        .await;
+    expect_warnings(&pipeline, &[]).await;
+    pipeline.run_until_end().await;
+    assert_eq!((pipeline.schema.count("t").await, pipeline.schema.count("audit").await), (2, 0));
+}
+
+async fn cascades_of_a_source_that_does_not_log_them_are_named<P: TestDatabase>() {
+    let mut pipeline = pipeline::<P>().await;
+    pipeline.target_keys = REPLICA.into();
+    pipeline.kafka.produce(&pipeline.topic, [event_from("mysql", &json!({ "id": 1 }))]).await;
+    pipeline.cli("check").await.failed(0, "misses the changes of cascading foreign keys");
+}
+
+async fn init_proposes_replica_mode_for_a_table_that_needs_it<P: TestDatabase>() {
+    let TestPipeline { kafka, schema, topic, url, .. } = pipeline::<P>().await;
+    schema.execute("CREATE TABLE plain (id integer PRIMARY KEY, parent integer)").await;
+    for (table, text) in
+        [("t", "has replica = true"), ("plain", "oncesink migrate"), ("absent", "could not be inspected")]
+    {
+        let (topic, folder) = (format!("{topic}.public.{table}"), Folder::with_password_of(&url));
+        kafka.create_topic(&topic, 1, &[]).await;
+        kafka.produce(&topic, [event(&json!({ "id": 1, "parent": 9 }))]).await;
+        let init = format!("oncesink init {topic} --brokers {} --target '{url}'", kafka.bootstrap());
+        let output = folder.says(&init, 0, text).await;
+        assert!(output.contains("publish.via.partition.root=true") && !output.contains("binlog"), "{output}");
+        assert_eq!(output.contains("review oncesink.sql"), table == "absent", "{output}");
+        assert_eq!(folder.read("oncesink.toml").contains("replica = true }"), table == "t");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn constraints_become_deferrable_on_postgres() {
+    let mut pipeline = pipeline::<Schema>().await;
+    pipeline.target_keys = REPLICA.into();
+    let ddl = "ALTER TABLE t ADD UNIQUE (email), ADD EXCLUDE (parent WITH =), ENABLE ALWAYS TRIGGER logs;
+               CREATE TABLE child (email text REFERENCES t (email))";
+    pipeline.schema.execute(ddl).await;
+    fix_warnings(&pipeline, &["(email) DEFERRABLE", "WITH =) DEFERRABLE", "trigger logs fires even"]).await;
+    expect_warnings(&pipeline, &[]).await;
+    let events = [1, 2].map(|id| event(&json!({ "id": id, "parent": 1, "email": "same" })));
+    pipeline.kafka.produce(&pipeline.topic, events).await;
+    pipeline.run_until_end().await;
+    assert_eq!((pipeline.schema.count("t").await, pipeline.schema.count("audit").await), (2, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn partitions_with_their_own_topics_are_named_on_postgres() {
+    let mut pipeline = TestPipeline::new("partitions", 1).await;
+    let root = pipeline.topic.clone();
+    pipeline.sink_lines = "table.format = 'debezium'".into();
+    pipeline
+        .schema
+        .execute(&format!(
+            "DROP TABLE {root}; CREATE TABLE {root} (id integer PRIMARY KEY) PARTITION BY LIST (id)"
+        ))
+        .await;
+    for nth in 1..=2 {
+        pipeline.schema.execute(&format!("CREATE TABLE {root}_{nth} (id integer PRIMARY KEY)")).await;
+        pipeline.kafka.create_topic(&format!("{root}_{nth}"), 1, &[]).await;
+        pipeline.more_topics += &format!(", '{root}_{nth}'");
+    }
+    expect_warnings(&pipeline, &["look like partitions"]).await;
+    pipeline.schema.execute(&format!("ALTER TABLE {root} ATTACH PARTITION {root}_1 DEFAULT")).await;
+    expect_warnings(&pipeline, &["it is a partition of"]).await;
+    (pipeline.topic, pipeline.more_topics) = (format!("{root}_1"), String::new());
+    expect_warnings(&pipeline, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_account_that_cannot_see_triggers_is_told_so_on_mysql() {
+    let mut pipeline = pipeline::<Mysql>().await;
+    let database = &pipeline.schema.database;
+    let (url, account) = database.unprivileged_account().await;
+    let grant = format!("GRANT SELECT, INSERT, UPDATE, DELETE ON {}.* TO {account}", database.name());
+    database.execute("DROP TRIGGER logs").await;
+    database.execute_as_root(&grant).await;
+    (pipeline.url, pipeline.target_keys) = (url, REPLICA.into());
+    let warnings = expect_warnings(&pipeline, &["cannot see"]).await;
+    database.execute_as_root(warnings[0].split_once("Run: ").unwrap().1).await;
+    expect_warnings(&pipeline, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_column_comes_with_the_update_for_existing_rows() {
+    let mut pipeline = pipeline::<Sqlite>().await;
+    pipeline.sink_lines += "table.unknown_fields = 'add'";
+    pipeline.schema.execute("INSERT INTO t VALUES (1, NULL, 'old')").await;
+    let fields = [("id", "int32"), ("parent", "int32"), ("mail", "string")]
+        .map(|(name, of)| json!({ "field": name, "type": of }));
+    let after = json!({ "field": "after", "type": "struct", "fields": fields });
+    let value = json!({
+        "schema": { "type": "struct", "fields": [after, { "field": "op", "type": "string" }] },
+        "payload": { "op": "c", "after": { "id": 2, "parent": null, "mail": "new" } },
+    });
+    pipeline.kafka.produce(&pipeline.topic, [tombstone(&json!(2)).value(value.to_string())]).await;
+    let checked = pipeline.cli("check").await.done();
+    assert!(checked.contains(r#"SET "mail" = <default>"#), "{checked}");
+    pipeline.cli("run --until-end").await.failed(0, "is NULL in the existing rows");
+    let (_, rename) = checked.split_once("which the events lack, run ").expect(&checked);
+    pipeline.schema.execute(rename.split_once(". If").unwrap().0).await;
+    assert_eq!(pipeline.schema.texts("SELECT mail FROM t ORDER BY id").await, ["old", "new"]);
+}
