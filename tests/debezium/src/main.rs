@@ -7,6 +7,7 @@ mod census;
 mod changes;
 mod column;
 mod compare;
+mod copy;
 mod handover;
 mod place;
 mod sink;
@@ -47,6 +48,9 @@ struct Arguments {
     /// Copy nothing: for a look at what Debezium sends.
     #[arg(long)]
     source_only: bool,
+    /// Only follow the guide to copying a database.
+    #[arg(long, exclusive = true)]
+    copy: bool,
     /// Instead: move from Debezium's JDBC sink to the command and back, and count the rows.
     #[arg(long = "move", exclusive = true)]
     moves: bool,
@@ -68,6 +72,9 @@ async fn main() -> ExitCode {
 
 /// What is wrong in the end, or why the end was not reached.
 async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
+    if arguments.copy {
+        return copy::run().await;
+    }
     let (kafka, servers) =
         tokio::join!(KafkaCluster::start(KafkaOptions::one().heap_mb(256)), Servers::start(!arguments.moves));
     if arguments.moves {
@@ -110,6 +117,9 @@ async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     for (source, _, sinks) in &pipelines {
         faults.extend(census::take(source, arguments.sample.as_deref()).await);
         faults.extend(all(sinks.iter().map(|sink| finish(source, sink))).await.err());
+    }
+    if arguments.only.is_empty() && !arguments.source_only {
+        faults.extend(copy::run().await.unwrap_or_else(|fault| vec![fault]));
     }
     Ok(faults)
 }

@@ -30,6 +30,12 @@ impl Connect {
         Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), MODEST, "", connectors)
     }
 
+    /// Like [`Self::start`], with the source offsets in a file from which a later worker can continue.
+    pub fn with_offsets_file(kafka: &Kafka, connectors: &[String], file: &std::path::Path) -> Self {
+        let more = format!("offset.storage.file.filename={}", file.display());
+        Self::of(kafka, "connect", include_str!("../../connect/pom.xml"), MODEST, &more, connectors)
+    }
+
     /// Starts a worker with JDBC sinks that commit their offsets only when they are stopped.
     pub fn with_jdbc_sinks(kafka: &Kafka, connectors: &[String]) -> Self {
         let more = "offset.flush.interval.ms=3600000\nconsumer.session.timeout.ms=15000";
