@@ -3,19 +3,21 @@
 //! Invariant: a real table is read only by a plain SELECT. A statement that also writes, such as
 //! `INSERT ... SELECT`, would lock its rows and would read past the snapshot.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::{Failure, FailureCause};
-use oncesink_sql::plan::AcceptedValueKind;
+use oncesink_engine::{Batch, Failure, FailureCause, SinkError};
 use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase, definition};
+use oncesink_sql::plan::{AcceptedValueKind, Changes, EqualKeys, TopicMappings};
+use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
 use crate::catalog::{self, ColumnType, Table};
-use crate::quote;
-use crate::sink::Mysql;
+use crate::sink::{BatchChanges, Mysql};
 use crate::store::{self, Tx};
+use crate::{quote, write};
 
 /// The error number for a missing privilege on a database.
 const DENIED: u16 = 1044;
@@ -26,10 +28,6 @@ const COLUMNS: &str = "
     SELECT COLUMN_NAME, COLUMN_TYPE, COLLATION_NAME FROM information_schema.COLUMNS
      WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?";
 
-const FOREIGN_KEYS: &str = "
-    SELECT UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME, DELETE_RULE
-      FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = ? AND TABLE_NAME = ?";
-
 const TRIGGERS: &str = "
     SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
 
@@ -37,39 +35,27 @@ const TRIGGERS: &str = "
 impl VerifiableDatabase for Mysql {
     type Store = store::Mysql;
 
+    const ROW_ADDRESS: &'static [&'static str] = &[];
+
     async fn snapshot(store: &store::Mysql) -> Result<Tx, Failure> {
         store.begin_snapshot().await
     }
 
-    async fn create(
-        tx: &mut Tx,
-        mut table: Table,
-        options: &ScratchOptions,
-    ) -> Result<(Table, RealTableBehaviour), Failure> {
-        let columns = ask(tx, COLUMNS, &table).await?;
-        let foreign_keys = ask(tx, FOREIGN_KEYS, &table).await?;
-        let triggers = ask(tx, TRIGGERS, &table).await?;
+    async fn rules(tx: &mut Tx, table: &Table) -> Result<TableRules, Failure> {
+        let columns = ask(tx, COLUMNS, table).await?;
         let real = definition::items(&table.definition, &MYSQL);
-        let checks = definition::checks(&real);
-
-        let mut facts = RealTableBehaviour::default();
-        facts.has_other_unique_indexes =
-            !options.copies_unique_indexes && table.unique.len() > options.keys.len();
-        facts.has_other_constraints = !foreign_keys.is_empty()
-            || !triggers.is_empty()
-            || (!options.copies_checks && !checks.is_empty())
+        let mut rules = TableRules::default();
+        rules.checks = definition::checks(&real);
+        rules.has_other_constraints = real.iter().any(|words| words.contains(&"FOREIGN"))
             || table.columns.iter().any(|column| column.takes == AcceptedValueKind::Generated)
-            || table.definition.contains("PARTITION BY");
-        for key in foreign_keys.iter().filter(|key| !["RESTRICT", "NO ACTION"].contains(&&*key[2])) {
-            facts.cascades_from.push(format!("{}.{}", key[0], key[1]));
+            || table.definition.contains("PARTITION BY")
+            || !ask(tx, TRIGGERS, table).await?.is_empty();
+        for index in &table.unique {
+            let parts = index.columns.iter().map(|name| name.as_ref().filter(|_| !index.has_prefix));
+            rules.add_unique_index(&table.columns, parts);
         }
-        let mut items = Vec::new();
         for (index, column) in table.columns.iter().enumerate() {
             let name = quote::identifier(&column.name);
-            if index >= options.real_columns {
-                items.push(format!("{name} bigint"));
-                continue;
-            }
             let found = columns.iter().find(|found| found[0] == column.name);
             let words = real.iter().find(|words| words.first() == Some(&&*name));
             let Some(([_, declared, collation], words)) =
@@ -81,55 +67,52 @@ impl VerifiableDatabase for Mysql {
             if !collation.is_empty() {
                 item = format!("{item} COLLATE {}", quote::identifier(collation));
             }
-            item.push_str(" NULL");
             let default = definition::word_after(words, "DEFAULT");
-            let is_generated = ["AUTO_INCREMENT", "UPDATE"].iter().any(|word| words.contains(word));
-            if is_generated || default.is_some_and(|default| !definition::is_literal(default, &MYSQL)) {
-                facts.generated_defaults.push(index);
-            } else if let (Some(default), false) = (default, options.is_partial) {
-                item = format!("{item} DEFAULT {default}");
-            }
-            items.push(item);
+            let is_generated = ["AUTO_INCREMENT", "UPDATE"].iter().any(|word| words.contains(word))
+                || default.is_some_and(|default| !definition::is_constant(default, &MYSQL));
+            rules.add_column(item + " NULL", default, is_generated);
+            rules.set_on_update.extend(words.contains(&"UPDATE").then_some(index));
         }
+        Ok(rules)
+    }
+
+    async fn create(
+        tx: &mut Tx,
+        mut table: Table,
+        name: &str,
+        rules: &TableRules,
+        indexed: &[usize],
+    ) -> Result<Table, Failure> {
+        let mut items = rules.definitions.clone();
+        items.push(format!("{} text", quote::list(table.names(&[items.len()]))));
         // A server with sql_require_primary_key demands one of temporary tables too.
         items.push("`oncesink row` bigint NOT NULL AUTO_INCREMENT PRIMARY KEY".to_owned());
-        items.extend(options.indexes.iter().map(|columns| index_on(&table, columns)));
-        if options.copies_unique_indexes {
-            let unique = real.iter().filter(|words| matches!(words.first(), Some(&("PRIMARY" | "UNIQUE"))));
-            let lists = unique.filter_map(|words| words.iter().find(|word| word.starts_with('(')));
-            items.extend(lists.map(|list| format!("UNIQUE KEY {list}")));
-        } else {
-            items.extend(
-                options.keys.iter().map(|key| format!("UNIQUE KEY ({})", quote::list(table.names(key)))),
-            );
-        }
-        items.extend(checks.into_iter().filter(|_| options.copies_checks));
-
-        (table.schema, table.name) = (tx.database().to_owned(), options.name.clone());
+        items.extend((!indexed.is_empty()).then(|| index_on(&table, indexed)));
+        (table.schema, table.name) = (tx.database().to_owned(), name.to_owned());
         let create = format!(
             "CREATE TEMPORARY TABLE {} ({}) ENGINE = InnoDB ROW_FORMAT = DYNAMIC",
             table.sql(),
             items.join(", ")
         );
         tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
-        table.readable = true;
+        (table.readable, table.auto_increment) = (true, None);
+        table.unique.clear();
         let replies = tx.run(&catalog::definition_commands(&table)).await.all()?;
         table.definition = catalog::definition_in(&replies)?;
-        options.adapt(&mut table.columns);
-        Ok((table, facts))
+        Ok(table)
     }
 
-    fn temporary(tx: &Tx, name: &str) -> String {
-        format!("{}.{name}", quote::identifier(tx.database()))
+    async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
+        let (batch, plan) = (Batch::new(Vec::new()), BatchChanges::inserting(table, rows));
+        write::write(tx, &batch, &TopicMappings::default(), &EqualKeys::default(), &plan).await.map(drop)
     }
 
     fn drop_statement(table: &str) -> Option<String> {
         Some(format!("DROP TEMPORARY TABLE {table}"))
     }
 
-    async fn execute(tx: &mut Tx, sql: &str) -> Result<(), Failure> {
-        tx.sql().execute(sql).await?;
-        Ok(())
+    async fn execute(tx: &mut Tx, sql: &str) -> Result<u64, Failure> {
+        Ok(tx.sql().execute(sql).await?.rows_affected())
     }
 
     async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
@@ -160,6 +143,30 @@ impl VerifiableDatabase for Mysql {
             _ => name,
         };
         format!("CAST({value} AS BINARY)")
+    }
+
+    fn text_literal(text: &[u8]) -> String {
+        format!("_binary X'{}'", hex::encode(text))
+    }
+
+    fn value_literal(table: &Table, column: usize, text: &[u8]) -> String {
+        use ColumnType::{Binary, Bits, Boolean, Bytes, Decimal, Double, Float, Signed, Unsigned, Year};
+        let is_number = !text.is_empty() && text.iter().all(|byte| b"0123456789.e+-".contains(byte));
+        match table.kind(column) {
+            // A string would be compared with a number in floating point.
+            Some(
+                Signed(_)
+                | Unsigned(_)
+                | Boolean { .. }
+                | Bits(_)
+                | Decimal { .. }
+                | Float { .. }
+                | Double { .. }
+                | Year,
+            ) if is_number => String::from_utf8_lossy(text).into_owned(),
+            Some(Binary(_) | Bytes(_)) | None => Self::text_literal(text),
+            Some(_) => format!("_utf8mb4 X'{}'", hex::encode(text)),
+        }
     }
 
     fn checksum(table: &Table, columns: &[usize], seed: i32) -> String {

@@ -39,9 +39,7 @@ pub(crate) async fn write(
     let mut script = Script::new(tx.server(), indexed);
     script.add_steps(&steps, Form::default())?;
 
-    // A verification must reach the same verdicts as the sink did, but does not mark its batches.
-    let may_search = batch.is_suspected() || plan.work.iter().any(|work| work.table.is_temporary());
-    let checkpoint = if may_search { Some(tx.checkpoint().await?) } else { None };
+    let checkpoint = if batch.is_suspected() { Some(tx.checkpoint().await?) } else { None };
     let findings = script.run(tx).await?;
     match checkpoint {
         Some(checkpoint) if !findings.is_conclusive() => {

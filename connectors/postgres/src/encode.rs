@@ -65,6 +65,14 @@ pub(crate) fn encode(batch: &Batch, mappings: &TopicMappings<Table>) -> Result<E
     Ok(Encoder::encode(targets, &planned, if has_many { LARGE_GROUP_ROWS } else { 1 }))
 }
 
+/// Encodes the inserts that fill a scratch table.
+pub(crate) fn encode_inserts(table: &Arc<Table>, rows: Changes) -> EncodedBatch {
+    let group_rows_min = if rows.groups().nth(FEW_GROUPS).is_some() { LARGE_GROUP_ROWS } else { 1 };
+    let targets = [WriteTarget { table: Arc::clone(table), mode: Mode::Insert, key: Vec::new() }];
+    let planned = plan::EncodedBatch { targets: vec![(0, rows)], written: Written::default() };
+    Encoder::encode(&targets, &planned, group_rows_min)
+}
+
 /// Encodes a batch as blocks that write each record on its own, and report those that the server rejects.
 /// Returns `None` if a block cannot judge some record.
 pub(crate) fn encode_by_record(

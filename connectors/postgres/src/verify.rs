@@ -3,22 +3,26 @@
 //! A scratch table is built from the catalog, because `LIKE` would lock the real table until the transaction
 //! ends and would copy defaults that advance its sequences.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::Failure;
-use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase};
+use oncesink_engine::{Class, Failure, SinkError};
+use oncesink_sql::plan::Changes;
+use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
+use crate::block::may_come_from_parsing;
 use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions};
-use crate::quote;
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
+use crate::{encode, quote, write};
 
 /// The SQLSTATE insufficient_privilege.
 const DENIED: &str = "42501";
-/// The type of the columns that only a scratch table has.
-const BIGINT: Oid = Oid(20);
+/// The type of the column that only a scratch table has.
+const TEXT: Oid = Oid(25);
 
 /// A query for the columns with their base types, collations and defaults. A default is constant if it calls
 /// only immutable functions.
@@ -48,97 +52,77 @@ const COLUMNS: &str = r"
      CROSS JOIN LATERAL (SELECT COALESCE(d.adbin, own.typdefaultbin)) AS e (tree)
      WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped";
 
-/// A query for the unique indexes from `USING` on, the check constraints, and whatever else can reject or
-/// remove a row.
+/// A query for the check constraints, and for whatever else can reject a row. A check that refers to the whole
+/// row cannot be evaluated on another table.
 const RULES: &str = r"
-    SELECT ARRAY(SELECT substring(pg_get_indexdef(i.indexrelid) FROM ' USING \w+ \(.*$')
-                   FROM pg_catalog.pg_index i WHERE i.indrelid = $1 AND i.indisunique) AS indexes,
-           ARRAY(SELECT pg_get_constraintdef(k.oid)
+    SELECT (SELECT count(*) FROM pg_catalog.pg_index i WHERE i.indrelid = $1 AND i.indisunique) AS indexes,
+           ARRAY(SELECT '(' || pg_get_expr(k.conbin, k.conrelid) || ')'
                    FROM pg_catalog.pg_constraint k WHERE k.conrelid = $1 AND k.contype = 'c') AS checks,
+           EXISTS (SELECT FROM pg_catalog.pg_index i WHERE i.indrelid = $1
+                      AND (i.indisexclusion OR pg_get_indexdef(i.indexrelid) ~ 'NULLS NOT DISTINCT')) AS has_exclusions,
            EXISTS (SELECT FROM pg_catalog.pg_constraint k
-                    WHERE k.conrelid = $1 AND k.contype = 'x') AS has_exclusions,
-           EXISTS (SELECT FROM pg_catalog.pg_constraint k WHERE k.conrelid = $1 AND k.contype = 'f')
+                    WHERE k.conrelid = $1 AND (k.contype = 'f' OR 1 > ANY (k.conkey)))
                OR EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND NOT t.tgisinternal)
-               OR EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhparent = $1) AS has_others,
-           ARRAY(SELECT n.nspname || '.' || c.relname
-                   FROM pg_catalog.pg_constraint k
-                   JOIN pg_catalog.pg_class c ON c.oid = k.confrelid
-                   JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-                  WHERE k.conrelid = $1 AND k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd')) AS parents";
+               OR EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhparent = $1) AS has_others";
 
 #[async_trait]
 impl VerifiableDatabase for Postgres {
     type Store = store::Postgres;
 
-    const READ_ONLY: Option<&'static str> = Some("SET TRANSACTION READ ONLY");
+    const ROW_ADDRESS: &'static [&'static str] = &["tableoid", "ctid"];
+    const OVERRIDING: &'static str = "OVERRIDING SYSTEM VALUE";
 
     async fn snapshot(store: &store::Postgres) -> Result<Tx, Failure> {
         let mut tx = store.begin_snapshot().await?;
-        // The scratch tables grow from empty and have no statistics, so a cached plan would become slow.
         let settings = "SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = '10min'; \
-                        SET LOCAL plan_cache_mode = force_custom_plan; SET LOCAL jit = off; \
+                        SET LOCAL jit = off; \
                         SET LOCAL work_mem = '64MB'; SET LOCAL extra_float_digits = 3";
         tx.sql().execute(settings).await?;
         Ok(tx)
     }
 
-    async fn create(
-        tx: &mut Tx,
-        mut table: Table,
-        options: &ScratchOptions,
-    ) -> Result<(Table, RealTableBehaviour), Failure> {
+    async fn rules(tx: &mut Tx, table: &Table) -> Result<TableRules, Failure> {
         // Printing a definition can lock its table, and the rollback releases that lock.
         tx.sql().execute("SAVEPOINT oncesink_catalog").await?;
         let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
-        let rules = sqlx::query(RULES).persistent(false).bind(table.oid).fetch_one(tx.sql()).await?;
+        let found = sqlx::query(RULES).persistent(false).bind(table.oid).fetch_one(tx.sql()).await?;
         tx.sql()
             .execute("ROLLBACK TO SAVEPOINT oncesink_catalog; RELEASE SAVEPOINT oncesink_catalog")
             .await?;
-        let (indexes, checks): (Vec<String>, Vec<String>) =
-            (rules.try_get("indexes")?, rules.try_get("checks")?);
 
-        let mut facts = RealTableBehaviour::default();
-        facts.hides_rows = table.row_security;
-        facts.cascades_from = rules.try_get("parents")?;
-        facts.has_other_unique_indexes = rules.try_get("has_exclusions")?
-            || (!options.copies_unique_indexes && indexes.len() > options.keys.len());
-        facts.has_other_constraints =
-            rules.try_get("has_others")? || (!options.copies_checks && !checks.is_empty());
-        let mut items = Vec::new();
-        for (index, column) in table.columns.iter().enumerate() {
-            let name = quote::identifier(&column.name);
-            if index >= options.real_columns {
-                items.push(format!("{name} bigint"));
-                continue;
-            }
+        let mut rules = TableRules::default();
+        (rules.hides_rows, rules.checks) = (table.row_security, found.try_get("checks")?);
+        rules.has_other_constraints = found.try_get("has_others")?;
+        rules.has_other_unique_indexes = found.try_get("has_exclusions")?
+            || found.try_get::<i64, _>("indexes")? > table.unique.len() as i64;
+        table.unique.iter().for_each(|index| rules.add_unique_index(&table.columns, index.iter().map(Some)));
+        for column in &table.columns {
             let row =
                 columns.iter().find(|row| row.try_get::<&str, _>("name").is_ok_and(|of| of == column.name));
             let row = row.ok_or_else(|| Failure::fatal("the table was altered; run the command again"))?;
-            let mut item = format!("{name} {}", row.try_get::<&str, _>("type")?);
-            facts.has_other_constraints |= row.try_get::<bool, _>("has_rules")?;
-            if !row.try_get::<bool, _>("is_constant")? {
-                facts.generated_defaults.push(index);
-            } else if let (Some(default), false) =
-                (row.try_get::<Option<&str>, _>("expression")?, options.is_partial)
-            {
-                item = format!("{item} DEFAULT ({default})");
-            }
-            items.push(item);
+            let item = format!("{} {}", quote::identifier(&column.name), row.try_get::<&str, _>("type")?);
+            let default = row.try_get::<Option<&str>, _>("expression")?.map(|default| format!("({default})"));
+            rules.add_column(item, default.as_deref(), !row.try_get::<bool, _>("is_constant")?);
+            rules.has_other_constraints |= row.try_get::<bool, _>("has_rules")?;
         }
-        items.extend(checks.into_iter().filter(|_| options.copies_checks));
+        Ok(rules)
+    }
 
-        let name = Self::temporary(tx, &options.name);
-        let index = |kind: &str, columns: &Vec<usize>| {
-            format!("CREATE {kind} ON {name} ({})", quote::list(table.names(columns)))
-        };
-        let mut statements = vec![format!("CREATE TEMPORARY TABLE {name} ({})", items.join(", "))];
-        statements.extend(options.indexes.iter().map(|columns| index("INDEX", columns)));
-        if options.copies_unique_indexes {
-            statements.extend(indexes.iter().map(|using| format!("CREATE UNIQUE INDEX ON {name}{using}")));
-        } else {
-            statements.extend(options.keys.iter().map(|columns| index("UNIQUE INDEX", columns)));
+    async fn create(
+        tx: &mut Tx,
+        mut table: Table,
+        name: &str,
+        rules: &TableRules,
+        indexed: &[usize],
+    ) -> Result<Table, Failure> {
+        let (name, notes) = (format!("pg_temp.{name}"), rules.definitions.len());
+        let columns =
+            format!("{}, {} text", rules.definitions.join(", "), quote::list(table.names(&[notes])));
+        let mut statements = format!("CREATE TEMPORARY TABLE {name} ({columns})");
+        if !indexed.is_empty() {
+            statements += &format!("; CREATE INDEX ON {name} ({})", quote::list(table.names(indexed)));
         }
-        tx.sql().execute(&*statements.join("; ")).await.map_err(with_grant)?;
+        tx.sql().execute(&*statements).await.map_err(with_grant)?;
 
         let oid = sqlx::query_scalar("SELECT $1::text::regclass::oid").persistent(false).bind(&name);
         table.oid = oid.fetch_one(tx.sql()).await?;
@@ -148,27 +132,32 @@ impl VerifiableDatabase for Postgres {
         table.name = present.try_get("name")?;
         table.fingerprint = present.try_get("fingerprint")?;
         table.omissions = omissions(tx, &[table.oid]).await?.remove(&table.oid).unwrap_or_default();
-        let bigint = TypeCatalog::read(tx, &[BIGINT]).await?.resolve(BIGINT.0, -1);
-        table.types[options.real_columns..].fill(bigint);
+        table.types[notes] = TypeCatalog::read(tx, &[TEXT]).await?.resolve(TEXT.0, -1);
         // A staging table is emptied only by a commit.
         table.may_stage = false;
         (table.row_security, table.has_children, table.overriding) = (false, false, false);
         table.rejects_row_locks = Default::default();
-        options.adapt(&mut table.columns);
-        Ok((table, facts))
+        Ok(table)
     }
 
-    fn temporary(_: &Tx, name: &str) -> String {
-        format!("pg_temp.{name}")
+    async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
+        let plan = encode::encode_inserts(table, rows);
+        match write::send(tx, &plan).await {
+            Err(SinkError::Failed(failure))
+                if plan.has_parsed && failure.sql_state.as_deref().is_some_and(may_come_from_parsing) =>
+            {
+                Err(Failure { class: Class::BadRecord, ..failure }.into())
+            }
+            sent => sent.map(drop),
+        }
     }
 
     fn drop_statement(_: &str) -> Option<String> {
         None
     }
 
-    async fn execute(tx: &mut Tx, sql: &str) -> Result<(), Failure> {
-        tx.sql().execute(sql).await?;
-        Ok(())
+    async fn execute(tx: &mut Tx, sql: &str) -> Result<u64, Failure> {
+        Ok(tx.sql().execute(sql).await?.rows_affected())
     }
 
     async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
@@ -182,6 +171,15 @@ impl VerifiableDatabase for Postgres {
 
     fn text(table: &Table, column: usize) -> String {
         format!("{}::text COLLATE \"C\"", quote::list(table.names(&[column])))
+    }
+
+    fn text_literal(text: &[u8]) -> String {
+        // An escape string means the same whatever standard_conforming_strings is.
+        format!("E'{}'", String::from_utf8_lossy(text).replace('\\', "\\\\").replace('\'', "''"))
+    }
+
+    fn value_literal(_: &Table, _: usize, text: &[u8]) -> String {
+        Self::text_literal(text)
     }
 
     fn checksum(table: &Table, columns: &[usize], seed: i32) -> String {

@@ -2,17 +2,20 @@
 //!
 //! Scratch tables live in the connection's temporary database, so the write lock of the file is never taken.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::Failure;
+use oncesink_engine::{Batch, Failure, SinkError};
 use oncesink_sql::plan::dialect::SQLITE;
-use oncesink_sql::plan::{AcceptedValueKind, quote};
-use oncesink_sql::verify::{RealTableBehaviour, RowVisitor, ScratchOptions, VerifiableDatabase, definition};
+use oncesink_sql::plan::{AcceptedValueKind, Changes, quote};
+use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
 use sqlx::{Executor, Row};
 
-use crate::catalog::{ColumnType, Table, UniqueIndex};
-use crate::sink::Sqlite;
+use crate::catalog::{ColumnType, Table};
+use crate::sink::{BatchChanges, Sqlite};
 use crate::store::{self, HASH_FUNCTION, Tx};
+use crate::write;
 
 /// The number of arguments for one call of a function, which SQLite limits.
 const ARGUMENTS_MAX: usize = 100;
@@ -28,89 +31,88 @@ const RULES: &str = "
 
 const TYPES: &str = "SELECT name, type FROM pragma_table_xinfo(?1, 'main')";
 
-const PARENTS: &str = "
-    SELECT DISTINCT s.name FROM pragma_foreign_key_list(?1, 'main') AS f
-      JOIN main.sqlite_schema AS s ON s.type = 'table' AND s.name = f.\"table\" COLLATE NOCASE
-     WHERE f.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')";
-
 #[async_trait]
 impl VerifiableDatabase for Sqlite {
     type Store = store::Sqlite;
+
+    const ROW_ADDRESS: &'static [&'static str] = &["_rowid_"];
 
     async fn snapshot(store: &store::Sqlite) -> Result<Tx, Failure> {
         store.begin_snapshot().await
     }
 
-    async fn create(
-        tx: &mut Tx,
-        mut table: Table,
-        options: &ScratchOptions,
-    ) -> Result<(Table, RealTableBehaviour), Failure> {
+    async fn rules(tx: &mut Tx, table: &Table) -> Result<TableRules, Failure> {
         let (statement, partial_indexes, has_others): (String, i64, bool) =
             sqlx::query_as(RULES).bind(&table.name).fetch_one(tx.sql()).await?;
         let types: Vec<(String, String)> =
             sqlx::query_as(TYPES).bind(&table.name).fetch_all(tx.sql()).await?;
-        let checks = definition::checks(&definition::items(&statement, &SQLITE));
-        let mut facts = RealTableBehaviour::default();
-        facts.cascades_from = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;
-        facts.has_other_constraints = has_others
-            || (!options.copies_checks && !checks.is_empty())
+        let mut rules = TableRules::default();
+        rules.checks = definition::checks(&definition::items(&statement, &SQLITE));
+        // A check that names its table cannot be evaluated on another one.
+        let has_qualified_name =
+            |check: &String| check.split('.').skip(1).any(|rest| !rest.starts_with(char::is_numeric));
+        rules.has_other_constraints = has_others
+            || rules.checks.iter().any(has_qualified_name)
             || table.columns.iter().any(|column| column.takes == AcceptedValueKind::Generated);
-
-        let mut items = Vec::new();
+        rules.has_other_unique_indexes = partial_indexes > 0;
+        table
+            .unique
+            .iter()
+            .for_each(|index| rules.add_unique_index(&table.columns, index.columns.iter().map(Some)));
         for (index, column) in table.columns.iter().enumerate() {
             // The declared type decides the affinity. ANY has none only in a STRICT table.
-            let declared =
-                types.iter().find(|(name, _)| *name == column.name).map_or("INTEGER", |(_, of)| of);
+            let declared = types.iter().find(|(name, _)| *name == column.name).map_or("", |(_, of)| of);
             let mut item = quote::identifier(&column.name);
             if !declared.is_empty() && table.kind(index) != Some(ColumnType::Any) {
                 item = format!("{item} {}", quote::identifier(declared));
             }
-            match table.defaults.get(index).and_then(Option::as_deref) {
-                Some(default) if !definition::is_literal(default, &SQLITE) => {
-                    facts.generated_defaults.push(index)
+            let default = table.defaults.get(index).and_then(Option::as_deref).map(|default| {
+                if definition::is_literal(default, &SQLITE) {
+                    default.to_owned()
+                } else {
+                    format!("({default})")
                 }
-                Some(default) if !options.is_partial => item = format!("{item} DEFAULT {default}"),
+            });
+            let is_generated = match &default {
+                Some(default) => !definition::is_constant(default, &SQLITE),
                 // A column that is NOT NULL but optional, without a default, is the rowid.
-                None if column.not_null && !column.required => facts.generated_defaults.push(index),
-                _ => {}
-            }
-            items.push(item);
+                None => column.not_null && !column.required,
+            };
+            rules.add_column(item, default.as_deref(), is_generated);
         }
-        items.extend(checks.into_iter().filter(|_| options.copies_checks));
-
-        let list = |columns: &Vec<usize>| quote::list(table.names(columns));
-        let copies: Vec<Option<String>> =
-            table.unique.iter().map(|index| columns_of(&table, index)).collect();
-        let unique: Vec<String> = match options.copies_unique_indexes {
-            true => copies.iter().flatten().cloned().collect(),
-            false => options.keys.iter().map(list).collect(),
-        };
-        facts.has_other_unique_indexes = partial_indexes > 0 || unique.len() < copies.len();
-        items.extend(unique.iter().map(|columns| format!("UNIQUE ({columns})")));
-        let name = &options.name;
-        let mut statements = vec![format!("CREATE TEMPORARY TABLE {name} ({})", items.join(", "))];
-        for (nth, columns) in options.indexes.iter().enumerate() {
-            statements.push(format!("CREATE INDEX temp.{name}_{nth} ON {name} ({})", list(columns)));
-        }
-        tx.sql().execute(&*statements.join("; ")).await?;
-
-        (table.name, table.is_temporary) = (name.clone(), true);
-        options.adapt(&mut table.columns);
-        Ok((table, facts))
+        Ok(rules)
     }
 
-    fn temporary(_: &Tx, name: &str) -> String {
-        format!("temp.{name}")
+    async fn create(
+        tx: &mut Tx,
+        mut table: Table,
+        name: &str,
+        rules: &TableRules,
+        indexed: &[usize],
+    ) -> Result<Table, Failure> {
+        let notes = quote::list(table.names(&[rules.definitions.len()]));
+        let mut statements =
+            format!("CREATE TEMPORARY TABLE {name} ({}, {notes} TEXT)", rules.definitions.join(", "));
+        if !indexed.is_empty() {
+            statements +=
+                &format!("; CREATE INDEX temp.{name}_key ON {name} ({})", quote::list(table.names(indexed)));
+        }
+        tx.sql().execute(&*statements).await?;
+        (table.name, table.is_temporary) = (name.to_owned(), true);
+        table.schema_version = crate::catalog::schema_version(tx).await?;
+        Ok(table)
+    }
+
+    async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
+        write::write(tx, &Batch::new(Vec::new()), &BatchChanges::inserting(table, rows)).await.map(drop)
     }
 
     fn drop_statement(table: &str) -> Option<String> {
         Some(format!("DROP TABLE {table}"))
     }
 
-    async fn execute(tx: &mut Tx, sql: &str) -> Result<(), Failure> {
-        tx.sql().execute(sql).await?;
-        Ok(())
+    async fn execute(tx: &mut Tx, sql: &str) -> Result<u64, Failure> {
+        Ok(tx.sql().execute(sql).await?.rows_affected())
     }
 
     async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
@@ -132,6 +134,28 @@ impl VerifiableDatabase for Sqlite {
         format!("CASE typeof({name}) WHEN 'null' THEN NULL WHEN 'text' THEN {text} ELSE quote({name}) END")
     }
 
+    fn text_literal(text: &[u8]) -> String {
+        match std::str::from_utf8(text) {
+            Ok(text) => format!("('{}')", text.replace('\'', "''").replace('\0', "' || char(0) || '")),
+            Err(_) => format!("CAST(X'{}' AS text)", hex::encode(text)),
+        }
+    }
+
+    fn value_literal(table: &Table, column: usize, text: &[u8]) -> String {
+        let is_number = !text.is_empty() && text.iter().all(|byte| b"0123456789.e+-".contains(byte));
+        let is_untyped = matches!(table.kind(column), Some(ColumnType::Any) | None);
+        let holds_bytes = is_untyped || matches!(table.kind(column), Some(ColumnType::Blob(_)));
+        match text {
+            [b'X', b'\'', digits @ .., b'\''] if holds_bytes && digits.iter().all(u8::is_ascii_hexdigit) => {
+                String::from_utf8_lossy(text).into_owned()
+            }
+            [b'\'', text @ .., b'\''] if is_untyped => Self::text_literal(text),
+            _ if is_untyped && is_number => String::from_utf8_lossy(text).into_owned(),
+            // The affinity of the column turns the text of a number into that number.
+            _ => Self::text_literal(text),
+        }
+    }
+
     fn checksum(table: &Table, columns: &[usize], seed: i32) -> String {
         let names: Vec<String> =
             table.names(columns).map(|name| format!("t.{}", quote::identifier(name))).collect();
@@ -149,18 +173,5 @@ impl VerifiableDatabase for Sqlite {
 
     fn order(columns: &[String]) -> String {
         columns.iter().map(|column| format!("{column} COLLATE BINARY")).collect::<Vec<_>>().join(", ")
-    }
-}
-
-/// Returns the column list of a unique index, unless it has an expression or an unknown mix of collations.
-fn columns_of(table: &Table, index: &UniqueIndex) -> Option<String> {
-    let is_column = |name: &String| table.columns.iter().any(|column| column.name == *name);
-    let list = quote::list(index.columns.iter().map(String::as_str));
-    match &index.inexact_collation {
-        _ if !index.columns.iter().all(is_column) => None,
-        None => Some(list),
-        Some(collation) => {
-            (index.columns.len() == 1).then(|| format!("{list} COLLATE {}", quote::identifier(collation)))
-        }
     }
 }

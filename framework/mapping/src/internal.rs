@@ -1,5 +1,8 @@
 //! Items that only oncesink's own crates need. They may change in any version.
 
-pub use crate::batch::usage::ColumnUsage;
 pub use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
-pub use crate::scratch::{DestinationTable, RECORD_COLUMNS};
+pub use crate::verify::destination::DestinationTable;
+pub use crate::verify::row_change::{
+    Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RecordChanges, RowChange,
+};
+pub use crate::verify::scratch::inserts;

@@ -8,7 +8,7 @@ fn imports_point_only_downwards() {
             &["dialect", "table", "value"],
             &["convert", "decode"],
             &["batch", "config", "declared", "expression", "map", "route", "statement"],
-            &["ddl", "extract", "offline", "origin", "preview", "read_tables", "replica", "scratch", "sink"],
+            &["ddl", "extract", "offline", "origin", "preview", "read_tables", "replica", "sink", "verify"],
             &["internal", "plan", "layer_check"],
         ],
     );

@@ -30,9 +30,9 @@ mod origin;
 mod preview;
 mod read_tables;
 mod replica;
-mod scratch;
 #[doc(hidden)]
 pub mod sink;
+mod verify;
 
 #[doc(hidden)]
 pub mod internal;

@@ -1,22 +1,25 @@
 //! `verify`: compares the tables of sinks with their topics.
 //!
-//! Invariant: the exit code is 0 only if everything was compared and is equal, and 1 only for a difference.
+//! Invariant: the exit code is 1 only for a difference. Without `--allow-unverified`, it is 0 only if
+//! everything was compared and is equal.
 
 mod text;
+
+use std::io::IsTerminal;
 
 use clap::Args;
 use futures_util::future::LocalBoxFuture;
 use oncesink::config::SinkSection;
 use oncesink::verify::{
-    MismatchCounts, SinkReport, VerifiableDatabase, VerifyOutcome, VerifyRequest, verify,
+    MismatchCounts, SinkReport, VerifiableDatabase, Verification, VerifyOutcome, VerifyRequest,
 };
 use oncesink::{Failure, OperableStore};
 use serde::Serialize;
 
 use super::{CommandContext, operator_name, sink_error};
 use crate::exit::{CliError, Exit};
-use crate::partition_selector;
 use crate::progress::ProgressReporter;
+use crate::{logging, partition_selector};
 
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {
@@ -30,6 +33,22 @@ pub(crate) struct VerifyArgs {
     /// Show the values of the rows in the examples, and not only their keys
     #[arg(long)]
     values: bool,
+
+    /// Exit with 0 if everything that can be checked matches, even if some rows are unverified
+    #[arg(long)]
+    allow_unverified: bool,
+
+    /// Show how the proven differences would be corrected, and correct them after a confirmation
+    #[arg(long)]
+    repair: bool,
+
+    /// Repair without asking for a confirmation
+    #[arg(long, requires = "repair")]
+    yes: bool,
+
+    /// The reason for the repair, which is recorded in its events
+    #[arg(long, value_name = "TEXT", requires = "repair")]
+    reason: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -51,10 +70,13 @@ pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Res
         summary.result = summary.result.max(report.result);
         summary.counts += report.counts;
     }
-    context.output.print(&summary, &reports.iter().map(text::render).collect::<Vec<_>>().join("\n"))?;
+    let render = |report| text::render(report, text::next_step(report, arguments.repair));
+    context.output.print(&summary, &Vec::from_iter(reports.iter().map(render)).join("\n"))?;
+    let is_accepted = arguments.allow_unverified && !reports.iter().any(SinkReport::needs_attention);
     Ok(match summary.result {
         VerifyOutcome::Equal => Exit::Done,
         VerifyOutcome::Different => Exit::Refused,
+        VerifyOutcome::Incomplete if is_accepted => Exit::Done,
         VerifyOutcome::Incomplete => Exit::Fatal,
     })
 }
@@ -116,12 +138,35 @@ where
         sink,
         examples: arguments.examples,
         shows_values: arguments.values,
+        plans_repair: arguments.repair,
         progress: &|read, total| {
             progress.set_total(total);
             progress.set_position(read);
         },
     };
-    let report = verify::<D>(&store, &request).await;
+    let compared = async {
+        let mut verification = Verification::<D>::new(&store, &request).await?;
+        verification.compare().await.map(|report| (verification, report))
+    };
+    let compared = compared.await;
     progress.finish();
-    report
+    let (mut verification, report) = compared?;
+    if !report.is_repairable() || !confirm(&report, arguments.yes, context.output.json).await {
+        return Ok(report);
+    }
+    verification.repair(arguments.reason.as_deref().unwrap_or("verify --repair"), !arguments.yes).await
+}
+
+/// Shows the planned repair on standard error, and returns whether to carry it out.
+async fn confirm(report: &SinkReport, is_confirmed: bool, prints_json: bool) -> bool {
+    if !is_confirmed && (prints_json || !std::io::stdin().is_terminal()) {
+        return false;
+    }
+    logging::print_line(&text::render(report, None));
+    if is_confirmed {
+        return true;
+    }
+    logging::print_line("Type yes to change these rows:");
+    let answer = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
+    answer.ok().flatten().is_some_and(|answer| answer.trim() == "yes")
 }

@@ -2,20 +2,46 @@
 
 use std::collections::BTreeMap;
 
+use oncesink::command_hints::command;
 use oncesink::verify::{
-    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, SinkReport, TableReport, VerificationGap,
-    VerifyOutcome,
+    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, RepairCounts, SinkReport, TableReport,
+    VerificationGap, VerifyOutcome,
 };
 
 use crate::output::counted;
 
+/// The number of characters that are shown of a value. The JSON has whole values.
+const SHOWN_MAX: usize = 200;
+
 /// Returns the lines for one sink. The last line has its verdict.
-pub(super) fn render(report: &SinkReport) -> String {
+pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
     let mut lines: Vec<String> = report.tables.iter().flat_map(table).collect();
     lines.extend(report.not_verified.iter().map(|one| format!("sink {}: {}", report.sink, limit(one))));
+    let repaired = report.repaired.map(|rows| format!("repaired {}", counted(rows, "row")));
+    lines.extend(repaired.into_iter().chain(next_step).map(|line| format!("sink {}: {line}", report.sink)));
     let (verdict, records) = (verdict(report.result, report.counts), records(report.records));
     lines.push(format!("sink {}: {verdict} ({records})", report.sink));
     lines.join("\n")
+}
+
+/// Says what to do about the differences, if there are any.
+pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> {
+    let repair = |flags: &str| command(format_args!("verify {} {flags}", report.sink));
+    Some(match (report.is_repairable(), report.repaired) {
+        _ if report.result != VerifyOutcome::Different => return None,
+        _ if !is_repair => format!("to see what a repair would change, run: {}", repair("--repair")),
+        (true, None) => format!("nothing was changed. To repair the rows, run: {}", repair("--repair --yes")),
+        (true, Some(_)) => {
+            "some rows remain. Fix what the warnings name, or pause the sink if it keeps writing \
+                            those rows, and run the command again"
+                .to_owned()
+        }
+        (false, _) => {
+            "the records in Kafka do not show how to correct these rows. Correct them with SQL, or \
+                       restore them from a backup"
+                .to_owned()
+        }
+    })
 }
 
 fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
@@ -39,8 +65,10 @@ fn records(records: RecordCounts) -> String {
     ];
     let left_out: Vec<String> =
         left_out.iter().filter(|(count, _)| *count > 0).map(|(count, noun)| counted(count, noun)).collect();
-    let replayed = format!("{} replayed", counted(records.replayed, "record"));
-    if left_out.is_empty() { replayed } else { format!("{replayed}; left out: {}", left_out.join(", ")) }
+    let mut parts = vec![format!("{} replayed", counted(records.replayed, "record"))];
+    parts.extend((!left_out.is_empty()).then(|| format!("left out: {}", left_out.join(", "))));
+    parts.extend((records.unread > 0).then(|| format!("{} not yet read by the sink", records.unread)));
+    parts.join("; ")
 }
 
 fn table(table: &TableReport) -> Vec<String> {
@@ -51,17 +79,26 @@ fn table(table: &TableReport) -> Vec<String> {
         counted(table.rows, "row"),
         counted(table.columns.len(), "column"),
     )];
-    lines.extend(table.examples.iter().flat_map(example));
+    lines.extend(table.examples.iter().flat_map(|one| example(one, false)));
     let shown: u64 = table.examples.iter().map(|example| example.rows).sum();
-    let more = table.counts.missing + table.counts.extra + table.counts.different - shown;
+    let more = table.counts.differences().saturating_sub(shown);
     if more > 0 {
         lines.push(format!("  and {more} more; raise --examples to see them"));
     }
+    lines.extend(table.unverified_examples.iter().flat_map(|one| example(one, true)));
     lines.extend(table.not_verified.iter().map(|one| format!("  {}", limit(one))));
     if !table.unwritten_columns.is_empty() && !table.columns.is_empty() {
         lines.push(format!(
             "  not compared, because no record writes them: {}",
             table.unwritten_columns.join(", ")
+        ));
+    }
+    if let Some(RepairCounts { insert, update, delete, .. }) =
+        table.repairable.filter(|_| table.counts.differences() > 0)
+    {
+        lines.push(format!(
+            "  a repair would insert {}, update {update} and delete {delete}",
+            counted(insert, "row")
         ));
     }
     lines
@@ -72,7 +109,7 @@ fn limit(limit: &VerificationGap) -> String {
     format!("not verified{rows}: {}", limit.message)
 }
 
-fn example(example: &MismatchExample) -> Vec<String> {
+fn example(example: &MismatchExample, is_unverified: bool) -> Vec<String> {
     let mut parts = Vec::new();
     if !example.key.is_empty() {
         parts.push(values(&example.key));
@@ -91,7 +128,18 @@ fn example(example: &MismatchExample) -> Vec<String> {
     if example.rows > 1 {
         parts.push(format!("{} times", example.rows));
     }
+    match example.kind {
+        MismatchKind::Missing if is_unverified => parts.push("not in the table".to_owned()),
+        MismatchKind::Matching => parts.push("agrees with the known records".to_owned()),
+        _ => {}
+    }
+    parts.extend(example.cause.map(|cause| match is_unverified {
+        true => format!("cause: {cause}"),
+        false => format!("one of more such rows than {cause} can explain"),
+    }));
     let kind = match example.kind {
+        _ if is_unverified => "unverified",
+        MismatchKind::Matching => "unverified",
         MismatchKind::Missing => "missing",
         MismatchKind::Extra => "extra",
         MismatchKind::Different => "different",
@@ -108,7 +156,10 @@ fn values(values: &BTreeMap<String, Option<String>>) -> String {
     let value = |(name, value): (&String, &Option<String>)| match value {
         None => format!("{name} = NULL"),
         Some(number) if number.parse::<f64>().is_ok_and(f64::is_finite) => format!("{name} = {number}"),
-        Some(text) => format!("{name} = {text:?}"),
+        Some(text) => match text.char_indices().nth(SHOWN_MAX) {
+            Some((end, _)) => format!("{name} = {:?}...", &text[..end]),
+            None => format!("{name} = {text:?}"),
+        },
     };
     values.iter().map(value).collect::<Vec<_>>().join(", ")
 }

@@ -17,6 +17,7 @@ mod instances;
 mod letters;
 mod orders;
 mod redis;
+mod repair;
 mod throttle;
 mod verification;
 
@@ -55,6 +56,9 @@ struct Arguments {
     /// One order in a hundred is bad, and has to be found once among the dead letters.
     #[arg(long)]
     bad: bool,
+    /// Time verify at two sizes and repair a table under load, instead of disturbing the load.
+    #[arg(long, conflicts_with_all = ["direction", "keep", "mode", "bad"])]
+    repair: bool,
     /// Fewer orders, while working on this program.
     #[arg(long, default_value_t = 1_000_000)]
     rows: i64,
@@ -127,6 +131,7 @@ fn main() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     match arguments.direction {
         Some(direction) => runtime.block_on(run_events(direction, &arguments)),
+        None if arguments.repair => runtime.block_on(run_repair(&arguments)),
         None => runtime.block_on(run(&arguments)),
     }
 }
@@ -182,6 +187,27 @@ async fn verify(arena: &Arena, url: &str) -> Vec<String> {
     Verification { brokers: kafka, kind: dialect.kind, orders: *orders, mode: *mode }
         .run(url, &empty_url)
         .await
+}
+
+async fn run_repair(arguments: &Arguments) -> ExitCode {
+    let (kafka, rows) =
+        (KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)), arguments.rows.unsigned_abs());
+    match arguments.target {
+        Target::Redis => {
+            eprintln!("--repair needs --target postgres, mysql or sqlite");
+            ExitCode::from(2)
+        }
+        Target::Sqlite => {
+            let file = oncesink_test_support::sqlite::File::new("repair");
+            file.execute("PRAGMA journal_mode = WAL").await;
+            repair::run(&*kafka.await, "sqlite", &file.url(), rows).await
+        }
+        target => {
+            let (kafka, server) = tokio::join!(kafka, start(target));
+            let url = server.new_place("repaired").await;
+            repair::run(&kafka, dialect_of(&Database::connect(&url).await).kind, &url, rows).await
+        }
+    }
 }
 
 async fn run_events(direction: Direction, arguments: &Arguments) -> ExitCode {

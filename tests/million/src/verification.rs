@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::orders::{Mode, Orders, TOPIC};
 
 /// Far more than a million rows need on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(900);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(900);
 
 /// The topic and the mapping of a run.
 pub(crate) struct Verification<'v> {
@@ -22,11 +22,11 @@ pub(crate) struct Verification<'v> {
 }
 
 /// A command that has ended.
-struct Measured {
-    code: i32,
-    output: String,
-    seconds: f64,
-    peak_mb: f64,
+pub(crate) struct Measured {
+    pub(crate) code: i32,
+    pub(crate) output: String,
+    pub(crate) seconds: f64,
+    pub(crate) peak_mb: f64,
 }
 
 impl Verification<'_> {
@@ -130,20 +130,24 @@ impl Verification<'_> {
             self.kind,
             self.mode.keys()
         );
-        let launch = Launch::new(program()).file("oncesink.toml", &file).args(arguments.iter().copied());
-        let (began, process, mut peak_mb) = (Instant::now(), launch.start(), 0.0);
-        while process.is_running() && began.elapsed() < PATIENCE {
-            peak_mb = process.peak_mb().unwrap_or(peak_mb);
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-        let seconds = began.elapsed().as_secs_f64();
-        let code = process.wait_exit(Duration::from_secs(10)).await;
-        if code > 1 {
-            eprintln!("{}", process.text());
-        }
-        let output = process.lines().into_iter().filter(|line| line.stream == Stream::Out);
-        Measured { code, output: output.map(|line| line.text).collect(), seconds, peak_mb }
+        measure(Launch::new(program()).file("oncesink.toml", &file).args(arguments.iter().copied())).await
     }
+}
+
+/// Runs a command to its end.
+pub(crate) async fn measure(launch: Launch) -> Measured {
+    let (began, process, mut peak_mb) = (Instant::now(), launch.start(), 0.0);
+    while process.is_running() && began.elapsed() < PATIENCE {
+        peak_mb = process.peak_mb().unwrap_or(peak_mb);
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    let seconds = began.elapsed().as_secs_f64();
+    let code = process.wait_exit(Duration::from_secs(10)).await;
+    if code > 1 {
+        eprintln!("{}", process.text());
+    }
+    let output = process.lines().into_iter().filter(|line| line.stream == Stream::Out);
+    Measured { code, output: output.map(|line| line.text).collect(), seconds, peak_mb }
 }
 
 /// Returns the kind of each reported row with its key, or with its record if it has no key, sorted.

@@ -149,7 +149,7 @@ pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableName
     let time_limit = if session.server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
     let text = format!(
         "SET SESSION {time_limit} = 0, wait_timeout = 600, net_write_timeout = 600, \
-         sort_buffer_size = 67108864; \
+         sort_buffer_size = 67108864, max_sort_length = 16384; \
          SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
     );
     session.begin(&text).await.map_err(begin_failed)?;

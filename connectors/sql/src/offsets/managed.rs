@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use oncesink_engine::store::EventRow;
 use oncesink_engine::store::controls::EventFilter;
 use oncesink_engine::tables::{
-    CONNECTOR_EVENT, GroupTargetTable, Managed, TableAlteration, TableOwners, Tables,
+    CONNECTOR_EVENT, GroupTargetTable, Managed, TableAlteration, TableOwners, Tables, TargetTable,
 };
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -91,6 +91,10 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
         let mut filter = EventFilter::of_group(Some(self.0.group()));
         filter.kinds.push(CONNECTOR_EVENT.to_owned());
         Ok(recent_events(self.0, &filter, 1).await?.pop().map(|event| event.reason))
+    }
+
+    async fn record_initial_rows(&self, topic: &str, table: &TargetTable) -> Result<(), Failure> {
+        super::initial_rows::record(self.0, topic, table).await
     }
 
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {

@@ -13,6 +13,7 @@ pub use statement::{Dialect, OwnTableNames, QueryParameter, ResultRow, ResultVal
 
 mod completeness;
 mod events;
+mod initial_rows;
 mod partition_state;
 mod rows;
 mod status;
@@ -38,6 +39,7 @@ pub use self::completeness::note_complete;
 pub use self::controls::SqlOperatorControls;
 pub use self::dead_letters::SqlDeadLetterStore;
 use self::events::recent_events;
+pub(crate) use self::initial_rows::{InitialRows, read_initial_rows};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
 pub use self::partition_state::{forward, let_go, note_epoch, note_state, record};
@@ -45,9 +47,9 @@ pub use self::rows::{rows, state_reason};
 pub use self::status::status;
 pub use self::survey::survey;
 pub use self::table_owners::table_id;
-pub(crate) use self::topics::STARTED;
+pub(crate) use self::topics::{PARTITION_ADDED, STARTED};
 pub use self::topics::{recorded, register};
-pub(crate) use self::undo::ROWS_DELETED;
+pub(crate) use self::undo::{LOG_REPLACED, ROWS_DELETED, was_swapped_in};
 
 // This name was released, and must keep working.
 #[doc(hidden)]

@@ -289,7 +289,7 @@ impl ResultRow {
     }
 
     /// Reads a topic and a partition from two adjacent columns.
-    pub(super) fn partition(&self, column: usize) -> Result<TopicPartition, Failure> {
+    pub(crate) fn partition(&self, column: usize) -> Result<TopicPartition, Failure> {
         Ok(TopicPartition::new(self.text(column)?, self.small(column + 1)?))
     }
 }

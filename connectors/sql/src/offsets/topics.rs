@@ -20,6 +20,9 @@ use crate::bookkeeping::partition_count;
 /// The kind of the event that records the offset at which a partition started.
 pub(crate) const STARTED: &str = "started";
 
+/// The kind of the event that records a new partition, to which producers may have moved some keys.
+pub(crate) const PARTITION_ADDED: &str = "partition_added";
+
 /// The maximum number of attempts to register a topic while other consumers do the same.
 const ATTEMPTS: usize = 5;
 
@@ -134,6 +137,16 @@ async fn grow<S: SqlStore>(
     }
     let rows: Vec<(i32, i64)> = (recorded..).zip(new.iter().copied()).collect();
     insert_rows(store, transaction, cluster_id, &starts.topic, &rows).await?;
+    if recorded > 0 {
+        let added = |(partition, offset): &(i32, i64)| OffsetMove {
+            place: TopicPartition::new(starts.topic.name.clone(), *partition),
+            old: None,
+            new: Some(*offset),
+        };
+        let moves = Vec::from_iter(rows.iter().map(added));
+        write_moves(store, transaction, PARTITION_ADDED, "the topic has more partitions than before", &moves)
+            .await?;
+    }
     let count = recorded.saturating_add(partition_count(new)?);
     transaction
         .execute(

@@ -20,6 +20,7 @@ use oncesink_engine::{Failure, Origin, TopicPartition};
 pub use oncesink_mapping::internal::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 
 pub(super) use self::history::record_replaced_logs;
+pub(crate) use self::history::{LOG_REPLACED, was_swapped_in};
 use self::obstacles::rows;
 use self::records::RecordCheck;
 use self::session::Session;

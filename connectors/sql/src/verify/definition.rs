@@ -16,12 +16,12 @@ pub fn word_after<'w>(item: &[&'w str], keyword: &str) -> Option<&'w str> {
     item.windows(2).find(|pair| pair[0].eq_ignore_ascii_case(keyword)).map(|pair| pair[1])
 }
 
-/// Returns each enforced check constraint as a table constraint without a name.
+/// Returns the condition of each enforced check constraint.
 pub fn checks(items: &[Vec<&str>]) -> Vec<String> {
     let is_enforced = |item: &&Vec<&str>| !item.iter().any(|word| word.ends_with("NOT ENFORCED */"));
     let pairs = items.iter().filter(is_enforced).flat_map(|item| item.windows(2));
     let checks = pairs.filter(|pair| pair[0].eq_ignore_ascii_case("CHECK") && pair[1].starts_with('('));
-    checks.map(|pair| format!("CHECK {}", pair[1])).collect()
+    checks.map(|pair| pair[1].to_owned()).collect()
 }
 
 /// Returns whether a default is a single literal, which has the same value whenever it is evaluated.
@@ -32,6 +32,43 @@ pub fn is_literal(default: &str, dialect: &SqlDialect) -> bool {
         && number.chars().all(|next| next.is_ascii_hexdigit() || ".xX+-".contains(next));
     let text = default.strip_prefix(['b', 'B', 'x', 'X']).unwrap_or(default);
     is_word || is_number || (text.starts_with('\'') && dialect.tokens(text).count() == 1)
+}
+
+/// Returns whether a default is a literal, or combines literals with operators and well-known functions.
+pub fn is_constant(default: &str, dialect: &SqlDialect) -> bool {
+    const WORDS: [&str; 17] = [
+        "null",
+        "true",
+        "false",
+        "abs",
+        "lower",
+        "upper",
+        "lcase",
+        "ucase",
+        "concat",
+        "repeat",
+        "cast",
+        "as",
+        "json",
+        "json_array",
+        "json_object",
+        "unhex",
+        "zeroblob",
+    ];
+    let is_known = |word: &str| WORDS.iter().any(|known| word.eq_ignore_ascii_case(known));
+    is_literal(default, dialect)
+        || (default.contains('(')
+            && dialect.tokens(default).all(|token| match token.kind {
+                SqlTokenKind::Blank => true,
+                SqlTokenKind::Quoted => token.text.starts_with('\''),
+                // A word that begins with an underscore names the character set of the next string.
+                SqlTokenKind::Word => {
+                    token.text.starts_with(|first: char| first == '_' || first.is_ascii_digit())
+                        || is_known(token.text)
+                }
+                SqlTokenKind::Symbol => "(),.+-*/|".contains(token.text),
+                _ => false,
+            }))
 }
 
 fn words<'t>(text: &'t str, dialect: &SqlDialect) -> Vec<&'t str> {
@@ -77,11 +114,21 @@ mod tests {
             ["`x, y`", "é", "CONSTRAINT", "CONSTRAINT"]
         );
         assert_eq!(word_after(&items[0], "default"), Some("'it''s \\', '"));
-        assert_eq!(checks(&items), ["CHECK (é > (1))", "CHECK (x <> ')')"]);
+        assert_eq!(checks(&items), ["(é > (1))", "(x <> ')')"]);
     }
 
     #[test]
-    fn only_literals_are_constant_defaults() {
+    fn an_expression_is_constant_if_it_reads_no_column_and_calls_no_unknown_function() {
+        for constant in ["(_utf8mb4'new')", "((abs(-(6)) * 7))", "(json_array())"] {
+            assert!(is_constant(constant, &MYSQL), "{constant}");
+        }
+        for other in ["(concat('~',uuid()))", "(lower(`name`))", "lcase", "(now())"] {
+            assert!(!is_constant(other, &MYSQL), "{other}");
+        }
+    }
+
+    #[test]
+    fn literals_are_recognized() {
         for literal in ["0", "-1.5e3", ".5", "'a''b'", "''", "b'101'", "0x4F", "NULL", "true"] {
             assert!(is_literal(literal, &SQLITE), "{literal}");
         }

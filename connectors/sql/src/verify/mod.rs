@@ -1,34 +1,46 @@
 //! Compares the tables of a sink with the records of its topics.
 //!
-//! One transaction provides a snapshot of the stored offsets and of the tables. The records below those
-//! offsets are replayed into temporary scratch tables by the sink's own mappings and statements. Each scratch
-//! table is then compared with its real table, first by a checksum and, if that differs, row by row.
+//! The records below the stored offsets are replayed into a model of each table, which knows for every key what
+//! they determine. That needs no snapshot. One transaction then provides the latest offsets and the tables.
+//! In it, the last records are replayed, and the expected rows are loaded into a temporary scratch table and
+//! compared with the real one.
 //!
-//! Invariants: only scratch tables are written, and the transaction is never committed. Whatever could not be
-//! compared is reported as a [`VerificationGap`], and a report with a limit is never equal.
+//! Invariants: a row is reported as a difference only if the records determine it, or if more rows differ than
+//! the unknown records can explain. Only `repair` writes a real table.
 
 mod compare;
 pub mod definition;
 mod doubts;
 mod history;
+mod letters;
+mod model;
 mod query;
+mod repair;
 mod replay;
 mod report;
 mod run;
+mod scratch;
 mod sources;
+mod table;
+mod tally;
+mod values;
+mod writers;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncesink_engine::Failure;
 use oncesink_engine::config::{KafkaSection, SinkSection};
+use oncesink_engine::{Failure, SinkError};
 
 pub use self::report::{
-    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, SinkReport, TableReport, VerificationGap,
-    VerifyOutcome,
+    MismatchCounts, MismatchExample, MismatchKind, RecordCounts, RepairCounts, SinkReport, TableReport,
+    VerificationGap, VerifyOutcome,
 };
-pub use self::run::verify;
+pub use self::run::Verification;
 use crate::Database;
 use crate::offsets::SqlStore;
-use crate::plan::Column;
+use crate::plan::{Changes, Column};
 
 /// What to verify, and how much to show.
 pub struct VerifyRequest<'r> {
@@ -40,6 +52,8 @@ pub struct VerifyRequest<'r> {
     pub examples: usize,
     /// Whether examples include the values of the rows, and not only their keys.
     pub shows_values: bool,
+    /// Whether to prepare for [`Verification::repair`].
+    pub plans_repair: bool,
     /// Receives the number of offsets that have been read, and the number that will be read in total.
     pub progress: &'r dyn Fn(u64, u64),
 }
@@ -56,29 +70,38 @@ pub trait VerifiableDatabase: Database {
     /// The offset store for this database.
     type Store: SqlStore<Tx = Self::Tx>;
 
-    /// A statement after which only temporary tables can be written, until the enclosing savepoint ends.
-    const READ_ONLY: Option<&'static str> = None;
+    /// The system columns that identify a row of a table without a key. If there are none, UPDATE and DELETE
+    /// must accept `LIMIT 1`.
+    const ROW_ADDRESS: &'static [&'static str];
+
+    /// The clause that lets an INSERT set identity columns.
+    const OVERRIDING: &'static str = "";
 
     /// Begins a transaction that reads from one snapshot, can write temporary tables and blocks no writer.
     async fn snapshot(store: &Self::Store) -> Result<Self::Tx, Failure>;
 
-    /// Creates an empty scratch table for `table`, whose last columns exist only in the scratch table. It has
-    /// the same column types and constant defaults, but no triggers, sequences or foreign keys.
+    /// Reads the defaults and constraints of a table.
+    async fn rules(tx: &mut Self::Tx, table: &Self::Table) -> Result<TableRules, Failure>;
+
+    /// Creates an empty scratch table for `table`, whose last column exists only in the scratch table. It has
+    /// the columns of [`TableRules::definitions`], no constraints, and an index on `indexed` unless that is empty.
     async fn create(
         tx: &mut Self::Tx,
         table: Self::Table,
-        options: &ScratchOptions,
-    ) -> Result<(Self::Table, RealTableBehaviour), Failure>;
+        name: &str,
+        rules: &TableRules,
+        indexed: &[usize],
+    ) -> Result<Self::Table, Failure>;
 
-    /// Returns the SQL name of a temporary table.
-    fn temporary(tx: &Self::Tx, name: &str) -> String;
+    /// Inserts rows into a scratch table.
+    async fn insert(tx: &mut Self::Tx, table: &Arc<Self::Table>, rows: Changes) -> Result<(), SinkError>;
 
     /// Returns the statement that drops a temporary table, or `None` if the tables are dropped by rolling
     /// back to a savepoint.
     fn drop_statement(table: &str) -> Option<String>;
 
-    /// Runs statements that have no parameters.
-    async fn execute(tx: &mut Self::Tx, sql: &str) -> Result<(), Failure>;
+    /// Runs statements that have no parameters, and returns the number of rows that they matched.
+    async fn execute(tx: &mut Self::Tx, sql: &str) -> Result<u64, Failure>;
 
     /// Runs a query without holding its result in memory.
     async fn scan(tx: &mut Self::Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure>;
@@ -86,6 +109,12 @@ pub trait VerifiableDatabase: Database {
     /// Returns an expression for the exact text of a column. Different values have different texts, whatever
     /// the collation is and even if the type has no equality operator. NULL stays NULL.
     fn text(table: &Self::Table, column: usize) -> String;
+
+    /// Returns a literal that can be compared with [`Self::text`].
+    fn text_literal(text: &[u8]) -> String;
+
+    /// Returns an expression for the value that has this [`Self::text`] in a column.
+    fn value_literal(table: &Self::Table, column: usize, text: &[u8]) -> String;
 
     /// Returns a query for the number of rows, followed by a checksum of some columns that does not depend on
     /// the order of the rows. A part of the checksum is NULL if it cannot be computed.
@@ -95,48 +124,53 @@ pub trait VerifiableDatabase: Database {
     fn order(columns: &[String]) -> String;
 }
 
-/// The options for creating a scratch table.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct ScratchOptions {
-    /// The name of the scratch table, which needs no quoting.
-    pub name: String,
-    /// The number of columns that the real table has.
-    pub real_columns: usize,
-    /// The columns of each unique index that the mappings write by.
-    pub keys: Vec<Vec<usize>>,
-    /// The columns of each other index that the mappings delete by.
-    pub indexes: Vec<Vec<usize>>,
-    /// Whether to copy all unique indexes of the real table.
-    pub copies_unique_indexes: bool,
-    /// Whether to copy the check constraints of the real table.
-    pub copies_checks: bool,
-    /// Whether the scratch table holds only the columns that records update. It then has no defaults.
-    pub is_partial: bool,
-}
-
-impl ScratchOptions {
-    /// Adapts the description of the real table's columns to the scratch table.
-    pub fn adapt(&self, columns: &mut [Column]) {
-        for column in columns.iter_mut().filter(|_| self.is_partial) {
-            (column.required, column.insertable) = (false, true);
-        }
-    }
-}
-
-/// What a real table does that its scratch table does not.
+/// The defaults and constraints of a real table.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct RealTableBehaviour {
+pub struct TableRules {
+    /// The definition of each column for a scratch table: its name, its type and any constant default.
+    pub definitions: Vec<String>,
+    /// The columns whose default is a constant other than NULL.
+    pub constant_defaults: BTreeSet<usize>,
     /// The columns whose default is not a constant, such as a sequence or the current time.
-    pub generated_defaults: Vec<usize>,
-    /// Whether the table has a unique index that was not copied.
+    pub generated_defaults: BTreeSet<usize>,
+    /// The columns that get such a default in every update that omits them.
+    pub set_on_update: BTreeSet<usize>,
+    /// The conditions of the check constraints.
+    pub checks: Vec<String>,
+    /// The columns of each unique index that covers whole values in all rows.
+    pub unique_indexes: Vec<Vec<usize>>,
+    /// Whether the table has any other unique index or exclusion constraint.
     pub has_other_unique_indexes: bool,
-    /// Whether the table has another way to reject a row that was not copied, such as a foreign key or a
-    /// trigger.
+    /// Whether the table has another way to reject a row, such as a foreign key or a trigger.
     pub has_other_constraints: bool,
-    /// The display names of the tables whose deletes cascade to this table.
-    pub cascades_from: Vec<String>,
     /// Whether row-level security may hide some of the table's rows.
     pub hides_rows: bool,
+}
+
+impl TableRules {
+    /// Adds the next column. `default` is its default if that is constant.
+    pub fn add_column(&mut self, name_and_type: String, default: Option<&str>, has_generated_default: bool) {
+        let (index, mut definition) = (self.definitions.len(), name_and_type);
+        if has_generated_default {
+            self.generated_defaults.insert(index);
+        } else if let Some(default) = default.filter(|default| !default.eq_ignore_ascii_case("NULL")) {
+            self.constant_defaults.insert(index);
+            definition = format!("{definition} DEFAULT {default}");
+        }
+        self.definitions.push(definition);
+    }
+
+    /// Adds a unique index. A part that is not a whole column has no name.
+    pub fn add_unique_index<'n>(
+        &mut self,
+        columns: &[Column],
+        parts: impl Iterator<Item = Option<&'n String>>,
+    ) {
+        let position = |name: Option<&String>| columns.iter().position(|column| Some(&column.name) == name);
+        match parts.map(position).collect() {
+            Some(index) => self.unique_indexes.push(index),
+            None => self.has_other_unique_indexes = true,
+        }
+    }
 }

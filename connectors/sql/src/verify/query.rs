@@ -1,68 +1,111 @@
 //! Chooses the columns by which a table is compared, and runs the queries of the comparison.
 
-use std::collections::BTreeSet;
-
 use oncesink_engine::Failure;
-use oncesink_mapping::internal::RECORD_COLUMNS;
 
-use super::compare::{ColumnMatchRule, ComparedColumn, ComparisonLayout, ComparisonSide, TableComparison};
-use super::doubts::TableReplayFacts;
+use super::model::TableModel;
+use super::values::{ColumnMatchRule, number};
 use super::{RowVisitor, VerifiableDatabase};
 use crate::plan::Table;
 use crate::plan::capability::Class;
 
-/// Returns the columns that records have written, with those that identify a row first.
-pub(super) fn layout<T: Table>(evidence: &TableReplayFacts<'_, T>) -> ComparisonLayout {
-    let TableReplayFacts { destination, usage, .. } = evidence;
-    let table = &*destination.table;
-    let real = table.columns();
-    let filled = evidence.filled_columns();
-    let is_compared = |column: &usize| *column < real.len() && !destination.computed.contains(column);
-    let written: Vec<usize> = usage.written.iter().copied().filter(is_compared).collect();
-    let is_exact = |column: &usize| written.contains(column) && !filled.contains(column);
+/// The number of columns before the values in a row of the comparison. They have the rank of its key, its
+/// notes if it is an expected row, and whether it violates a check constraint.
+pub(super) const LEADING_COLUMNS: usize = 3;
 
+#[derive(Clone, Debug)]
+pub(super) struct ComparedColumn {
+    /// The position of the column in the table.
+    pub(super) index: usize,
+    pub(super) name: String,
+    pub(super) rule: ColumnMatchRule,
+}
+
+/// What the leading compared columns are, by which the rows are grouped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Identity {
+    /// The key by which records find their rows.
+    Key,
+    /// The primary key of a table to which records append.
+    PrimaryKey,
+    /// The partition and the offset.
+    Record,
+    /// All columns that the records determine.
+    Content,
+}
+
+/// What a row of the comparison contains.
+#[derive(Debug)]
+pub(super) struct ComparisonLayout {
+    /// The columns that are compared.
+    pub(super) columns: Vec<ComparedColumn>,
+    pub(super) identity: Identity,
+    pub(super) identity_columns: usize,
+    /// The columns of the primary key that are not compared. They follow the compared ones.
+    pub(super) labels: Vec<ComparedColumn>,
+    /// The columns that identify a stored row, if there are any.
+    pub(super) unique: Vec<usize>,
+    /// The system columns that follow the labels, and identify a stored row for a repair.
+    pub(super) address: &'static [&'static str],
+}
+
+impl ComparisonLayout {
+    /// Returns the position of a column's value in a row.
+    pub(super) fn position(&self, column: usize) -> Option<usize> {
+        self.columns.iter().chain(&self.labels).position(|compared| compared.index == column)
+    }
+}
+
+/// Returns the columns that records have written, with those that identify a row first.
+pub(super) fn layout<D: VerifiableDatabase>(
+    model: &TableModel<D::Table>,
+    plans_repair: bool,
+) -> ComparisonLayout {
+    let (table, destination) = (model.table(), &model.destination);
+    let real = table.columns();
+    let written = Vec::from_iter((0..real.len()).filter(|column| model.is_compared(*column)));
+    let is_exact = |column: &usize| {
+        written.contains(column)
+            && !(model.seen.omitted[*column] && model.rules.generated_defaults.contains(column))
+    };
     let position = |name: &String| real.iter().position(|column| column.name == *name);
     let primary: Vec<usize> = table.primary_key().iter().filter_map(position).collect();
     let record = match destination.record_columns {
         [topic, Some(partition), Some(offset)] => topic.into_iter().chain([partition, offset]).collect(),
         _ => Vec::new(),
     };
-    let candidates = destination.keys.iter().chain([&primary, &record]).chain(&destination.replace_keys);
-    let key = candidates.into_iter().find(|key| !key.is_empty() && key.iter().all(is_exact));
-    let identity = key.cloned().unwrap_or_else(|| written.iter().copied().filter(is_exact).collect());
-
+    let is_usable = |columns: &[usize]| !columns.is_empty() && columns.iter().all(is_exact);
+    let (identity, first) = if model.is_keyed() {
+        (Identity::Key, model.key.clone())
+    } else if is_usable(&primary) {
+        (Identity::PrimaryKey, primary.clone())
+    } else if is_usable(&record) {
+        (Identity::Record, record)
+    } else {
+        (Identity::Content, written.iter().copied().filter(is_exact).collect())
+    };
     let rule = |column: usize| match table.class(column) {
-        Some(Class::Float) if destination.sums.contains(&column) => {
+        _ if !destination.sums.contains(&column) => ColumnMatchRule::Exact,
+        Some(Class::Float) => {
             ColumnMatchRule::FloatSum { tolerance: if table.detail(column).is_single { 1e-4 } else { 1e-9 } }
         }
-        _ if destination.sums.contains(&column) => ColumnMatchRule::ExactSum,
-        _ if filled.contains(&column) && !usage.nulled.contains(&column) => ColumnMatchRule::NullIsFilled,
-        _ => ColumnMatchRule::Exact,
+        _ => ColumnMatchRule::ExactSum,
     };
     let column =
         |index: &usize| ComparedColumn { index: *index, name: real[*index].name.clone(), rule: rule(*index) };
-    let others = written.iter().filter(|index| !identity.contains(index));
+    let has_unique_key = primary.is_empty() && identity == Identity::Key && !destination.replaces;
+    let unique = if has_unique_key { first.clone() } else { primary };
     ComparisonLayout {
-        columns: identity.iter().chain(others).map(column).collect(),
-        identity: identity.len(),
-        has_key: key.is_some(),
-        labels: primary.iter().filter(|_| key.is_none()).map(column).collect(),
-        record_columns: destination.record_columns,
-        ignores_extra_rows: destination.only_updates,
-        has_deletes: usage.has_deletes,
+        columns: first
+            .iter()
+            .chain(written.iter().filter(|index| !first.contains(index)))
+            .map(column)
+            .collect(),
+        identity,
+        identity_columns: first.len(),
+        labels: unique.iter().filter(|index| !written.contains(index)).map(column).collect(),
+        address: if plans_repair && unique.is_empty() { D::ROW_ADDRESS } else { &[] },
+        unique,
     }
-}
-
-/// Returns the names of the columns that are neither compared nor computed by an expression.
-pub(super) fn unwritten_columns<T: Table>(
-    table: &T,
-    layout: &ComparisonLayout,
-    computed: &BTreeSet<usize>,
-) -> Vec<String> {
-    let mut written = computed.clone();
-    written.extend(layout.columns.iter().map(|column| column.index));
-    let columns = table.columns().iter().enumerate();
-    columns.filter(|(index, _)| !written.contains(index)).map(|(_, column)| column.name.clone()).collect()
 }
 
 /// Returns the number of rows in the real table, and whether its checksum equals that of the scratch table.
@@ -83,35 +126,57 @@ pub(super) async fn checksums<D: VerifiableDatabase>(
     let [of_real, of_scratch] = results.as_slice() else {
         return Err(Failure::fatal("the checksum query did not return one row"));
     };
-    let rows = super::compare::number(of_real.first().and_then(Option::as_deref));
+    let rows = number(of_real.first().and_then(Option::as_deref));
     let rows = rows.ok_or_else(|| Failure::fatal("the checksum query did not return a row count"))?;
     Ok((rows, of_real == of_scratch && of_real.iter().all(Option::is_some)))
 }
 
-/// Lets the database sort the rows of the tables by their identity, and passes them to the comparison.
-pub(super) async fn rows<D: VerifiableDatabase>(
-    tx: &mut D::Tx,
-    tables: &[(ComparisonSide, &D::Table)],
-    comparison: &mut TableComparison<'_>,
-) -> Result<(), Failure> {
-    let layout = comparison.layout;
-    let select = |(side, table): &(ComparisonSide, &D::Table)| {
-        let first_record_column = table.columns().len().saturating_sub(RECORD_COLUMNS.len());
-        let record = (0..RECORD_COLUMNS.len()).map(|nth| match side {
-            ComparisonSide::Stored => "''".to_owned(),
-            ComparisonSide::Expected | ComparisonSide::Reversed => D::text(table, first_record_column + nth),
-        });
+/// Returns the query that sorts the expected and the stored rows by their identity.
+pub(super) fn sorted_rows<D: VerifiableDatabase>(
+    model: &TableModel<D::Table>,
+    scratch: &D::Table,
+    layout: &ComparisonLayout,
+) -> String {
+    let identity = &layout.columns[..layout.identity_columns];
+    let is_integer = |column: &ComparedColumn| model.table().class(column.index) == Some(Class::Integer);
+    // Only the database knows which keys are equal, unless they are integers.
+    let is_ranked = layout.identity == Identity::Key && !identity.iter().all(is_integer);
+    let native = if is_ranked || identity.iter().all(is_integer) { identity } else { &[] };
+    let select = |table: &D::Table, notes: &str, violation: &str, is_real: bool| {
         let values = layout.columns.iter().chain(&layout.labels).map(|column| D::text(table, column.index));
-        let record = record.enumerate().map(|(nth, text)| format!(", {text} AS r{nth}"));
-        let values = values.enumerate().map(|(nth, text)| format!(", {text} AS c{nth}"));
-        let list: String = record.chain(values).collect();
-        format!("SELECT {} AS side{list} FROM {}", *side as u8, table.sql())
+        let address = layout
+            .address
+            .iter()
+            .map(|name| if is_real { format!("CAST({name} AS text)") } else { "NULL".to_owned() });
+        let values = values.chain(address).enumerate().map(|(nth, text)| format!(", {text} AS c{nth}"));
+        let keys = native
+            .iter()
+            .enumerate()
+            .map(|(nth, column)| format!(", {} AS k{nth}", table.quoted(&column.name)));
+        format!(
+            "SELECT {notes} AS notes, {violation} AS violation{} FROM {}",
+            String::from_iter(values.chain(keys)),
+            table.sql()
+        )
     };
-    let union = tables.iter().map(select).collect::<Vec<_>>().join(" UNION ALL ");
-    let identity: Vec<String> = (0..layout.identity).map(|nth| format!("c{nth}")).collect();
-    let order =
-        if identity.is_empty() { String::new() } else { format!(" ORDER BY {}", D::order(&identity)) };
-    D::scan(tx, &format!("SELECT * FROM ({union}) AS u{order}"), &mut |row| comparison.push(row)).await?;
-    comparison.end_group();
-    Ok(())
+    let violation = match model.rules.checks.join(" AND ") {
+        checks if checks.is_empty() => "NULL".to_owned(),
+        checks => format!("CASE WHEN NOT ({checks}) THEN 1 END"),
+    };
+    let expected = select(scratch, &D::text(scratch, model.table().columns().len()), &violation, false);
+    let stored = select(model.table(), "NULL", "NULL", true);
+    let names = |letter: char, count: usize| Vec::from_iter((0..count).map(|nth| format!("{letter}{nth}")));
+    let keys = names('k', native.len()).join(", ");
+    let (rank, order) = if is_ranked {
+        (format!("DENSE_RANK() OVER (ORDER BY {keys})"), format!("ORDER BY {keys}"))
+    } else if identity.is_empty() {
+        ("NULL".to_owned(), String::new())
+    } else if native.is_empty() {
+        ("NULL".to_owned(), format!("ORDER BY {}", D::order(&names('c', identity.len()))))
+    } else {
+        ("NULL".to_owned(), format!("ORDER BY {keys}"))
+    };
+    let mut list = vec![rank, "notes".to_owned(), "violation".to_owned()];
+    list.extend(names('c', layout.columns.len() + layout.labels.len() + layout.address.len()));
+    format!("SELECT {} FROM ({expected} UNION ALL {stored}) AS u {order}", list.join(", "))
 }

@@ -1,219 +1,228 @@
-//! Writes the records that the sink has written into scratch tables, with the sink's own statements.
+//! Reads the records that the sink has written, and applies them to the models of its tables.
 //!
 //! Invariant: every record that is read is replayed or counted under the reason for which it was left out.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use oncesink_engine::config::{OnBadRecord, SinkSection};
-use oncesink_engine::inbox::{self, DedupeOptions, EventIdEntry};
-use oncesink_engine::verify::event_ids;
-use oncesink_engine::{BadRecord, Batch, Class, Encoded, Failure, Part, Reason, SinkError, SliceBuilder};
+use oncesink_engine::config::OnBadRecord;
+use oncesink_engine::inbox::{self, DedupeOptions};
+use oncesink_engine::position::{Interval, after};
+use oncesink_engine::store::Store;
+use oncesink_engine::verify::{RangeChunk, event_ids};
+use oncesink_engine::{BadRecord, Failure, Part, Reason, SliceBuilder, TopicPartition};
 
 use super::VerifiableDatabase;
-use super::history::{self, PartitionHistory, ReplayedContent, length};
-use super::report::RecordCounts;
-use super::sources::ReplayFindings;
-use crate::TableSink;
-use crate::plan::ConfiguredTableMappings;
+use super::doubts::{Cause, Evidence, Scope};
+use super::history::length;
+use super::letters::{self, DeadLetterSummary, ReplayedContent};
+use super::model::{EntryKind, RecordFate, apply_records};
+use super::run::Verification;
+use super::sources::LogGaps;
 
-/// The number of event IDs in one statement. MariaDB handles longer lists much more slowly.
-const IDS_MAX: usize = 999;
+/// The time after which a transaction that was opened for lookups is ended.
+const LOOKUP_TRANSACTION_MAX: Duration = Duration::from_secs(1);
 
-/// Replays records into one set of scratch tables.
-pub(super) struct Replayer<'r, D: VerifiableDatabase> {
-    pub(super) store: &'r D::Store,
-    pub(super) section: &'r SinkSection,
-    pub(super) sink: TableSink<D, ConfiguredTableMappings>,
-    /// A temporary table for the event IDs that have been replayed but are not in `oncesink_seen`.
-    pub(super) ids_table: String,
+/// The transaction in which a replay looks up dead letters and event IDs.
+pub(super) enum Lookups<'t, D: VerifiableDatabase> {
+    /// Short transactions are opened when they are needed.
+    Short(Option<(D::Tx, Instant)>),
+    Within(&'t mut D::Tx),
 }
 
-/// Where the outcome of a replay is counted.
-pub(super) struct ReplayCounters<'t> {
-    pub(super) records: &'t mut RecordCounts,
-    pub(super) findings: &'t mut ReplayFindings,
+impl<D: VerifiableDatabase> Lookups<'_, D> {
+    async fn tx(&mut self, store: &D::Store) -> Result<&mut D::Tx, Failure> {
+        Ok(match self {
+            Self::Within(tx) => tx,
+            Self::Short(open) => {
+                let current = match open.take() {
+                    Some(current) => current,
+                    None => (D::snapshot(store).await?, Instant::now()),
+                };
+                &mut open.insert(current).0
+            }
+        })
+    }
+
+    async fn end_after(&mut self, store: &D::Store, age: Duration) {
+        if let Self::Short(open) = self
+            && let Some((tx, _)) = open.take_if(|(_, began)| began.elapsed() >= age)
+        {
+            store.rollback(tx).await;
+        }
+    }
 }
 
-impl<D: VerifiableDatabase> Replayer<'_, D> {
-    /// Replays the next records of a partition.
+impl<D: VerifiableDatabase> Verification<'_, D> {
+    /// Replays ranges of records, one after another.
     pub(super) async fn replay(
-        &self,
-        tx: &mut D::Tx,
-        mut part: Part,
-        history: &PartitionHistory,
-        tally: &mut ReplayCounters<'_>,
+        &mut self,
+        ranges: Vec<(TopicPartition, Interval)>,
+        mut lookups: Lookups<'_, D>,
     ) -> Result<(), Failure> {
-        if part.read() as u64 != length(part.interval()) {
-            tally.findings.gaps_until.insert(part.topic_partition().partition, part.interval().to);
-        }
-        if history.has_letters {
-            self.leave_out_letters(tx, &mut part, history, tally).await?;
-        }
-        if let Some(dedupe) = &self.section.dedupe {
-            self.leave_out_duplicates(tx, &mut part, dedupe, tally).await?;
-        }
-        let mut pending = vec![part];
-        while let Some(mut part) = pending.pop() {
-            if part.is_empty() {
-                continue;
-            }
-            let bad = match self.write(tx, &part).await {
-                Ok(()) => {
-                    tally.records.replayed += part.len() as u64;
-                    continue;
-                }
-                Err(SinkError::Bad(bad)) => bad,
-                Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => return Err(failure),
-                Err(SinkError::Failed(failure)) => match part.halves().filter(|_| part.len() > 1) {
-                    Some((first, second)) => {
-                        pending.extend([second, first]);
-                        continue;
-                    }
-                    None => {
-                        let reason = failure.data.map_or(Reason::ServerData, |data| data.reason);
-                        part.records().map(|record| record.bad_record(reason, "")).collect()
-                    }
-                },
+        let total = self.offsets_read + ranges.iter().map(|(_, range)| length(*range)).sum::<u64>();
+        let mut chunks = self.logs.read(ranges)?;
+        while let Some(chunk) = chunks.next().await? {
+            let (place, range) = match &chunk {
+                RangeChunk::Records(part) => (part.topic_partition().clone(), part.interval()),
+                RangeChunk::Removed(place, range) => (place.clone(), *range),
             };
-            self.reject(&mut part, bad, tally)?;
-            pending.push(part);
+            let source = self.sources.index_of(&place)?;
+            match chunk {
+                RangeChunk::Removed(..) => self.sources.partitions[source].note_expired(range),
+                RangeChunk::Records(part) => {
+                    let replayed = self.replay_part(&mut lookups, source, part).await;
+                    replayed.map_err(|failure| failure.context(&format!("replaying {place}")))?;
+                }
+            }
+            self.sources.partitions[source].position = range.to;
+            self.offsets_read += length(range);
+            (self.request.progress)(self.offsets_read, total);
+            lookups.end_after(self.store, LOOKUP_TRANSACTION_MAX).await;
         }
+        lookups.end_after(self.store, Duration::ZERO).await;
         Ok(())
     }
 
-    /// Writes all records of a part or none.
-    async fn write(&self, tx: &mut D::Tx, part: &Part) -> Result<(), SinkError> {
-        let mut batch = Batch::new(vec![part.clone()]);
-        let records = Vec::from_iter(part.records());
-        let plan = self.section.schemas.answer(&records, || D::plan(self.sink.mappings(), &batch)).await??;
-        batch.set_encoded(Encoded::new(plan));
-        D::execute(tx, "SAVEPOINT oncesink_batch").await?;
-        let written = self.sink.write(tx, &batch).await;
-        match &written {
-            Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => return written.map(drop),
-            Err(_) => D::execute(tx, "ROLLBACK TO SAVEPOINT oncesink_batch").await?,
-            Ok(_) => {}
-        }
-        D::execute(tx, "RELEASE SAVEPOINT oncesink_batch").await?;
-        written.map(drop)
-    }
-
-    /// Leaves out bad records. Unless the sink skips such records, it must have accepted them at the time.
-    fn reject(
-        &self,
-        part: &mut Part,
-        bad: Vec<BadRecord>,
-        tally: &mut ReplayCounters<'_>,
+    async fn replay_part(
+        &mut self,
+        lookups: &mut Lookups<'_, D>,
+        source: usize,
+        mut part: Part,
     ) -> Result<(), Failure> {
-        let before = part.len();
-        for bad in bad {
-            let (offset, code, reason) = (bad.offset, bad.code(), bad.reason);
-            if !part.set_aside(bad) {
-                continue;
+        let gap_ends = self.note_compaction(source, &part).await?;
+        let letters = match self.sources.partitions[source].history.has_letters {
+            true => self.leave_out_letters(lookups.tx(self.store).await?, source, &mut part).await?,
+            false => BTreeMap::new(),
+        };
+        let unrecorded = match &self.request.sink.dedupe {
+            Some(dedupe) => {
+                self.leave_out_duplicates(lookups.tx(self.store).await?, source, &mut part, dedupe).await?
             }
-            if self.section.on_bad_record == OnBadRecord::Skip {
-                tally.records.bad += 1;
-                continue;
-            }
-            if tally.findings.rejected == 0 {
-                tally.findings.first_rejected = format!("{}@{offset} ({code})", part.topic_partition());
-            }
-            tally.findings.rejected += 1;
-            tally.findings.rejected_values |= reason != Reason::MissingRow;
+            None => HashSet::new(),
+        };
+        let (partition, records) = (&self.sources.partitions[source], Vec::from_iter(part.records()));
+        let topic = &*partition.place.topic;
+        let mut tables =
+            Vec::from_iter(self.tables.iter_mut().filter(|table| table.destination.topics.contains(topic)));
+        let destinations = Vec::from_iter(tables.iter().map(|table| &table.destination));
+        let map = || self.sink.mappings().row_changes(topic, &destinations, &records);
+        let changes = self.request.sink.schemas.answer(&records, map).await??;
+        let with_fates = records.into_iter().map(|record| {
+            let offset = record.offset();
+            let fate = partition.history.fate(offset, letters.get(&offset)).unwrap_or_default();
+            let compacted_until = gap_ends[gap_ends.partition_point(|end| *end <= offset).saturating_sub(1)];
+            let uncertain = fate.uncertain.or(unrecorded.contains(&offset).then_some(Cause::ExpiredIds));
+            (record, RecordFate { uncertain, gaps: LogGaps { compacted_until, ..partition.gaps }, ..fate })
+        });
+        apply_records(
+            &mut tables,
+            &mut self.storage,
+            partition,
+            with_fates.zip(changes).collect(),
+            &mut self.records,
+        )
+    }
+
+    /// Notes the offsets that compaction may have removed from a part. Returns the end of the last gap before
+    /// the part, followed by the end of each gap in it.
+    async fn note_compaction(&mut self, source: usize, part: &Part) -> Result<Vec<i64>, Failure> {
+        let (range, mut ends) = (part.interval(), vec![self.sources.partitions[source].gaps.compacted_until]);
+        let absent = length(range) - part.read() as u64;
+        if absent == 0 || !self.sources.may_be_compacted(&self.logs, source).await? {
+            return Ok(ends);
         }
-        if part.len() == before {
-            return Err(Failure::fatal("the mapping reported bad records that are not in the batch"));
+        let (partition, mut next) = (&mut self.sources.partitions[source], range.from);
+        partition.compacted += absent;
+        for offset in part.records().map(|record| record.offset()).chain([range.to]) {
+            if offset > next {
+                partition.gaps.compacted_until = offset;
+                ends.push(offset);
+            }
+            next = after(offset);
         }
-        Ok(())
+        Ok(ends)
     }
 
     /// Leaves out the dead letters that were never written. A range that was skipped is read if it contains
     /// replayed dead letters, so its other records are left out as well.
     async fn leave_out_letters(
-        &self,
+        &mut self,
         tx: &mut D::Tx,
+        source: usize,
         part: &mut Part,
-        history: &PartitionHistory,
-        tally: &mut ReplayCounters<'_>,
-    ) -> Result<(), Failure> {
-        let (place, range) = (part.topic_partition(), part.interval());
-        let letters = history::letters::<D::Store>(tx, &self.section.group, place, range).await?;
-        leave_out(part, |offset| match letters.get(&offset) {
-            Some(letter) if letter.is_replayed || history.wrote_despite(offset, letter) => false,
-            Some(_) => {
-                tally.records.dead_letters += 1;
-                true
-            }
-            None => !history.has_read(offset),
+    ) -> Result<BTreeMap<i64, DeadLetterSummary>, Failure> {
+        let (partition, range, group) =
+            (&self.sources.partitions[source], part.interval(), &self.request.sink.group);
+        let mut letters = letters::letters::<D::Store>(tx, group, &partition.place, range).await?;
+        letters.retain(|offset, letter| !partition.history.is_outdated(*offset, letter));
+        leave_out(part, |offset| {
+            let is_left_out = partition.history.fate(offset, letters.get(&offset)).is_none();
+            self.records.dead_letters += u64::from(is_left_out && letters.contains_key(&offset));
+            is_left_out
         });
         if !part.is_empty() && letters.values().any(|letter| letter.is_replayed) {
-            let place = part.topic_partition();
-            let contents =
-                history::replayed_contents::<D::Store>(tx, &self.section.group, place, range).await?;
+            let mut contents =
+                letters::replayed_contents::<D::Store>(tx, group, &partition.place, range).await?;
+            contents.retain(|offset, _| letters.contains_key(offset));
             *part = with_contents(part, &contents);
         }
-        Ok(())
+        Ok(letters)
     }
 
-    /// Keeps one record for each event ID: the one that the ID was stored for, or else the first.
+    /// Keeps one record for each event ID: the one that the ID was stored for, or else the first. Returns the
+    /// offsets of the records that may have been copies of events that Kafka has removed.
     async fn leave_out_duplicates(
-        &self,
+        &mut self,
         tx: &mut D::Tx,
+        source: usize,
         part: &mut Part,
         dedupe: &DedupeOptions,
-        tally: &mut ReplayCounters<'_>,
-    ) -> Result<(), Failure> {
-        let ids = loop {
-            match event_ids(part, dedupe, &self.section.group) {
-                Ok(ids) if ids.is_empty() => return Ok(()),
-                Ok(ids) => break ids,
-                Err(without_id) => self.reject(part, without_id, tally)?,
-            }
-        };
-        let known = inbox::of(self.store)?.look(tx, &ids).await?;
-        let (mut written, mut unrecorded) = (HashSet::new(), Vec::new());
-        let mut unrecorded_records = 0;
-        for copies in ids.chunk_by(|one, next| one.id == next.id) {
-            match known.get(&copies[0].id) {
-                Some(stored_for) => written.extend(stored_for.as_ref().map(|record| record.offset)),
-                None => {
-                    unrecorded.push(&copies[0]);
-                    unrecorded_records += copies.len();
+    ) -> Result<HashSet<i64>, Failure> {
+        let sink = self.request.sink;
+        let (mut with_ids, mut written) = (part.clone(), HashSet::new());
+        let ids = match event_ids(part, dedupe, &sink.group) {
+            Ok(ids) => ids,
+            Err(without_id) => {
+                // Unless the sink skips such records, it has written them before it had the option.
+                match sink.on_bad_record {
+                    OnBadRecord::Skip => self.records.bad += without_id.len() as u64,
+                    _ => written.extend(without_id.iter().map(|bad| bad.offset)),
                 }
+                let offsets: HashSet<i64> = without_id.iter().map(|bad| bad.offset).collect();
+                leave_out(&mut with_ids, |offset| offsets.contains(&offset));
+                event_ids(&with_ids, dedupe, &sink.group)
+                    .map_err(|_| Failure::fatal("a record has no event ID"))?
             }
-        }
-        let first = self.first_occurrences(tx, &unrecorded).await?;
-        tally.findings.unrecorded_duplicates += (unrecorded_records - first.len()) as u64;
-        written.extend(first);
-        tally.records.duplicates += (ids.len() - written.len()) as u64;
-        leave_out(part, |offset| !written.contains(&offset));
-        Ok(())
-    }
-
-    /// Returns the offsets of the records whose IDs have not been replayed before, and remembers their IDs.
-    async fn first_occurrences(
-        &self,
-        tx: &mut D::Tx,
-        records: &[&EventIdEntry],
-    ) -> Result<Vec<i64>, Failure> {
-        let list = |records: &[&EventIdEntry], separator: &str| {
-            let ids = records.iter().map(|record| format!("'{}'", record.id.simple()));
-            ids.collect::<Vec<_>>().join(separator)
         };
-        let (table, mut offsets) = (&self.ids_table, Vec::new());
-        for records in records.chunks(IDS_MAX) {
-            let mut seen = HashSet::new();
-            let query = format!("SELECT id FROM {table} WHERE id IN ({})", list(records, ","));
-            D::scan(tx, &query, &mut |row| seen.extend(row[0].map(<[u8]>::to_vec))).await?;
-            let mut new = records.to_vec();
-            new.retain(|record| !seen.contains(record.id.simple().to_string().as_bytes()));
-            if !new.is_empty() {
-                D::execute(tx, &format!("INSERT INTO {table} VALUES ({})", list(&new, "),("))).await?;
+        let known =
+            if ids.is_empty() { Default::default() } else { inbox::of(self.store)?.look(tx, &ids).await? };
+        let (mut unrecorded, mut unrecorded_copies, without_id) = (HashSet::new(), 0, written.len());
+        for copies in ids.chunk_by(|one, next| one.id == next.id) {
+            if let Some(stored_for) = known.get(&copies[0].id) {
+                written.extend(stored_for.as_ref().map(|record| record.offset));
+                continue;
             }
-            offsets.extend(new.iter().map(|record| record.offset));
+            let key = [&EntryKind::EventId.prefix(0), &copies[0].id.as_bytes()[..]].concat();
+            let is_first = self.storage.insert(&key, &())?;
+            unrecorded.extend(is_first.then_some(copies[0].offset));
+            unrecorded_copies += copies.len() as u64 - u64::from(is_first);
         }
-        Ok(offsets)
+        written.extend(&unrecorded);
+        self.records.duplicates += (ids.len() + without_id - written.len()) as u64;
+        self.sources.partitions[source].has_duplicates |= written.len() < part.len();
+        leave_out(part, |offset| !written.contains(&offset));
+        if self.sources.partitions.iter().all(|partition| partition.gaps.after(None).is_empty()) {
+            unrecorded.clear();
+        }
+        // Another copy may have been written in place of the first one, which makes two rows differ.
+        let scope = if unrecorded_copies > 0 { Scope::AllRows } else { Scope::MarkedRows };
+        let records = 2 * unrecorded_copies + unrecorded.len() as u64;
+        for table in self.tables.iter_mut().filter(|_| records > 0) {
+            table.note(Cause::ExpiredIds, scope, Evidence::Possible, table.rows_of(records));
+        }
+        Ok(unrecorded)
     }
 }
 

@@ -39,12 +39,13 @@ pub struct MismatchCounts {
     pub extra: u64,
     /// Rows that have other values than the records produce.
     pub different: u64,
-    /// Rows that do not match, but for which a [`VerificationGap`] is a possible explanation.
+    /// Rows that the records do not determine, whether or not they match.
     pub unverified: u64,
 }
 
 impl MismatchCounts {
-    pub(super) fn differences(self) -> u64 {
+    /// Returns the number of rows that are missing, extra or different.
+    pub fn differences(self) -> u64 {
         self.missing + self.extra + self.different
     }
 }
@@ -58,7 +59,7 @@ impl AddAssign for MismatchCounts {
     }
 }
 
-/// What happened to the records below the stored offsets.
+/// What happened to the records of the sink's topics.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct RecordCounts {
@@ -72,6 +73,8 @@ pub struct RecordCounts {
     pub duplicates: u64,
     /// Offsets that `skip`, `reset` or `on_expired` moved past.
     pub skipped_offsets: u64,
+    /// Offsets beyond the stored ones, which the sink has not read yet.
+    pub unread: u64,
 }
 
 /// Something that could not be compared.
@@ -102,12 +105,14 @@ pub enum MismatchKind {
     Extra,
     /// See [`MismatchCounts::different`].
     Different,
+    /// An unverified row that agrees with the records that Kafka still has.
+    Matching,
 }
 
 /// Values by column name. `None` is NULL.
-type ValuesByColumn = BTreeMap<String, Option<String>>;
+pub(super) type ValuesByColumn = BTreeMap<String, Option<String>>;
 
-/// A row that does not match.
+/// A row that differs or is unverified.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct MismatchExample {
@@ -123,6 +128,10 @@ pub struct MismatchExample {
     pub duplicate: bool,
     /// The columns in which a different row differs.
     pub columns: Vec<String>,
+    /// The code of the cause for which the records do not determine the row. A difference has one if more
+    /// rows differ than that cause can explain, so that this row is one of the candidates.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<&'static str>,
     /// The values that the records produce, if values were requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<ValuesByColumn>,
@@ -150,8 +159,25 @@ pub struct TableReport {
     pub unwritten_columns: Vec<String>,
     /// Some of the rows that do not match.
     pub examples: Vec<MismatchExample>,
+    /// Some of the unverified rows.
+    pub unverified_examples: Vec<MismatchExample>,
     /// What could not be compared.
     pub not_verified: Vec<VerificationGap>,
+    /// What a repair would do, if one was requested.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repairable: Option<RepairCounts>,
+}
+
+/// The numbers of rows that a repair would write.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct RepairCounts {
+    /// Missing rows.
+    pub insert: u64,
+    /// Rows with wrong values.
+    pub update: u64,
+    /// Extra rows.
+    pub delete: u64,
 }
 
 /// The result for one sink.
@@ -169,6 +195,11 @@ pub struct SinkReport {
     pub records: RecordCounts,
     /// The results for the sink's tables, sorted by name.
     pub tables: Vec<TableReport>,
+    /// The partitions that have stopped, as `TOPIC/PARTITION`.
+    pub stopped_partitions: Vec<String>,
+    /// The number of rows that a repair has written before this comparison.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repaired: Option<u64>,
     /// What could not be compared, apart from the limits of single tables.
     pub not_verified: Vec<VerificationGap>,
 }
@@ -186,7 +217,30 @@ impl SinkReport {
             .iter()
             .map(|table| table.result)
             .fold(VerifyOutcome::from_counts(counts, &limits), VerifyOutcome::max);
-        Self { sink: sink.to_owned(), result, counts, records, tables, not_verified: limits }
+        Self {
+            sink: sink.to_owned(),
+            result,
+            counts,
+            records,
+            tables,
+            stopped_partitions: Vec::new(),
+            repaired: None,
+            not_verified: limits,
+        }
+    }
+
+    /// Returns whether the sink has stopped or could not be compared at all, which an operator has to fix.
+    pub fn needs_attention(&self) -> bool {
+        const CODES: [&str; 5] =
+            ["stopped", "not_started", "no_table", "unsupported_target", "unreadable_log"];
+        self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
+    }
+
+    /// Returns whether a repair would change any row.
+    pub fn is_repairable(&self) -> bool {
+        self.tables
+            .iter()
+            .any(|table| table.repairable.is_some_and(|counts| counts != RepairCounts::default()))
     }
 
     /// Returns the report for a sink that does not write through the bundled table mappings.

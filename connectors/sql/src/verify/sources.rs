@@ -1,198 +1,264 @@
 //! Matches the history of each partition with what Kafka still has.
 //!
-//! Invariant: every offset that the sink has read is either in a range to replay, or recorded as unavailable.
+//! Invariant: every offset that the sink has read is either replayed once, or recorded as unavailable.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::kafka::TopicState;
-use oncesink_engine::position::{Interval, StartPolicy};
+use oncesink_engine::position::{Interval, StartPolicy, after};
 use oncesink_engine::store::is_same_cluster;
 use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::history::PartitionHistory;
+use super::doubts::{Cause, Doubts};
+use super::history::{PartitionHistory, length};
 
-/// A topic of the sink.
-#[derive(Debug, Default)]
-pub(super) struct SourceTopic {
-    pub(super) name: String,
-    pub(super) partitions: BTreeMap<i32, SourcePartition>,
-    /// Why some or all of the stored offsets do not refer to the records that the topic has now.
-    pub(super) mismatch: Option<String>,
-    /// The sink did not start at the beginning, and the offsets at which it started are not recorded.
-    pub(super) has_unknown_start: bool,
-    pub(super) findings: ReplayFindings,
+/// The ends of the last ranges that Kafka has removed from a partition after the sink had read them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct LogGaps {
+    pub(super) expired_until: i64,
+    pub(super) compacted_until: i64,
+}
+
+impl LogGaps {
+    /// Returns the causes for which records are gone after an offset, or anywhere if there is none.
+    pub(super) fn after(self, offset: Option<i64>) -> Doubts {
+        let next = offset.map_or(0, after);
+        Doubts::when(self.expired_until > next, Cause::Retention)
+            | Doubts::when(self.compacted_until > next, Cause::Compaction)
+    }
 }
 
 /// A partition that has a stored offset.
 #[derive(Debug)]
 pub(super) struct SourcePartition {
+    pub(super) index: usize,
+    pub(super) place: TopicPartition,
     pub(super) history: PartitionHistory,
-    /// The ranges to replay.
-    pub(super) ranges: Vec<Interval>,
-    /// The offsets that the sink has read and retention has removed.
-    pub(super) removed: Option<Interval>,
-    /// From this offset on, every record that the sink has read is still in the log.
-    pub(super) complete_from: i64,
+    /// The offset up to which the partition has been replayed.
+    pub(super) position: i64,
+    pub(super) gaps: LogGaps,
+    /// The numbers of offsets that retention has removed, and that compaction may have.
+    pub(super) expired: u64,
+    pub(super) compacted: u64,
+    /// Whether the topic has gaps, and its cleanup policy could not be read.
+    pub(super) is_policy_unknown: bool,
+    pub(super) has_duplicates: bool,
+    is_caught_up: bool,
+    /// Why the stored offset does not refer to the records that the partition has now.
+    pub(super) mismatch: Option<String>,
+    /// The sink did not start at the beginning, and the offset at which it started is not recorded.
+    pub(super) has_unknown_start: bool,
 }
 
 impl SourcePartition {
-    pub(super) fn note_removed(&mut self, range: Interval) {
-        let from = self.removed.map_or(range.from, |removed| removed.from.min(range.from));
-        let to = self.removed.map_or(range.to, |removed| removed.to.max(range.to));
-        self.removed = Some(Interval { from, to });
-        self.complete_from = self.complete_from.max(to);
+    fn new(index: usize, place: TopicPartition, history: PartitionHistory) -> Self {
+        Self {
+            index,
+            place,
+            history,
+            position: 0,
+            gaps: LogGaps::default(),
+            expired: 0,
+            compacted: 0,
+            is_policy_unknown: false,
+            has_duplicates: false,
+            is_caught_up: false,
+            mismatch: None,
+            has_unknown_start: false,
+        }
+    }
+
+    pub(super) fn note_expired(&mut self, range: Interval) {
+        self.expired += length(range);
+        (self.gaps.expired_until, self.position) = (range.to, range.to);
+    }
+
+    /// Returns whether the sink has written every record from its start to the end of the log.
+    pub(super) fn is_fully_written(&self) -> bool {
+        self.is_caught_up && !self.has_duplicates && !self.history.has_letters && self.history.skipped() == 0
+    }
+
+    /// Returns the ranges that the sink has read and that have not been replayed.
+    fn pending(&self) -> Vec<Interval> {
+        let ranges = self
+            .history
+            .ranges()
+            .into_iter()
+            .map(|range| Interval { from: range.from.max(self.position), ..range });
+        ranges.filter(|range| range.from < range.to && self.mismatch.is_none()).collect()
     }
 }
 
-/// What the replay of a topic has shown.
+/// A topic of the sink.
+#[derive(Debug)]
+pub(super) struct SourceTopic {
+    /// The sink and its tables, as the stored offsets name them. It is `None` if no table can be compared.
+    pub(super) identity: Option<String>,
+    pub(super) is_named: bool,
+}
+
+/// The topics of a sink, and their partitions that have stored offsets.
 #[derive(Debug, Default)]
-pub(super) struct ReplayFindings {
-    /// By partition, the end of the last piece in which some offset had no record.
-    pub(super) gaps_until: BTreeMap<i32, i64>,
-    pub(super) compaction: Option<CompactionRisk>,
-    /// The number of records that were rejected although the sink must have written them.
-    pub(super) rejected: u64,
-    /// The first rejected record, with its reason code.
-    pub(super) first_rejected: String,
-    /// Whether any record was rejected for a reason other than a missing row.
-    pub(super) rejected_values: bool,
-    /// The number of duplicates whose event IDs are not stored.
-    pub(super) unrecorded_duplicates: u64,
+pub(super) struct Sources {
+    pub(super) topics: BTreeMap<Arc<str>, SourceTopic>,
+    pub(super) partitions: Vec<SourcePartition>,
+    indices: BTreeMap<TopicPartition, usize>,
+    /// Whether each topic with gaps is compacted, or `None` if that may not be read.
+    policies: BTreeMap<Arc<str>, Option<bool>>,
+    /// The number of offsets beyond the stored ones.
+    pub(super) unread: u64,
 }
 
-/// Compaction may have removed records that the sink has read.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct CompactionRisk {
-    /// False if the cleanup policy of the topic could not be read.
-    pub(super) is_confirmed: bool,
-    /// The topic has no records beyond the stored offsets, which could have replaced earlier ones.
-    pub(super) is_caught_up: bool,
-}
-
-impl SourceTopic {
-    pub(super) fn place(&self, partition: i32) -> TopicPartition {
-        TopicPartition::new(self.name.as_str(), partition)
+impl Sources {
+    pub(super) fn index_of(&self, place: &TopicPartition) -> Result<usize, Failure> {
+        self.indices
+            .get(place)
+            .copied()
+            .ok_or_else(|| Failure::fatal(format!("{place} was read but not requested")))
     }
 
-    fn places(&self) -> Vec<TopicPartition> {
-        self.partitions.keys().map(|partition| self.place(*partition)).collect()
+    pub(super) fn of_topic(&self, topic: &str) -> impl Iterator<Item = &SourcePartition> + Clone {
+        let places = TopicPartition::new(topic, 0)..=TopicPartition::new(topic, i32::MAX);
+        self.indices.range(places).map(|(_, index)| &self.partitions[*index])
     }
 
-    pub(super) fn histories(&self) -> impl Iterator<Item = &PartitionHistory> {
-        self.partitions.values().map(|partition| &partition.history)
+    pub(super) fn of_topics(&self, topics: &BTreeSet<String>) -> Vec<&SourcePartition> {
+        topics.iter().flat_map(|topic| self.of_topic(topic)).collect()
     }
 
-    /// Returns whether the sink has read any offset.
-    pub(super) fn was_read(&self) -> bool {
-        self.histories().any(|history| !history.ranges().is_empty())
-    }
-
-    pub(super) fn add(&mut self, partition: i32, history: PartitionHistory) {
-        let complete_from = history.start();
-        self.partitions
-            .insert(partition, SourcePartition { history, ranges: Vec::new(), removed: None, complete_from });
+    /// Takes the latest histories. Returns false if they contradict what has been replayed.
+    pub(super) fn update(&mut self, histories: BTreeMap<TopicPartition, PartitionHistory>) -> bool {
+        let mut is_current = self.indices.keys().all(|place| histories.contains_key(place));
+        for (place, history) in
+            histories.into_iter().filter(|(place, _)| self.topics.contains_key(&place.topic))
+        {
+            let index = *self.indices.entry(place.clone()).or_insert(self.partitions.len());
+            let Some(known) = self.partitions.get_mut(index) else {
+                self.partitions.push(SourcePartition::new(index, place, history));
+                continue;
+            };
+            // The records beyond the stored offset were replayed as uncertain, which they may have ceased to be.
+            let may_advance = known.position <= known.history.stored && history.stored > known.history.stored;
+            is_current &= history.revision == known.history.revision
+                && (history.stored == known.history.stored || may_advance);
+            known.history = history;
+        }
+        is_current
     }
 
     /// Decides whether the start is known. Starts at offset 0 are not recorded, nor are those of databases
     /// that an earlier version has written.
-    pub(super) fn check_start_known(&mut self, sink: &SinkSection, is_named: bool, policy: Option<&str>) {
-        let may_be_late = sink.start_group.is_some()
-            || if self.histories().any(|history| history.was_reset) {
-                is_named && sink.start != StartPolicy::Earliest
-            } else {
-                policy.is_some_and(|policy| policy != StartPolicy::Earliest.to_string())
+    pub(super) fn check_starts(&mut self, sink: &SinkSection, policies: &BTreeMap<String, String>) {
+        let mut unknown = Vec::new();
+        for (name, topic) in &self.topics {
+            let any = |condition: fn(&PartitionHistory) -> bool| {
+                self.of_topic(name).any(|one| condition(&one.history))
             };
-        self.has_unknown_start = may_be_late && !self.histories().any(|history| history.has_recorded_start);
+            let may_be_late = sink.start_group.is_some()
+                || match any(|history| history.was_reset) {
+                    true => topic.is_named && sink.start != StartPolicy::Earliest,
+                    false => policies
+                        .get(&**name)
+                        .is_some_and(|policy| *policy != StartPolicy::Earliest.to_string()),
+                };
+            if may_be_late && !any(|history| history.has_recorded_start) {
+                unknown.extend(self.of_topic(name).map(|partition| partition.index));
+            }
+        }
+        unknown.into_iter().for_each(|index| self.partitions[index].has_unknown_start = true);
     }
 
-    /// Finds the ranges to replay. `identity` is the sink and its tables, as the stored offsets name them.
+    /// Asks Kafka what it has, and returns the ranges to replay next.
     pub(super) async fn locate(
         &mut self,
         logs: &TopicRangeReader,
-        cluster: &str,
-        identity: &str,
-    ) -> Result<(), Failure> {
-        if !self.was_read() {
-            return Ok(());
-        }
-        let names = [Arc::from(self.name.as_str())];
-        let mut facts = logs.monitor().topics(&names).await.map_err(|error| logs.failure(&error))?;
-        let (id, count) = match facts.pop().map(|facts| facts.state) {
-            Some(TopicState::Exists { id, partitions }) => (id, partitions),
-            Some(TopicState::Error(reason)) => {
-                return Err(Failure::fatal(format!("cannot read topic {}: {reason}", self.name)));
-            }
-            Some(TopicState::Unknown) | None => (None, 0),
-        };
-        let differs =
-            |stored: &Option<String>, now: &str| stored.as_deref().is_some_and(|stored| stored != now);
-        let mut readable = Vec::new();
-        for (number, SourcePartition { history, complete_from, .. }) in &mut self.partitions {
-            let mismatch = if history.cluster_id.as_deref().is_some_and(|id| !is_same_cluster(id, cluster)) {
-                "the stored offsets belong to another Kafka cluster"
-            } else if *number >= count {
-                "Kafka does not have the topic, or one of its partitions"
-            } else if differs(&history.topic_id, id.as_deref().unwrap_or_default()) {
-                "the topic was deleted and created again"
-            } else if differs(&history.sink, identity) {
-                "the stored offsets belong to another sink or to other tables"
-            } else {
-                readable.push(TopicPartition::new(self.name.as_str(), *number));
+    ) -> Result<Vec<(TopicPartition, Interval)>, Failure> {
+        let places = self.check_identities(logs).await?;
+        let ends = logs.monitor().ends(&places).await.map_err(|error| logs.failure(&error))?;
+        let mut ranges = Vec::new();
+        self.unread = 0;
+        for (place, ends) in places.into_iter().zip(ends) {
+            let ends = ends.map_err(|reason| Failure::fatal(format!("cannot read {place}: {reason}")))?;
+            let partition = self.indices.get(&place).map(|index| &mut self.partitions[*index]);
+            let stored = partition.as_ref().map_or(ends.log_start, |partition| partition.history.stored);
+            self.unread += length(Interval { from: stored, to: ends.high_watermark });
+            let Some(partition) = partition.filter(|_| self.topics[&place.topic].identity.is_some()) else {
                 continue;
             };
-            (self.mismatch, *complete_from) = (Some(mismatch.to_owned()), i64::MAX);
-        }
-        if readable.is_empty() {
-            return Ok(());
-        }
-        let ends = logs.monitor().ends(&readable).await.map_err(|error| logs.failure(&error))?;
-        for (place, ends) in readable.iter().zip(ends) {
-            let ends = ends.map_err(|reason| Failure::fatal(format!("cannot read {place}: {reason}")))?;
-            let Some(partition) = self.partitions.get_mut(&place.partition) else { continue };
-            if ends.last_stable < partition.history.stored {
-                self.mismatch =
-                    Some(format!("the committed records of {place} end before its stored offset"));
-                partition.complete_from = i64::MAX;
-                continue;
+            partition.is_caught_up = ends.last_stable <= stored;
+            if partition.pending().last().is_some_and(|range| range.to > ends.last_stable) {
+                partition.mismatch =
+                    Some(format!("the committed records of {place} end before an offset that was read"));
             }
-            for range in partition.history.ranges() {
+            for range in partition.pending() {
                 let boundary = ends.log_start.clamp(range.from, range.to);
                 if boundary > range.from {
-                    partition.note_removed(Interval { to: boundary, ..range });
+                    partition.note_expired(Interval { to: boundary, ..range });
                 }
                 if boundary < range.to {
-                    partition.ranges.push(Interval { from: boundary, ..range });
+                    ranges.push((place.clone(), Interval { from: boundary, ..range }));
                 }
             }
         }
-        Ok(())
+        Ok(ranges)
     }
 
-    /// Finds out whether offsets without records can be due to compaction, and not only to transactions.
-    pub(super) async fn check_compaction(&mut self, logs: &TopicRangeReader) -> Result<(), Failure> {
-        if self.findings.gaps_until.is_empty() {
-            return Ok(());
+    /// Marks the offsets that belong to another log, and returns the partitions that the topics have now.
+    async fn check_identities(&mut self, logs: &TopicRangeReader) -> Result<Vec<TopicPartition>, Failure> {
+        if self.topics.is_empty() {
+            return Ok(Vec::new());
         }
-        let is_compacted =
-            logs.monitor().is_compacted(&self.name).await.map_err(|error| logs.failure(&error))?;
-        if is_compacted == Some(false) {
-            return Ok(());
-        }
-        let ends = logs.monitor().ends(&self.places()).await.map_err(|error| logs.failure(&error))?;
-        let is_caught_up = self
-            .histories()
-            .zip(ends)
-            .all(|(history, ends)| ends.is_ok_and(|ends| ends.last_stable <= history.stored));
-        self.findings.compaction =
-            Some(CompactionRisk { is_confirmed: is_compacted.is_some(), is_caught_up });
-        for (number, until) in &self.findings.gaps_until {
-            if let Some(partition) = self.partitions.get_mut(number) {
-                partition.complete_from = partition.complete_from.max(*until);
+        let cluster = logs.monitor().cluster_id().await.map_err(|error| logs.failure(&error))?;
+        let (names, mut places) = (Vec::from_iter(self.topics.keys().cloned()), Vec::new());
+        let differs =
+            |stored: &Option<String>, now: &str| stored.as_deref().is_some_and(|stored| stored != now);
+        for facts in logs.monitor().topics(&names).await.map_err(|error| logs.failure(&error))? {
+            let (id, count) = match facts.state {
+                TopicState::Exists { id, partitions } => (id, partitions),
+                TopicState::Error(reason) => {
+                    return Err(Failure::fatal(format!("cannot read topic {}: {reason}", facts.name)));
+                }
+                TopicState::Unknown => (None, 0),
+            };
+            places.extend((0..count).map(|number| TopicPartition::new(Arc::clone(&facts.name), number)));
+            let Some(identity) = &self.topics[&facts.name].identity else { continue };
+            let read = self.of_topic(&facts.name).filter(|partition| !partition.history.ranges().is_empty());
+            for index in Vec::from_iter(read.map(|partition| partition.index)) {
+                let SourcePartition { history, place, mismatch, .. } = &mut self.partitions[index];
+                let reason = if history.cluster_id.as_deref().is_some_and(|id| !is_same_cluster(id, &cluster))
+                {
+                    "the stored offsets belong to another Kafka cluster"
+                } else if place.partition >= count {
+                    "Kafka does not have the topic, or one of its partitions"
+                } else if differs(&history.topic_id, id.as_deref().unwrap_or_default()) {
+                    "the topic was deleted and created again"
+                } else if differs(&history.sink, identity) {
+                    "the stored offsets belong to another sink or to other tables"
+                } else {
+                    continue;
+                };
+                *mismatch = Some(reason.to_owned());
             }
         }
-        Ok(())
+        Ok(places)
+    }
+
+    /// Returns whether offsets without records can be due to compaction, and not only to transactions.
+    pub(super) async fn may_be_compacted(
+        &mut self,
+        logs: &TopicRangeReader,
+        index: usize,
+    ) -> Result<bool, Failure> {
+        let topic = &self.partitions[index].place.topic;
+        let policy = match self.policies.get(topic) {
+            Some(policy) => *policy,
+            None => logs.monitor().is_compacted(topic).await.map_err(|error| logs.failure(&error))?,
+        };
+        self.policies.insert(Arc::clone(topic), policy);
+        self.partitions[index].is_policy_unknown = policy.is_none();
+        Ok(policy != Some(false))
     }
 }

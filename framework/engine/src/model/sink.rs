@@ -153,6 +153,13 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(false)
     }
 
+    /// Returns the SQL tables that a topic is written to, if `verify` can compare them.
+    #[doc(hidden)]
+    fn target_tables(&self, topic: &str) -> Vec<crate::model::tables::TargetTable> {
+        let _ = topic;
+        Vec::new()
+    }
+
     /// Returns the columns that identify the source record of each row, or `None` if a topic's rows have no
     /// such columns. Messages use them to show an operator how to list those rows.
     fn origin(&self, topic: &str) -> Option<Origin> {

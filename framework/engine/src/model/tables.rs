@@ -100,11 +100,38 @@ pub trait Tables: Send + Sync {
         Ok(None)
     }
 
+    /// Records how many rows a table has before the first record of a topic is written to it.
+    #[doc(hidden)]
+    async fn record_initial_rows(&self, topic: &str, table: &TargetTable) -> Result<(), Failure> {
+        let _ = (topic, table);
+        Ok(())
+    }
+
     /// Records that these groups fill these tables.
     #[doc(hidden)]
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {
         let _ = tables;
         Ok(())
+    }
+}
+
+/// A SQL table that a sink writes.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct TargetTable {
+    /// The name that messages use.
+    pub name: String,
+    /// The name that statements use, or `None` if the table has not been created yet.
+    pub sql: Option<String>,
+    /// Whether the sink by default refuses its first start if the table has rows.
+    pub must_start_empty: bool,
+}
+
+impl TargetTable {
+    /// Returns a table with these fields.
+    pub fn new(name: String, sql: Option<String>, must_start_empty: bool) -> Self {
+        Self { name, sql, must_start_empty }
     }
 }
 

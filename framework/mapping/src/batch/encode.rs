@@ -33,8 +33,6 @@ pub struct WriteTarget<T> {
 pub struct TopicMappings<T> {
     pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
     targets: Vec<WriteTarget<T>>,
-    /// Present if the mappings write to the scratch tables of a verification.
-    pub(crate) usages: Option<super::usage::ColumnUsageByTable>,
     /// Whether a database receives the changes. It may reject a delete, so a later update of the same row is
     /// not known to be bad.
     pub(crate) deletes_may_fail: bool,
@@ -47,7 +45,6 @@ impl<T> Default for TopicMappings<T> {
         Self {
             by_topic: BTreeMap::new(),
             targets: Vec::new(),
-            usages: None,
             deletes_may_fail: false,
             alteration_warnings: BTreeMap::new(),
         }
@@ -144,7 +141,7 @@ impl<T: Table> TopicMappings<T> {
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }
-        stages.finish(batch).map(|planned| self.confine_to_scratch(planned))
+        stages.finish(batch)
     }
 }
 

@@ -6,6 +6,7 @@
 use std::cmp::Ordering;
 
 use oncesink_engine::Reason;
+use serde::{Deserialize, Serialize};
 
 use super::text_version;
 use crate::config::FieldPath;
@@ -139,7 +140,7 @@ fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, S
 }
 
 /// The version of a record, at the precision with which its column stores it.
-#[derive(Clone, Debug, PartialEq, PartialOrd)]
+#[derive(Clone, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
 pub(crate) enum RowVersion {
     Least,
     /// A decimal number in a form that sorts correctly: 1, the number of integer digits, and then all digits,
@@ -151,7 +152,7 @@ pub(crate) enum RowVersion {
     Greatest,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct TextVersion(String);
 
 impl PartialEq for TextVersion {

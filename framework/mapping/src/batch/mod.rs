@@ -11,4 +11,3 @@ pub(crate) mod stages;
 #[cfg(test)]
 mod tests;
 pub mod text_version;
-pub(crate) mod usage;

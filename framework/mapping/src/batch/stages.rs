@@ -385,7 +385,7 @@ fn key_of<T: Table>(mapping: &Mapping<T>, groups: &RowGroups, at: RowPosition, k
 }
 
 /// Returns what a step does if its row does not exist.
-fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> MissingRowAction {
+pub(crate) fn row_op<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> MissingRowAction {
     let mapping = step.mapping;
     let is_whole = || {
         mapping

@@ -63,7 +63,6 @@ impl<T: Table> TableFactory<T> {
                 column: expression.column,
                 parameters: first..columns.len(),
                 pieces: pieces.map(|(text, nth)| (text.clone(), nth.map(|nth| first + nth))).collect(),
-                is_evaluated: true,
             });
             refuse_identifying_column(expression, &written, &*table)?;
         }

@@ -29,8 +29,6 @@ pub struct ColumnExpression {
     pub parameters: Range<usize>,
     /// The pieces of SQL text, each with the index of the parameter column that follows it.
     pieces: Vec<(String, Option<usize>)>,
-    /// False for the scratch tables of a verification, where an expression must not run.
-    pub(crate) is_evaluated: bool,
 }
 
 impl ColumnExpression {
@@ -47,7 +45,7 @@ impl ColumnExpression {
 
     /// Returns whether the expression is evaluated for rows that have these columns.
     pub fn applies_to(&self, columns: &[usize]) -> bool {
-        self.is_evaluated && self.parameters.clone().all(|parameter| columns.contains(&parameter))
+        self.parameters.clone().all(|parameter| columns.contains(&parameter))
     }
 }
 

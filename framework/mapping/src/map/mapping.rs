@@ -390,7 +390,11 @@ fn required_capabilities(config: &TableConfig) -> Vec<OptionalFeature> {
 }
 
 /// Fails unless it can be decided for any two values of a key column whether they are the same key.
-fn check_key_column<T: Table>(table: &T, dialect: &SqlDialect, index: usize) -> Result<(), String> {
+pub(crate) fn check_key_column<T: Table>(
+    table: &T,
+    dialect: &SqlDialect,
+    index: usize,
+) -> Result<(), String> {
     let Some(column) = table.columns().get(index) else { return Ok(()) };
     let why = match table.class(index) {
         Some(class) => (dialect.capabilities.as_key)(class).refusal().map(ToOwned::to_owned),

@@ -377,7 +377,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Appends a value for a column in the connector's encoding. A null appends nothing.
     #[inline(always)]
-    fn encode_value<T: Table>(
+    pub(crate) fn encode_value<T: Table>(
         &self,
         mapping: &Mapping<T>,
         record: &Record<'_>,

@@ -60,6 +60,19 @@ impl<T: Table> BatchChanges<T> {
         Ok(Self::from_encoded(mappings, mappings.encode_by_record(batch, same)?))
     }
 
+    /// Returns changes that only insert rows into one table.
+    #[doc(hidden)]
+    pub fn inserting(table: &Arc<T>, changes: Changes) -> Self {
+        let work = TableChanges {
+            table: Arc::clone(table),
+            mode: Mode::Insert,
+            key: Vec::new(),
+            changes,
+            target: 0,
+        };
+        Self { work: vec![work], written: Written::default() }
+    }
+
     /// Returns each record with its changes, in record order. The batch must come from [`Self::by_record`].
     pub fn records(&self) -> impl Iterator<Item = (RecordPosition, &[TableChanges<T>])> {
         let records = self.work.chunk_by(|one, next| one.changes.record() == next.changes.record());

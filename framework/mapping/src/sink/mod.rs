@@ -15,7 +15,7 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::store::Store;
-use oncesink_engine::tables::{Foreseen, Managed, TableAlteration, TableWarning};
+use oncesink_engine::tables::{Foreseen, Managed, TableAlteration, TableWarning, TargetTable};
 use oncesink_engine::{
     Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink, SinkError,
     Statements, Touches, Written,
@@ -159,6 +159,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     async fn holds_rows(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         self.holds_rows(tx, topic).await
+    }
+
+    fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
+        self.mappings.target_tables(topic)
     }
 
     fn origin(&self, topic: &str) -> Option<Origin> {

@@ -74,13 +74,13 @@ async fn skipped_bad_records_are_found_again_by_the_constraints<P: TestDatabase>
     pipeline.schema.execute("DELETE FROM t WHERE id = 5").await;
     verify(&pipeline, "exit 1, missing 1").await;
 
-    // A foreign key is not replayed, so it could have refused the record of the missing row.
+    // A foreign key is not replayed, so it could have refused the records of both absent rows.
     let with_parent = "CREATE TABLE copy AS SELECT * FROM t; DROP TABLE t;
         CREATE TABLE t (id integer PRIMARY KEY, n integer CHECK (n >= 0), parent integer,
                         FOREIGN KEY (parent) REFERENCES t (id));
         INSERT INTO t SELECT id, n, NULL FROM copy";
     pipeline.schema.execute(with_parent).await;
-    verify(&pipeline, "exit 4, unverified 1, skipped_records").await;
+    verify(&pipeline, "exit 4, unverified 2, skipped_records").await;
 }
 
 async fn the_start_and_every_skip_and_reset_decide_what_is_expected<P: TestDatabase>() {

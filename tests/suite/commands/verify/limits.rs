@@ -47,11 +47,9 @@ async fn rows_that_several_partitions_write_are_unverified_if_their_order_matter
     let pipeline = pipeline::<Schema>(3, "CREATE TABLE t (id integer PRIMARY KEY, n integer)", UPSERT).await;
     load(&pipeline, [numbered(2, 1, 2), numbered(2, 2, 2), numbered(0, 2, 0), numbered(1, 3, 1)]).await;
     load(&pipeline, [numbered(0, 1, 0)]).await;
-    verify(&pipeline, EQUAL).await;
-    load(&pipeline, [numbered(1, 2, 1)]).await;
-    verify(&pipeline, "exit 4, unverified 1, partition_order").await;
+    verify(&pipeline, "exit 4, unverified 2, partition_order").await;
     pipeline.schema.execute("UPDATE t SET n = 9 WHERE id = 3").await;
-    verify(&pipeline, "exit 1, different 1, unverified 1, partition_order").await;
+    verify(&pipeline, "exit 1, different 1, unverified 2, partition_order").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,13 +71,14 @@ async fn offsets_without_records_are_a_limit_only_if_compaction_can_matter() {
     verify(&pipeline, EQUAL).await;
     pipeline.schema.execute("INSERT INTO t VALUES (1, 1)").await;
     verify(&pipeline, "exit 1, extra 1").await;
-    // A later record may have replaced the one that wrote the extra row.
-    pipeline.kafka.produce(&pipeline.topic, records(1..2)).await;
-    verify(&pipeline, "exit 4, unverified 1, compaction").await;
+    // An unread record may have replaced the records of a row, but not those of a key that has a tombstone.
+    pipeline.kafka.produce(&pipeline.topic, records(7..8)).await;
+    pipeline.schema.execute("INSERT INTO t VALUES (7, 7)").await;
+    verify(&pipeline, "exit 1, extra 1, unverified 1, compaction").await;
 
-    pipeline.schema.execute("DELETE FROM t WHERE id = 1").await;
+    pipeline.schema.execute("DELETE FROM t WHERE id IN (1, 7)").await;
     pipeline.sink_lines = UPSERT.replace(" }", ", columns = { n = { add = true } } }");
-    verify(&pipeline, "exit 4, compaction").await;
+    verify(&pipeline, "exit 4, unverified 4, compaction").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,12 +89,14 @@ async fn rows_of_another_sink_or_another_log_are_unverified() {
     // The group is named after the topic, so this is another sink.
     pipeline.topic = pipeline.kafka.topic("verify_other", 1).await;
     load(&pipeline, [numbered(0, 2, 2), numbered(0, 3, 3)]).await;
-    verify(&pipeline, "exit 4, unverified 1, shared_table").await;
+    verify(&pipeline, "exit 4, unverified 1, earlier_rows").await;
+    pipeline.schema.execute("UPDATE kafka_offsets SET updated_at = updated_at + INTERVAL 1 HOUR").await;
+    verify(&pipeline, "exit 4, unverified 1, earlier_rows, shared_table").await;
     pipeline.schema.execute("DELETE FROM t WHERE id < 3").await;
-    verify(&pipeline, "exit 1, missing 1").await;
+    verify(&pipeline, "exit 1, missing 1, earlier_rows, shared_table").await;
 
     pipeline.schema.execute("UPDATE kafka_offsets SET topic_id = 'AAAAAAAAAAAAAAAAAAAAAQ'").await;
-    verify(&pipeline, "exit 4, unverified 1, other_log").await;
+    verify(&pipeline, "exit 4, unverified 1, other_log, earlier_rows, shared_table, unreadable_log").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -122,7 +123,9 @@ async fn cascading_deletes_and_omitted_values_are_not_taken_for_differences() {
     let pipeline = pipeline::<Sqlite>(1, tables, lines).await;
     let record = |id: &str, fields: &str| Record::to(0).key(id).value(format!(r#"{{"id":{id}{fields}}}"#));
     load(&pipeline, [record("1", ""), record("2", r#","n":null"#), numbered(0, 3, 3), tombstone(0, 3)]).await;
-    verify(&pipeline, "exit 4, unverified 2, null_or_default, cascade").await;
+    verify(&pipeline, "exit 4, unverified 1, cascade").await;
+    pipeline.schema.execute("UPDATE t SET n = 5; DELETE FROM u WHERE id = 1").await;
+    verify(&pipeline, "exit 1, missing 1, different 1, unverified 1, cascade").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

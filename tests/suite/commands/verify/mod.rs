@@ -1,8 +1,12 @@
 //! `oncesink verify` finds exactly the rows that were changed, and says what it could not compare.
 
 mod accounting;
+mod compaction;
+mod doubts;
+mod histories;
 mod limits;
 mod modes;
+mod repair;
 mod running;
 mod snapshots;
 
@@ -13,6 +17,7 @@ use serde_json::Value;
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
 
 const EQUAL: &str = "exit 0";
+const KEYED: &str = "CREATE TABLE t (id integer PRIMARY KEY, n integer)";
 const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
 const INSERT: &str = "table = { table = 't' }";
 
@@ -36,6 +41,11 @@ fn tombstone(partition: i32, id: i64) -> Record {
 async fn load<P: TestDatabase>(pipeline: &TestPipeline<P>, records: impl IntoIterator<Item = Record>) {
     pipeline.kafka.produce(&pipeline.topic, records).await;
     pipeline.run_until_end().await;
+}
+
+/// Returns the rows of the table `t` as `id=n`.
+async fn pairs<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Vec<String> {
+    pipeline.schema.texts("SELECT concat(id, '=', n) FROM t ORDER BY id").await
 }
 
 /// Runs a command in which `@` stands for the topic, and returns its exit code and its standard output.
@@ -87,7 +97,10 @@ table t: 2 missing, 1 extra, 1 different (3 rows, 2 columns)
   and 1 more; raise --examples to see them
   not compared, because no record writes them: other
 sink ledger: 2 missing, 1 extra, 1 different (4 records replayed)";
-    assert_eq!(command(&pipeline, "verify ledger --examples 1").await, (1, expected.to_owned()));
+    let (code, text) = command(&pipeline, "verify ledger --examples 1").await;
+    let (hints, lines): (Vec<_>, Vec<_>) =
+        text.lines().partition(|line| line.contains("verify ledger --repair"));
+    assert_eq!((code, hints.len(), &*lines.join("\n")), (1, 1, expected));
     let (_, text) = command(&pipeline, "verify --values").await;
     assert!(
         text.contains("differs in n\n             expected: n = 7702\n             found:    n = NULL\n")

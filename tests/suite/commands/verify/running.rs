@@ -58,13 +58,13 @@ async fn no_trigger_fires_and_no_sequence_advances() {
     assert_eq!((pipeline.schema.texts(sequences).await, pipeline.schema.dump("t").await), before);
 }
 
-/// Runs `statement` and writes two records while `verify` is replaying. Returns its exit code and output.
-async fn held_in_the_replay<P: TestDatabaseServer>(statement: &str) -> (i32, String) {
+/// Runs `statement` and writes two records while `verify` waits at `point`. Returns its exit code and output.
+async fn held_at<P: TestDatabaseServer>(point: &str, statement: &str) -> (i32, String) {
     let mut pipeline =
         pipeline::<P>(2, "CREATE TABLE t (id integer PRIMARY KEY, n integer DEFAULT 0)", UPSERT).await;
     load(&pipeline, (0..5).map(|id| numbered(0, id, id))).await;
     let proxy = Proxy::start(&pipeline.url);
-    proxy.arm(Point::Statement("RELEASE SAVEPOINT oncesink_batch".into()), Action::Hold);
+    proxy.arm(Point::Statement(point.into()), Action::Hold);
     let url = std::mem::replace(&mut pipeline.url, proxy.url().to_owned());
     let verification = pipeline.command(&["verify"]).start();
     pipeline.url = url;
@@ -77,12 +77,21 @@ async fn held_in_the_replay<P: TestDatabaseServer>(statement: &str) -> (i32, Str
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_table_can_be_altered_and_written_during_the_replay() {
+async fn the_replay_starts_again_if_the_table_changes_before_the_snapshot() {
+    let (code, text) = held_at::<Schema>("kind = 'initial_rows'", "ALTER TABLE t ALTER n TYPE bigint").await;
+    assert!(
+        code == 0 && text.contains("starts again") && text.contains("equal (7 records replayed)"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_table_can_be_altered_and_written_after_the_snapshot() {
     let alter = "ALTER TABLE t ADD COLUMN added integer";
     let (postgres, mysql, rebuilt) = tokio::join!(
-        held_in_the_replay::<Schema>(alter),
-        held_in_the_replay::<Mysql>("UPDATE t SET n = 8"),
-        held_in_the_replay::<Mysql>("ALTER TABLE t ADD COLUMN added integer, FORCE"),
+        held_at::<Schema>("CREATE TEMPORARY", alter),
+        held_at::<Mysql>("CREATE TEMPORARY", "UPDATE t SET n = 8"),
+        held_at::<Mysql>("CREATE TEMPORARY", "ALTER TABLE t ADD COLUMN added integer, FORCE"),
     );
     for (code, text) in [postgres, mysql] {
         assert!(code == 0 && text.contains("equal (5 records replayed)"), "{code}: {text}");

@@ -78,7 +78,11 @@ impl Comparison<'_> {
             }
             for (topic, reference) in scenario.topics.iter().zip(&references) {
                 for (position, table) in topic.tables.iter().enumerate() {
-                    same_rows(&table.name, self.rows(table).await?, reference.rows(position).cloned())?;
+                    same_rows(
+                        &table.name,
+                        read_rows(&mut self.session, self.database, table).await?,
+                        reference.rows(position).cloned(),
+                    )?;
                 }
             }
         }
@@ -112,35 +116,6 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// Reads a table. The values of unpredictable defaults are replaced by their placeholders.
-    async fn rows(&mut self, table: &Table) -> Result<Vec<Row>, String> {
-        let columns = list(table.columns.iter().map(|column| column.kind.select(column.name, self.database)));
-        let (mut rows, mut random_values) = (Vec::new(), BTreeSet::new());
-        for values in self.session.texts(&format!("SELECT {columns} FROM {}", table.name)).await {
-            let mut row = Row::new();
-            for (column, value) in table.columns.iter().zip(values) {
-                let Some(value) = value else { continue };
-                let value = match &column.default {
-                    // The timestamps in records are older than this.
-                    Some(now @ ColumnDefault::Now) if value.as_str() > "2020" => now.value().to_owned(),
-                    Some(random @ ColumnDefault::Random) if value.starts_with('~') => {
-                        if !random_values.insert(value) {
-                            return Err(format!(
-                                "a default was computed once for several rows: {}",
-                                column.name
-                            ));
-                        }
-                        random.value().to_owned()
-                    }
-                    _ => value,
-                };
-                row.insert(column.name, value);
-            }
-            rows.push(row);
-        }
-        Ok(rows)
-    }
-
     /// Checks that exactly the rejected records are stored, with their reasons and content.
     async fn compare_dead_letters(&mut self, parts: &[Part]) -> Result<(), String> {
         let text = |bytes: Option<&[u8]>| bytes.map(|bytes| String::from_utf8_lossy(bytes).into_owned());
@@ -154,6 +129,36 @@ impl Comparison<'_> {
                      FROM oncesink_dead_letters";
         same_rows("oncesink_dead_letters", self.session.texts(query).await, expected)
     }
+}
+
+/// Reads a table. The values of unpredictable defaults are replaced by their placeholders.
+pub(crate) async fn read_rows(
+    session: &mut Session,
+    database: Target,
+    table: &Table,
+) -> Result<Vec<Row>, String> {
+    let columns = list(table.columns.iter().map(|column| column.kind.select(column.name, database)));
+    let (mut rows, mut random_values) = (Vec::new(), BTreeSet::new());
+    for values in session.texts(&format!("SELECT {columns} FROM {}", table.name)).await {
+        let mut row = Row::new();
+        for (column, value) in table.columns.iter().zip(values) {
+            let Some(value) = value else { continue };
+            let value = match &column.default {
+                // The timestamps in records are older than this.
+                Some(now @ ColumnDefault::Now) if value.as_str() > "2020" => now.value().to_owned(),
+                Some(random @ ColumnDefault::Random) if value.starts_with('~') => {
+                    if !random_values.insert(value) {
+                        return Err(format!("a default was computed once for several rows: {}", column.name));
+                    }
+                    random.value().to_owned()
+                }
+                _ => value,
+            };
+            row.insert(column.name, value);
+        }
+        rows.push(row);
+    }
+    Ok(rows)
 }
 
 /// Compares rows regardless of their order.

@@ -9,20 +9,20 @@ pub(crate) mod reference;
 mod render;
 pub(crate) mod scenario;
 mod shrink;
-mod values;
+pub(crate) mod values;
 
 use oncesink::plan::capability::Target;
 use oncesink_test_support::Servers;
 use oncesink_test_support::database::Session;
 use oncesink_test_support::sqlite::File;
 
+pub(crate) use self::compare::read_rows;
 use self::compare::{Comparison, Tally};
 use self::generator::Family;
 
 const SEEDS_VARIABLE: &str = "ONCESINK_TEST_SEEDS";
 
-fn seeds(family: Family) -> Vec<u64> {
-    let default = if family == Family::General { "0..20" } else { "0..8" };
+pub(crate) fn seeds(default: &str) -> Vec<u64> {
     let text = std::env::var(SEEDS_VARIABLE).unwrap_or_else(|_| default.to_owned());
     let usage = format!("{SEEDS_VARIABLE} is {text:?}, but must list seeds or ranges, as in 7,20..30");
     let number = |text: &str| text.parse::<u64>().expect(&usage);
@@ -39,7 +39,7 @@ async fn check(database: Target, url: &str, family: Family) {
     let session = Session::open(url).await.unwrap();
     let mut comparison = Comparison { database, url, session, tally: Tally::default() };
     let mut failures = Vec::new();
-    for seed in seeds(family) {
+    for seed in seeds(if family == Family::General { "0..20" } else { "0..8" }) {
         if let Err(error) = comparison.run(&generator::scenario(seed, family)).await {
             println!("seed {seed} on {database:?}: {error}");
             failures.push((seed, error));

@@ -80,7 +80,7 @@ impl Scenario {
         text
     }
 
-    pub(super) fn describe_record(&self, record: &Record) -> String {
+    pub(crate) fn describe_record(&self, record: &Record) -> String {
         let Message { place, key, value, header } = self.message(record);
         let header = header.map_or(String::new(), |(name, value)| format!(" with the header {name}={value}"));
         format!("{}/{} {key} {}{header}", place.topic, place.partition, value.as_deref().unwrap_or("null"))

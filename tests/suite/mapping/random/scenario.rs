@@ -134,11 +134,11 @@ pub(crate) enum Mode {
 }
 
 impl Mode {
-    pub(super) fn is_statement(self) -> bool {
+    pub(crate) fn is_statement(self) -> bool {
         matches!(self, Self::UpdateStatement { .. } | Self::InsertStatement)
     }
 
-    pub(super) fn updates(self) -> bool {
+    pub(crate) fn updates(self) -> bool {
         matches!(self, Self::Upsert | Self::Update)
     }
 }
@@ -197,7 +197,7 @@ impl Field {
         Self::Value(Type::Integer, value.to_string())
     }
 
-    pub(super) fn value(&self) -> Option<&String> {
+    pub(crate) fn value(&self) -> Option<&String> {
         if let Self::Value(_, value) = self { Some(value) } else { None }
     }
 }

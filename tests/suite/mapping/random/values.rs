@@ -112,7 +112,7 @@ impl Type {
         }
     }
 
-    pub(super) fn literal(self, value: &str, database: Target) -> String {
+    pub(crate) fn literal(self, value: &str, database: Target) -> String {
         match (self, database) {
             (Self::Integer | Self::BigInteger | Self::Decimal | Self::Double | Self::Boolean, _) => {
                 value.to_owned()

@@ -288,6 +288,8 @@ const TUNING: &[(&str, &str)] = &[
     ("group.consumer.heartbeat.interval.ms", "1000"),
     // The default of 128 MB does not fit in a small heap.
     ("log.cleaner.dedupe.buffer.size", "1048577"),
+    // Tests wait for compaction, and by default the cleaner looks for work only every 15 seconds.
+    ("log.cleaner.backoff.ms", "500"),
     ("broker.session.timeout.ms", "3000"),
     ("broker.heartbeat.interval.ms", "500"),
     ("controlled.shutdown.retry.backoff.ms", "200"),

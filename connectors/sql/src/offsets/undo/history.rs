@@ -18,7 +18,7 @@ use crate::offsets::events::write_moves;
 use crate::offsets::{ResultRow, STARTED, SqlStore, SqlTransaction};
 
 /// The kind of the event which says that the records from its new offset on are not those that the sink read.
-const LOG_REPLACED: &str = "log_replaced";
+pub(crate) const LOG_REPLACED: &str = "log_replaced";
 
 const OFFSETS: &str =
     "SELECT consumer_group, partition_id, last_offset, sink, cluster_id, topic_id, state, state_reason
@@ -115,7 +115,7 @@ pub(super) async fn read<S: SqlStore>(
 
 /// Returns whether `group` filled a table under another name, and `other` has not used it since the swap. The
 /// offsets of `other` then describe the table that had this name before.
-pub(super) fn was_swapped_in(owners: &TableOwners, table: &str, group: &str, other: &str) -> bool {
+pub(crate) fn was_swapped_in(owners: &TableOwners, table: &str, group: &str, other: &str) -> bool {
     let Some(current) = owners.current.iter().find(|current| current.table == table) else { return false };
     let is_same = |recorded: &&GroupTargetTable| recorded.table_id == current.table_id;
     let mut recorded = owners.recorded.iter().filter(is_same);
@@ -135,8 +135,9 @@ pub(in crate::offsets) async fn record_replaced_logs<S: SqlStore>(
     let mut replaced = Vec::new();
     for row in transaction.fetch(&query, &[(&*reset.topic.name).into(), store.group().into()]).await? {
         let (partition, Some(from)) = (row.small(1)?, replaced_from(&row, reset)?) else { continue };
-        // A reset to the first replaced offset already says that the later records have not been read.
-        let moved = moves.iter().find(|moved| moved.place.partition == partition && moved.new > Some(from));
+        let moved = moves
+            .iter()
+            .find(|moved| moved.place.partition == partition && moved.new.max(moved.old) > Some(from));
         replaced.extend(moved.map(|moved| OffsetMove { new: Some(from), ..moved.clone() }));
     }
     let reason = "the partition has other records than those that the sink read";

@@ -17,7 +17,7 @@ use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::sink::{Isolation, Sink, Statements};
 use crate::model::store::Store;
-use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning};
+use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning, TargetTable};
 
 /// The configuration of any sink. It knows the type of the sink, and so it can open one.
 pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
@@ -85,6 +85,7 @@ trait OpenSink: Any + Send + Sync {
     fn isolation(&self) -> Isolation;
     fn target(&self, topic: &str) -> String;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
+    fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
     fn origin(&self, topic: &str) -> Option<Origin>;
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
     fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError>;
@@ -118,6 +119,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.0.holds_rows(tx.get_mut(), topic).await
+    }
+
+    fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
+        self.0.target_tables(topic)
     }
 
     fn origin(&self, topic: &str) -> Option<Origin> {
@@ -223,6 +228,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.0.holds_rows(tx, topic).await
+    }
+
+    fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
+        self.0.target_tables(topic)
     }
 
     fn origin(&self, topic: &str) -> Option<Origin> {

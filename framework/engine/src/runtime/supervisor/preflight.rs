@@ -9,6 +9,7 @@ mod brokers;
 mod connector;
 mod emptied;
 mod filled_targets;
+mod initial_rows;
 mod matches;
 mod other_groups;
 mod registration;
@@ -24,6 +25,7 @@ use self::connector::check_connector;
 pub(crate) use self::connector::refuse_other_connector;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
+use self::initial_rows::record_initial_rows;
 use self::matches::{PatternMatches, WritableTopics};
 use self::other_groups::refuse_other_groups;
 use self::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
@@ -249,6 +251,10 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         Some(sink) if wait => samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?,
         _ => samples::BackgroundSamples::default(),
     };
+    if wait {
+        let record = || record_initial_rows(settings, &**store, sink.as_deref(), &opened.tables);
+        retry.wait(AwaitedService::Database, record).await?;
+    }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
         opened.tables.into_iter().map(|(topic, table)| (topic, settings.with_name(&table))).collect();
     if wait {
@@ -325,6 +331,7 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     let tables: Vec<(Arc<str>, String)> = known.chain(opened.tables.iter().cloned()).collect();
     let past = partitions.keys().cloned().collect();
     refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &past).await?;
+    record_initial_rows(settings, &**store, opened.sink.as_ref(), &tables).await?;
     note_origins(subscription, opened.sink.as_ref(), partitions.keys());
     warn_about_tables(opened.sink.as_ref(), &tables);
     Ok(opened.tables)

@@ -1,0 +1,310 @@
+//! Applies the changes of records to the states of their keys.
+
+use std::collections::BTreeSet;
+
+use oncesink_engine::{Failure, Record};
+use oncesink_mapping::internal::{ChangeAction, EncodedCell, EncodedRow, RecordChanges, RowChange};
+use serde::{Deserialize, Serialize};
+
+use super::TableModel;
+use super::key_state::{KeyState, RecordId};
+use super::storage::{EntryKind, Storage};
+use crate::plan::Table;
+use crate::verify::doubts::{Cause, Doubts, Evidence, Scope};
+use crate::verify::report::RecordCounts;
+use crate::verify::sources::{LogGaps, SourcePartition};
+
+/// What the sink did with a record that it has not certainly left out.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RecordFate {
+    /// The cause for which the record may not have been written.
+    pub(crate) uncertain: Option<Cause>,
+    /// The sink has read the record more than once.
+    pub(crate) was_read_again: bool,
+    /// The record was written at first, and rejected when it was read again.
+    pub(crate) was_rejected_later: bool,
+    /// The record was written after later records of its partition.
+    pub(crate) is_late: bool,
+    /// A late record may have overwritten those later records.
+    pub(crate) is_forced: bool,
+    /// The records that are missing before this one.
+    pub(crate) gaps: LogGaps,
+}
+
+/// A row that belongs to no key.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct AppendedRow {
+    pub(super) row: EncodedRow,
+    pub(super) record: RecordId,
+    pub(super) doubts: Doubts,
+}
+
+/// The record that a change belongs to.
+struct Origin {
+    id: RecordId,
+    timestamp: i64,
+    fate: RecordFate,
+}
+
+/// Applies some records of one partition to the tables of its topic.
+pub(crate) fn apply_records<T: Table>(
+    tables: &mut [&mut TableModel<T>],
+    storage: &mut Storage,
+    source: &SourcePartition,
+    records: Vec<((Record<'_>, RecordFate), RecordChanges)>,
+    counts: &mut RecordCounts,
+) -> Result<(), Failure> {
+    let changes = records.iter().flat_map(|(_, found)| &found.changes);
+    let keys = Vec::from_iter(changes.map(|change| tables[change.table].storage_key(&change.row)));
+    storage.load(keys.iter().flatten())?;
+    let (mut keys, mut appended) = (keys.into_iter(), Vec::from_iter(tables.iter().map(|_| Vec::new())));
+    let skips = tables.iter().any(|table| table.skips_bad_records);
+    for ((record, mut fate), found) in records {
+        let keys = keys.by_ref().take(found.changes.len());
+        if let Some(code) = found.rejection {
+            if skips {
+                keys.for_each(drop);
+                counts.bad += 1;
+                continue;
+            }
+            let cause = *fate.uncertain.get_or_insert(Cause::RejectedRecords);
+            let place = format!("{}@{} ({code})", source.place, record.offset());
+            for (nth, table) in tables.iter_mut().enumerate() {
+                if found.is_incomplete || found.changes.iter().any(|change| change.table == nth) {
+                    table.note_rejected(cause, &place, found.is_incomplete);
+                }
+            }
+        }
+        // The whole record is skipped if the database rejects one of its changes.
+        if skips
+            && found.changes.len() > 1
+            && found.changes.iter().any(|one| tables[one.table].may_reject(one))
+        {
+            found.changes.iter().for_each(|change| tables[change.table].note_untraced_rejections());
+        }
+        let id = RecordId { source: source.index, offset: record.offset() };
+        let origin = Origin { id, timestamp: record.timestamp().unwrap_or(0), fate };
+        let mut is_bad = false;
+        for (change, key) in found.changes.into_iter().zip(keys) {
+            let (table, appended) = (&mut *tables[change.table], &mut appended[change.table]);
+            table.seen.has_several_values |= found.has_several_values;
+            table.seen.has_records_without_key |= record.key().is_none() && key.is_some();
+            let needs_effect = matches!(change.action, ChangeAction::Insert | ChangeAction::Update);
+            is_bad |= !table.apply(storage, change, key, &origin, appended)? && needs_effect && skips;
+        }
+        counts.bad += u64::from(is_bad);
+        counts.replayed += u64::from(!is_bad && found.rejection.is_none());
+    }
+    for (table, rows) in tables.iter_mut().zip(appended).filter(|(_, rows)| !rows.is_empty()) {
+        let mut key = EntryKind::Appended.prefix(table.index);
+        key.extend(table.seen.appended_lists.to_be_bytes());
+        table.seen.appended_lists += 1;
+        storage.insert(&key, &rows)?;
+    }
+    Ok(())
+}
+
+impl<T: Table> TableModel<T> {
+    fn storage_key(&self, row: &EncodedRow) -> Option<Vec<u8>> {
+        self.key.first()?;
+        self.destination.append_key(row, &self.key, EntryKind::Key.prefix(self.index))
+    }
+
+    /// Returns a row with only the key columns of another.
+    fn key_cells(&self, row: &EncodedRow) -> EncodedRow {
+        let mut key = EncodedRow::with_capacity(4 * self.seen.written.len() + 32);
+        for (column, cell) in row.cells().enumerate() {
+            key.push(if self.key.contains(&column) { cell } else { EncodedCell::Omitted });
+        }
+        key
+    }
+
+    fn may_reject(&self, change: &RowChange) -> bool {
+        let rules = &self.rules;
+        rules.has_other_constraints
+            || rules.has_other_unique_indexes
+            || !rules.checks.is_empty()
+            || change.action == ChangeAction::Update
+            || (change.action == ChangeAction::Insert && !rules.unique_indexes.is_empty())
+            || !self.claimed_indexes.is_empty()
+    }
+
+    /// Applies one change, and returns whether it had an effect.
+    fn apply(
+        &mut self,
+        storage: &mut Storage,
+        change: RowChange,
+        key: Option<Vec<u8>>,
+        origin: &Origin,
+        appended: &mut Vec<AppendedRow>,
+    ) -> Result<bool, Failure> {
+        let uncertain = origin.fate.uncertain;
+        if !matches!(change.action, ChangeAction::Delete | ChangeAction::Truncate | ChangeAction::Unknown) {
+            for (column, cell) in change.row.cells().enumerate() {
+                let seen = if cell == EncodedCell::Omitted {
+                    &mut self.seen.omitted
+                } else {
+                    &mut self.seen.written
+                };
+                seen[column] = true;
+            }
+        }
+        if origin.fate.is_late && !self.claimed_indexes.is_empty() {
+            self.note_untraced_conflicts(Evidence::Possible);
+        }
+        if let Some(key) = key {
+            return self.apply_to_key(storage, &change, key, origin);
+        }
+        match (change.action, uncertain) {
+            (ChangeAction::Insert | ChangeAction::InsertIgnore, _) => {
+                if !self.claim(storage, &change.row, origin.id.source)? {
+                    return Ok(false);
+                }
+                if self.key.iter().any(|column| self.rules.constant_defaults.contains(column)) {
+                    self.note_untraced_conflicts(Evidence::Possible);
+                }
+                let doubts = uncertain.map_or(Doubts::NONE, Doubts::from);
+                appended.push(AppendedRow { row: change.row, record: origin.id, doubts });
+                return Ok(true);
+            }
+            (ChangeAction::Truncate, None) => {
+                storage.clear(self.index)?;
+                appended.clear();
+                (self.seen.truncated_at, self.initial) = (Some(origin.id.offset), Doubts::NONE);
+            }
+            (ChangeAction::Truncate, Some(cause)) => {
+                self.note(cause, Scope::AllRows, Evidence::Untraceable, None)
+            }
+            (_, Some(cause)) => self.note(cause, Scope::AnyKey, Evidence::Untraceable, Some(0)),
+            (_, None) => self.note_untraced_conflicts(Evidence::Untraceable),
+        }
+        self.recent.iter_mut().for_each(|recent| recent.is_unbounded = true);
+        Ok(true)
+    }
+
+    fn apply_to_key(
+        &mut self,
+        storage: &mut Storage,
+        change: &RowChange,
+        key: Vec<u8>,
+        origin: &Origin,
+    ) -> Result<bool, Failure> {
+        let mut state = self.state_before(storage.take(&key), change, origin);
+        let (fate, has_version) = (origin.fate, !self.destination.versions.is_empty());
+        let action = match change.action {
+            ChangeAction::Update if self.skips_bad_records => ChangeAction::UpdateIfExists,
+            action => action,
+        };
+        let creates = matches!(action, ChangeAction::Insert | ChangeAction::InsertIgnore);
+        // The comparison evaluates the check constraints only for the last version of a row.
+        if !self.rules.checks.is_empty() && state.history.changes > 1 && !creates {
+            state.forget(Cause::SkippedRecords.into());
+        }
+        let mut has_effect = true;
+        match action {
+            ChangeAction::Unknown => {}
+            ChangeAction::Delete => {
+                state.delete(change);
+                if self.destination.only_updates && !state.exists {
+                    state.forget(Cause::UpdateMode.into());
+                }
+            }
+            ChangeAction::Insert if self.destination.replaces => state.add_member(change),
+            _ if self.destination.replaces => state.lasting |= Cause::UniqueIndex,
+            _ if creates && !state.exists && !self.claim(storage, &change.row, origin.id.source)? => {
+                has_effect = false
+            }
+            _ => has_effect = state.write(action, change, &self.column_rules),
+        }
+        if action == ChangeAction::Insert && !has_effect && !self.skips_bad_records {
+            state.forget(Cause::UniqueIndex.into());
+        }
+        if action != ChangeAction::Delete {
+            self.add_parents(&change.row, &mut state.parents);
+        }
+        state.forget(fate.uncertain.map_or(Doubts::NONE, Doubts::from));
+        state.forget(Doubts::when(fate.was_rejected_later && !creates, Cause::Reset));
+        // An update that found no row the first time may have found one when it was read again.
+        let is_late =
+            fate.is_late || (fate.was_read_again && action == ChangeAction::UpdateIfExists && !has_effect);
+        let is_order_relevant = fate.is_forced || has_version || creates || self.skips_bad_records;
+        state.lasting |= Doubts::when(is_late && is_order_relevant, Cause::LateRecords);
+        if self.recent.is_some() {
+            self.note_recent(&key, change);
+        }
+        storage.put(key, state);
+        Ok(has_effect)
+    }
+
+    /// Returns the state of a key with the doubts about all that may have happened since its last record.
+    fn state_before(
+        &mut self,
+        known: Option<Box<KeyState>>,
+        change: &RowChange,
+        origin: &Origin,
+    ) -> Box<KeyState> {
+        let mut since = self.seen.truncated_at;
+        let mut state = match known {
+            Some(state) if state.record.source == origin.id.source => {
+                since = Some(state.record.offset);
+                state
+            }
+            Some(mut state) => {
+                state.history.has_several_sources = true;
+                self.seen.key_moved_at =
+                    self.seen.key_moved_at.max(Some(state.timestamp.min(origin.timestamp)));
+                state
+            }
+            None => {
+                let mut state = Box::new(KeyState::new(self.key_cells(&change.row)));
+                state.forget(self.initial);
+                if self.destination.only_updates {
+                    state.forget(Cause::UpdatedRow.into());
+                    state.cells.iter_mut().for_each(|cell| cell.doubts = Cause::NotOurs.into());
+                    state.exists = true;
+                }
+                state
+            }
+        };
+        state.forget(origin.fate.gaps.after(since));
+        (state.record, state.timestamp, self.seen.has_keys) = (origin.id, origin.timestamp, true);
+        state.history.changes = state.history.changes.saturating_add(1);
+        state
+    }
+
+    /// Takes the values of a new row in the other unique indexes. Returns false if one of them is taken.
+    fn claim(&mut self, storage: &Storage, row: &EncodedRow, source: usize) -> Result<bool, Failure> {
+        let key = |(nth, index): (usize, &Vec<usize>)| {
+            let mut prefix = EntryKind::Claim.prefix(self.index);
+            prefix.extend(nth.to_be_bytes());
+            self.destination.append_key(row, index, prefix)
+        };
+        let keys = Vec::from_iter(self.claimed_indexes.iter().enumerate().filter_map(key));
+        for key in &keys {
+            let Some(owner) = storage.get::<usize>(key)? else { continue };
+            if owner != source {
+                self.note_untraced_conflicts(Evidence::Untraceable);
+            } else if !self.rules.checks.is_empty() {
+                self.note_untraced_conflicts(Evidence::Possible);
+            }
+            return Ok(false);
+        }
+        keys.iter().try_for_each(|key| storage.insert(key, &source).map(drop))?;
+        Ok(true)
+    }
+
+    fn note_recent(&mut self, key: &[u8], change: &RowChange) {
+        // A damaged version may have made the sink ignore the change, or apply it wrongly.
+        let is_plain =
+            matches!(change.action, ChangeAction::Upsert | ChangeAction::Update) && change.version.is_none();
+        let is_added =
+            |column: usize| change.amounts.iter().any(|amount| amount.column == column && amount.is_added);
+        let cells = change.row.cells().enumerate();
+        let overwritten =
+            cells.filter(|(column, cell)| !is_plain || (*cell != EncodedCell::Omitted && !is_added(*column)));
+        let key_cells = self.key_cells(&change.row);
+        let Some(recent) = &mut self.recent else { return };
+        let (_, columns) = recent.keys.entry(key.to_vec()).or_insert((key_cells, BTreeSet::new()));
+        columns.extend(overwritten.map(|(column, _)| column));
+    }
+}

@@ -1,0 +1,262 @@
+//! Turns the states of a table into its expected rows, each with notes on what is not determined.
+
+use std::collections::BTreeSet;
+
+use oncesink_engine::Failure;
+use oncesink_mapping::internal::{EncodedCell, EncodedRow};
+use oncesink_mapping::value::ColumnReadOptions;
+use serde::{Deserialize, Serialize};
+
+use super::TableModel;
+use super::apply::AppendedRow;
+use super::cascades::may_have_been_deleted;
+use super::key_state::{KeyState, RecordId};
+use super::storage::{EntryKind, EntryRange, Storage};
+use crate::plan::capability::Class;
+use crate::plan::{Cell, Table};
+use crate::verify::doubts::{Cause, Causes, Doubts, Scope};
+use crate::verify::sources::Sources;
+
+/// How long after partitions were added a producer may still use the old ones. Clients refresh their metadata
+/// every five minutes by default, and the clocks may differ.
+const REPARTITIONING_MS: i64 = 10 * 60 * 1000;
+
+/// What is not determined about an expected row.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct RowDoubts {
+    /// The doubts about whether the row exists, and in `mode = "replace"`, about further rows with its key.
+    pub(crate) existence: Doubts,
+    /// The doubts about single columns, sorted by column.
+    pub(crate) cells: Vec<(usize, Doubts)>,
+    /// The doubts that apply to the whole row if the stored row has a higher version.
+    pub(crate) newer_row: Doubts,
+}
+
+impl RowDoubts {
+    pub(crate) fn of_cell(&self, column: usize) -> Doubts {
+        let found = self.cells.binary_search_by_key(&column, |(column, _)| *column);
+        found.map_or(Doubts::NONE, |nth| self.cells[nth].1)
+    }
+
+    /// Returns the doubts about the existence and about all values.
+    pub(crate) fn all(&self) -> Doubts {
+        self.cells.iter().fold(self.existence, |all, (_, doubts)| all | *doubts).without(Cause::NotOurs)
+    }
+}
+
+/// What a scratch table stores beside the values of an expected row.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct RowNotes {
+    pub(crate) record: RecordId,
+    /// The entry says that its key has no row.
+    pub(crate) is_absent: bool,
+    /// The entry is the first or only one for its key.
+    pub(crate) begins_key: bool,
+    /// A single record has written the row.
+    pub(crate) is_from_one_record: bool,
+    pub(crate) doubts: RowDoubts,
+}
+
+pub(crate) struct ExpectedRow {
+    pub(crate) row: EncodedRow,
+    pub(crate) notes: RowNotes,
+}
+
+/// Reads the expected rows of one table.
+pub(crate) struct ExpectedRows<'e, T> {
+    tables: &'e [TableModel<T>],
+    causes: &'e [Causes],
+    model: &'e TableModel<T>,
+    sources: &'e Sources,
+    storage: &'e Storage,
+    keys: EntryRange,
+    appended: EntryRange,
+    compared: Vec<usize>,
+    /// Each partition that lacks some of the table's records, with the causes.
+    incomplete: Vec<(usize, Doubts)>,
+    /// A key whose last record is older than this may also have had records in other partitions.
+    unsettled_until: i64,
+    /// Whether the comparison needs to know which keys certainly have no row.
+    lists_absent_keys: bool,
+}
+
+impl<'e, T: Table> ExpectedRows<'e, T> {
+    pub(crate) fn new(
+        tables: &'e [TableModel<T>],
+        causes: &'e [Causes],
+        index: usize,
+        sources: &'e Sources,
+        storage: &'e mut Storage,
+    ) -> Result<Self, Failure> {
+        let model = &tables[index];
+        let partitions = sources.of_topics(&model.destination.topics);
+        let grown_at = partitions.iter().filter_map(|partition| partition.history.added_at).max();
+        let settled_at = grown_at.map(|time| time + REPARTITIONING_MS);
+        let moves_keys = model.destination.topics.len() > 1
+            || model.seen.has_records_without_key
+            || model.seen.key_moved_at > settled_at;
+        let incomplete = partitions.iter().map(|one| (one.index, one.gaps.after(model.seen.truncated_at)));
+        Ok(Self {
+            tables,
+            causes,
+            model,
+            sources,
+            keys: storage.scan(EntryKind::Key, index)?,
+            appended: storage.scan(EntryKind::Appended, index)?,
+            storage,
+            compared: (0..model.table().columns().len())
+                .filter(|column| model.is_compared(*column))
+                .collect(),
+            incomplete: incomplete.filter(|(_, doubts)| !doubts.is_empty()).collect(),
+            unsettled_until: if moves_keys { i64::MAX } else { settled_at.unwrap_or(i64::MIN) },
+            lists_absent_keys: model.has_inexact_key()
+                || !causes[index].select(|reach| reach.scope > Scope::MarkedRows).is_empty(),
+        })
+    }
+
+    /// Returns the next rows, or `None` after the last.
+    pub(crate) fn next(&mut self) -> Result<Option<Vec<ExpectedRow>>, Failure> {
+        let (states, mut rows) = (self.storage.next::<KeyState>(&mut self.keys)?, Vec::new());
+        if !states.is_empty() {
+            states.into_iter().try_for_each(|state| self.add_key(state, &mut rows))?;
+            return Ok(Some(rows));
+        }
+        let lists = self.storage.next::<Vec<AppendedRow>>(&mut self.appended)?;
+        for AppendedRow { row, record, mut doubts } in lists.into_iter().flatten() {
+            doubts |= self.cascades(&row, BTreeSet::new(), None)?;
+            let doubts = RowDoubts {
+                existence: doubts,
+                cells: self.cell_doubts(&row, |_| doubts),
+                ..RowDoubts::default()
+            };
+            let notes = RowNotes { record, doubts, is_from_one_record: true, ..RowNotes::default() };
+            rows.push(ExpectedRow { row, notes });
+        }
+        Ok(Some(rows).filter(|rows| !rows.is_empty()))
+    }
+
+    fn cascades(
+        &self,
+        row: &EncodedRow,
+        mut parents: BTreeSet<Vec<u8>>,
+        written_by: Option<RecordId>,
+    ) -> Result<Doubts, Failure> {
+        self.model.add_parents(row, &mut parents);
+        let may_cascade = !parents.is_empty()
+            && may_have_been_deleted(self.tables, self.causes, self.storage, parents, written_by)?;
+        Ok(Doubts::when(may_cascade, Cause::Cascade))
+    }
+
+    /// Returns the doubts about records that are gone, and may have been written after the last known one.
+    fn later_gaps(&self, state: &KeyState) -> Doubts {
+        let mut doubts = self.sources.partitions[state.record.source].gaps.after(Some(state.record.offset));
+        if self.model.destination.follows_kafka_key {
+            doubts = doubts.without(Cause::Compaction);
+        }
+        let is_everywhere = state.history.has_several_sources;
+        if is_everywhere || state.timestamp < self.unsettled_until {
+            let others =
+                self.incomplete.iter().filter(|(source, _)| is_everywhere || *source != state.record.source);
+            others.for_each(|(_, gaps)| doubts |= *gaps);
+        }
+        doubts
+    }
+
+    fn add_key(&self, mut state: KeyState, rows: &mut Vec<ExpectedRow>) -> Result<(), Failure> {
+        let model = self.model;
+        state.settle();
+        // A record that only creates rows cannot have removed one.
+        let existence = Some(state.existence).filter(|_| model.destination.only_creates && state.exists);
+        state.forget(self.later_gaps(&state));
+        state.existence = existence.unwrap_or(state.existence);
+        let is_absent = !state.exists && state.members.is_empty();
+        if !is_absent {
+            let parents = std::mem::take(&mut state.parents);
+            let written_by = model.destination.replaces.then_some(state.record);
+            state.forget(
+                self.cascades(&state.row, parents, written_by)?
+                    | Doubts::when(model.has_unknown_parents(&state), Cause::Cascade),
+            );
+            self.insert_totals(&mut state);
+        }
+        // A check constraint may have rejected the last record because of a value that is not known.
+        let is_unknown =
+            |column: &usize| !model.key.contains(column) && !state.cells[*column].doubts.is_empty();
+        if !model.rules.checks.is_empty()
+            && !model.destination.only_creates
+            && self.compared.iter().any(is_unknown)
+        {
+            state.forget(Cause::SkippedRecords.into());
+        }
+        let mut notes = RowNotes {
+            record: state.record,
+            is_absent,
+            begins_key: model.is_keyed(),
+            is_from_one_record: state.history.changes == 1 && state.unknown_past.is_empty(),
+            doubts: RowDoubts {
+                existence: state.existence,
+                cells: Vec::new(),
+                newer_row: Doubts::when(!model.destination.versions.is_empty(), state.newer_row),
+            },
+        };
+        if is_absent {
+            if model.is_keyed() && (self.lists_absent_keys || notes.doubts != RowDoubts::default()) {
+                rows.push(ExpectedRow { row: state.row, notes });
+            }
+            return Ok(());
+        }
+        let is_creator_known = state.unknown_past.is_empty() && !state.history.has_several_sources;
+        for row in state.members.into_iter().chain(state.exists.then_some(state.row)) {
+            notes.doubts.cells =
+                self.cell_doubts(&row, |column| match model.column_rules.fixed.contains(&column) {
+                    // A key keeps the spelling with which its row was created.
+                    true => Doubts::when(!is_creator_known, Cause::NotOurs),
+                    false => state.cells[column].doubts,
+                });
+            rows.push(ExpectedRow { row, notes: notes.clone() });
+            notes.begins_key = false;
+        }
+        Ok(())
+    }
+
+    fn cell_doubts(&self, row: &EncodedRow, of_column: impl Fn(usize) -> Doubts) -> Vec<(usize, Doubts)> {
+        let mut all = Vec::new();
+        for (column, cell) in row.cells().enumerate() {
+            let mut doubts = of_column(column);
+            if cell == EncodedCell::Omitted && self.model.rules.generated_defaults.contains(&column) {
+                doubts |= Cause::NotOurs;
+            }
+            if !doubts.is_empty() && self.model.is_compared(column) {
+                all.push((column, doubts));
+            }
+        }
+        all
+    }
+
+    /// Replaces the last amounts in a row with its running totals.
+    fn insert_totals(&self, state: &mut KeyState) {
+        if !state.totals.iter().any(|(.., replaces_value)| *replaces_value) {
+            return;
+        }
+        let (table, mut row) = (self.model.table(), EncodedRow::with_capacity(state.row.bytes()));
+        for (column, cell) in state.row.cells().enumerate() {
+            let Some((_, total, true)) = state.totals.iter().find(|(of, ..)| *of == column) else {
+                row.push(cell);
+                continue;
+            };
+            let rounded = match table.class(column) {
+                Some(Class::Float) if table.detail(column).is_single => {
+                    total.parse::<f32>().ok().map(|n| n.to_string())
+                }
+                Some(Class::Float) => total.parse::<f64>().ok().map(|number| number.to_string()),
+                _ => None,
+            };
+            let (total, mut encoded) = (Cell::Json(rounded.as_ref().unwrap_or(total)), Vec::new());
+            // A part of a total need not fit the column, for example if the column is unsigned.
+            let fits = table.encode(column, total, &ColumnReadOptions::default(), &mut encoded).is_ok();
+            state.cells[column].doubts |= Doubts::when(!fits, Cause::UnknownTotal);
+            row.push(if fits { EncodedCell::Value(&encoded) } else { EncodedCell::Null });
+        }
+        state.row = row;
+    }
+}

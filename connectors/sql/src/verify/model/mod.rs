@@ -1,0 +1,148 @@
+//! Works out what the records say about each row of a table, without using the database.
+
+mod apply;
+mod cascades;
+mod causes;
+mod expected;
+mod key_state;
+mod storage;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use oncesink_engine::config::{OnBadRecord, SinkSection};
+use oncesink_mapping::internal::{DestinationTable, EncodedRow};
+
+pub(super) use self::apply::{RecordFate, apply_records};
+pub(super) use self::cascades::{cascading_keys, link_cascades};
+pub(super) use self::expected::{ExpectedRow, ExpectedRows, RowDoubts, RowNotes};
+pub(super) use self::key_state::{RecordId, decimal};
+pub(super) use self::storage::{EntryKind, Storage};
+use super::TableRules;
+use super::doubts::{Causes, Doubts};
+use crate::plan::Table;
+
+/// One table of the sink, with what the records so far have shown about it.
+pub(super) struct TableModel<T> {
+    /// The position of the table among those of the sink.
+    pub(super) index: usize,
+    pub(super) destination: DestinationTable<T>,
+    pub(super) rules: TableRules,
+    column_rules: key_state::ColumnRules,
+    /// The columns by which records find their row. If there are none, records only append rows.
+    pub(super) key: Vec<usize>,
+    /// The other unique indexes, if a conflict on them drops a row without a trace.
+    claimed_indexes: Vec<Vec<usize>>,
+    pub(super) skips_bad_records: bool,
+    references: Vec<cascades::Reference>,
+    /// The causes that do not follow from the state of the partitions.
+    pub(super) causes: Causes,
+    /// The doubts about every row before its first record.
+    pub(super) initial: Doubts,
+    pub(super) seen: Observations,
+    /// What the records have changed since the comparison. It is collected only for a repair.
+    pub(super) recent: Option<RecentChanges>,
+}
+
+/// What the records have done to a table as a whole.
+#[derive(Debug, Default)]
+pub(super) struct Observations {
+    /// For each column, whether some record had a value for it, and whether some record omitted it.
+    pub(super) written: Vec<bool>,
+    pub(super) omitted: Vec<bool>,
+    has_keys: bool,
+    /// The number of stored lists of appended rows.
+    appended_lists: u64,
+    has_several_values: bool,
+    has_records_without_key: bool,
+    /// The latest time at which a key was in two partitions.
+    key_moved_at: Option<i64>,
+    /// The offset of the last truncate.
+    truncated_at: Option<i64>,
+}
+
+/// The keys that records have touched.
+#[derive(Debug, Default)]
+pub(super) struct RecentChanges {
+    /// For each key, its cells and the columns that may have been overwritten.
+    pub(super) keys: BTreeMap<Vec<u8>, (EncodedRow, BTreeSet<usize>)>,
+    /// Whether a record may have changed rows that cannot be named.
+    pub(super) is_unbounded: bool,
+}
+
+impl<T: Table> TableModel<T> {
+    pub(super) fn new(
+        index: usize,
+        destination: DestinationTable<T>,
+        mut rules: TableRules,
+        sink: &SinkSection,
+    ) -> Self {
+        let (columns, skips_bad_records) =
+            (destination.table.columns(), sink.on_bad_record == OnBadRecord::Skip);
+        // An expression can fail for a record, and so can a value that the database parses.
+        rules.has_other_constraints |= !destination.computed.is_empty()
+            || (0..columns.len()).any(|column| destination.table.detail(column).is_parsed);
+        if !skips_bad_records || rules.has_other_constraints {
+            rules.checks.clear();
+        }
+        let mut indexes = rules.unique_indexes.clone();
+        indexes.iter_mut().for_each(|index| index.sort_unstable());
+        // Records are less likely to have a value for a column that the database can fill.
+        indexes.sort_by_key(|index| index.iter().any(|column| !columns[*column].required));
+        let drops_conflicts = skips_bad_records || destination.uses_other_unique_indexes;
+        let unique = indexes.iter().find(|index| drops_conflicts && destination.can_be_key(index));
+        let key = destination.keys.first().or(unique).cloned().unwrap_or_default();
+        indexes.retain(|index| drops_conflicts && *index != key);
+        let all = indexes.len();
+        indexes.retain(|index| destination.only_creates && destination.can_be_key(index));
+        rules.has_other_unique_indexes =
+            drops_conflicts && (rules.has_other_unique_indexes || indexes.len() < all);
+        let is_fixed = |column: &usize| key.contains(column) || columns[*column].insert_only;
+        let column_rules = key_state::ColumnRules {
+            fixed: (0..columns.len()).filter(is_fixed).collect(),
+            automatic: rules.set_on_update.clone(),
+            with_default: rules.constant_defaults.union(&rules.generated_defaults).copied().collect(),
+        };
+        let none = vec![false; columns.len()];
+        let mut model = Self {
+            index,
+            destination,
+            rules,
+            column_rules,
+            key,
+            claimed_indexes: indexes,
+            skips_bad_records,
+            references: Vec::new(),
+            causes: Causes::default(),
+            initial: Doubts::NONE,
+            seen: Observations { written: none.clone(), omitted: none, ..Observations::default() },
+            recent: None,
+        };
+        model.add_causes_of_the_definition();
+        model
+    }
+
+    pub(super) fn table(&self) -> &T {
+        &self.destination.table
+    }
+
+    /// Returns whether every row that records have written belongs to a key.
+    pub(super) fn is_keyed(&self) -> bool {
+        !self.key.is_empty() && self.seen.appended_lists == 0
+    }
+
+    pub(super) fn is_compared(&self, column: usize) -> bool {
+        (self.seen.written[column] || (self.is_keyed() && self.key.contains(&column)))
+            && !self.destination.computed.contains(&column)
+    }
+
+    /// Returns whether the database may consider two keys equal that are different here.
+    fn has_inexact_key(&self) -> bool {
+        self.key.iter().any(|column| !self.table().knows_equal_keys(*column))
+    }
+
+    /// Returns the most rows that this many records can have changed.
+    pub(super) fn rows_of(&self, records: u64) -> Option<u64> {
+        let each = self.destination.rows_per_value.filter(|_| !self.seen.has_several_values)?;
+        Some(each.saturating_mul(records))
+    }
+}

@@ -1,0 +1,131 @@
+//! Loads the expected rows of one table into the database, and compares them with the stored ones.
+
+use oncesink_engine::Failure;
+
+use super::compare::TableComparison;
+use super::doubts::{Cause, Causes, Doubts, Evidence, Scope};
+use super::model::{ExpectedRow, ExpectedRows};
+use super::repair::TablePlan;
+use super::report::{RecordCounts, TableReport, VerificationGap, VerifyOutcome};
+use super::run::Verification;
+use super::scratch::ScratchTable;
+use super::tally::{Tally, Totals};
+use super::{RowVisitor, VerifiableDatabase, query};
+use crate::plan::Table;
+
+/// What was loaded into a scratch table.
+#[derive(Default)]
+struct Loaded {
+    doubts: Doubts,
+    has_absent_keys: bool,
+    /// The number of rows with a value that the database does not accept.
+    rejected: u64,
+}
+
+impl<D: VerifiableDatabase> Verification<'_, D> {
+    pub(super) async fn compare_table(
+        &mut self,
+        tx: &mut D::Tx,
+        index: usize,
+        causes: &mut [Causes],
+        records: &mut RecordCounts,
+    ) -> Result<TableReport, Failure> {
+        let (scratch, loaded) = self.load(tx, index, causes).await?;
+        if loaded.rejected > 0 {
+            let message = "the database rejects values of records that have no dead letter";
+            causes[index].add(
+                Cause::RejectedRecords,
+                Scope::OtherRows,
+                Evidence::Possible,
+                Some(loaded.rejected),
+                message,
+            );
+        }
+        let (model, causes) = (&self.tables[index], &causes[index]);
+        let layout = query::layout::<D>(model, self.request.plans_repair);
+        let mut plan = self.request.plans_repair.then(|| TablePlan::new(model, self.plan.room()));
+        let tally = Tally::new(&layout, causes, &self.sources, self.request, plan.as_mut());
+        let mut comparison = TableComparison::new(model, &layout, causes, &self.sources, tally);
+        let has_unverified =
+            !loaded.doubts.within(causes.select(|reach| reach.evidence >= Evidence::Certain)).is_empty();
+        let (mut rows, is_equal) = match has_unverified || loaded.has_absent_keys {
+            true => (0, false),
+            false => query::checksums::<D>(tx, [model.table(), &scratch.table], &layout).await?,
+        };
+        if !is_equal {
+            let mut failure = None;
+            let visit: &mut RowVisitor<'_> =
+                &mut |row| failure = comparison.push(row).err().or(failure.take());
+            D::scan(tx, &query::sorted_rows::<D>(model, &scratch.table, &layout), visit).await?;
+            failure.map_or(Ok(()), Err)?;
+            comparison.end_group();
+            rows = comparison.stored_rows;
+        }
+        scratch.remove(tx).await?;
+        records.bad += comparison.rejected_rows;
+        records.replayed = records.replayed.saturating_sub(comparison.rejected_rows);
+
+        let Totals { counts, examples, unverified_examples, mut gaps } = comparison.tally.finish();
+        let names = |is_wanted: &dyn Fn(usize) -> bool| {
+            let columns = model.table().columns().iter().enumerate();
+            Vec::from_iter(
+                columns.filter(|(index, _)| is_wanted(*index)).map(|(_, column)| column.name.clone()),
+            )
+        };
+        let is_computed = |column| model.destination.computed.contains(&column);
+        for column in names(&is_computed) {
+            let message = format!(
+                "column {column} is computed by a SQL expression, which may have side effects. The expression \
+                 was not run, so this column was not compared"
+            );
+            gaps.push(VerificationGap::new("column_expression", message));
+        }
+        let report = TableReport {
+            table: model.table().display(),
+            result: VerifyOutcome::from_counts(counts, &gaps),
+            rows,
+            counts,
+            columns: names(&|column| model.is_compared(column)),
+            unwritten_columns: names(&|column| !model.is_compared(column) && !is_computed(column)),
+            examples,
+            unverified_examples,
+            not_verified: gaps,
+            repairable: plan.as_ref().map(TablePlan::counts),
+        };
+        self.plan.tables.extend(plan.map(|plan| (layout, plan)));
+        Ok(report)
+    }
+
+    /// Creates the scratch table of a table, with its expected rows.
+    async fn load(
+        &mut self,
+        tx: &mut D::Tx,
+        index: usize,
+        causes: &[Causes],
+    ) -> Result<(ScratchTable<D>, Loaded), Failure> {
+        // Many savepoints in one transaction slow down all sessions of Postgres, so the first attempt has none.
+        let mut uses_savepoints = false;
+        'attempts: loop {
+            let (mut scratch, mut loaded) =
+                (ScratchTable::create(tx, &self.tables[index], &[]).await?, Loaded::default());
+            let mut expected =
+                ExpectedRows::new(&self.tables, causes, index, &self.sources, &mut self.storage)?;
+            while let Some(chunk) = expected.next()? {
+                let mut rows = Vec::with_capacity(chunk.len());
+                for ExpectedRow { row, notes } in chunk {
+                    loaded.doubts |= notes.doubts.all();
+                    loaded.has_absent_keys |= notes.is_absent;
+                    rows.push(scratch.row(&row, &notes)?);
+                }
+                if uses_savepoints {
+                    loaded.rejected += scratch.insert_valid(tx, &rows).await?;
+                } else if !scratch.insert(tx, &rows).await? {
+                    scratch.remove(tx).await?;
+                    uses_savepoints = true;
+                    continue 'attempts;
+                }
+            }
+            return Ok((scratch, loaded));
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Counts the findings of a comparison, and keeps examples and corrections.
+//!
+//! Invariant: the causes that have a limit together explain at most that many rows. The surplus is reported as
+//! differences, but no single row of it is proven, so it has no correction.
+
+use std::collections::BTreeMap;
+
+use super::VerifyRequest;
+use super::doubts::{Cause, Causes, Doubts, Evidence};
+use super::model::{RecordId, RowDoubts};
+use super::query::{ComparedColumn, ComparisonLayout, Identity};
+use super::repair::TablePlan;
+use super::report::{MismatchCounts, MismatchExample, MismatchKind, ValuesByColumn, VerificationGap};
+use super::sources::Sources;
+use super::values::RowValues;
+
+/// Identical rows that are only expected, only stored, or both.
+pub(super) struct Finding<'r> {
+    pub(super) kind: MismatchKind,
+    pub(super) count: u64,
+    pub(super) expected: Option<(&'r RowDoubts, &'r RowValues)>,
+    /// The record of the expected row, or of the row that an extra row duplicates.
+    pub(super) record: Option<RecordId>,
+    pub(super) found: Option<&'r RowValues>,
+    /// The labels and the address of each stored row.
+    pub(super) labels: Vec<RowValues>,
+    /// The positions at which the rows differ.
+    pub(super) columns: Vec<usize>,
+}
+
+impl<'r> Finding<'r> {
+    pub(super) fn expected(
+        kind: MismatchKind,
+        count: u64,
+        row: (&'r RowDoubts, &'r RowValues),
+        record: RecordId,
+    ) -> Self {
+        Self {
+            kind,
+            count,
+            expected: Some(row),
+            record: Some(record),
+            found: None,
+            labels: Vec::new(),
+            columns: Vec::new(),
+        }
+    }
+
+    pub(super) fn is_duplicate(&self) -> bool {
+        self.kind == MismatchKind::Extra && self.record.is_some()
+    }
+
+    /// Returns a rank that is lower for rows that are more likely to be damaged.
+    fn suspicion(&self) -> u8 {
+        match self.kind {
+            _ if self.is_duplicate() => 0,
+            MismatchKind::Missing => 1,
+            MismatchKind::Different => 2,
+            MismatchKind::Extra => 3,
+            MismatchKind::Matching => 4,
+        }
+    }
+}
+
+/// A class of unverified rows.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct UnverifiedClass {
+    suspicion: u8,
+    kind: MismatchKind,
+    cause: Option<Cause>,
+    /// Whether the rows differ, and all their causes have a limit.
+    is_limited: bool,
+}
+
+#[derive(Default)]
+struct Rows {
+    count: u64,
+    examples: Vec<MismatchExample>,
+}
+
+pub(super) struct Tally<'t> {
+    layout: &'t ComparisonLayout,
+    causes: &'t Causes,
+    sources: &'t Sources,
+    examples_max: usize,
+    shows_values: bool,
+    differences: BTreeMap<MismatchKind, Rows>,
+    unverified: BTreeMap<UnverifiedClass, Rows>,
+    /// All causes of the limited classes.
+    limited: Doubts,
+    plan: Option<&'t mut TablePlan>,
+}
+
+/// The result of a tally.
+pub(super) struct Totals {
+    pub(super) counts: MismatchCounts,
+    pub(super) examples: Vec<MismatchExample>,
+    pub(super) unverified_examples: Vec<MismatchExample>,
+    pub(super) gaps: Vec<VerificationGap>,
+}
+
+impl<'t> Tally<'t> {
+    pub(super) fn new(
+        layout: &'t ComparisonLayout,
+        causes: &'t Causes,
+        sources: &'t Sources,
+        request: &VerifyRequest<'_>,
+        plan: Option<&'t mut TablePlan>,
+    ) -> Self {
+        let (differences, unverified) = Default::default();
+        Self {
+            layout,
+            causes,
+            sources,
+            examples_max: request.examples,
+            shows_values: request.shows_values,
+            differences,
+            unverified,
+            limited: Doubts::NONE,
+            plan,
+        }
+    }
+
+    /// Counts rows as unverified if there are doubts, and otherwise as differences unless they match.
+    pub(super) fn add(&mut self, finding: &Finding<'_>, doubts: Doubts) {
+        let (kind, differs) = (finding.kind, finding.kind != MismatchKind::Matching);
+        if doubts.is_empty() && !differs {
+            return;
+        }
+        let cause = self.causes.first(doubts);
+        let rows = if doubts.is_empty() {
+            self.plan.iter_mut().for_each(|plan| plan.add(self.layout, finding));
+            self.differences.entry(kind).or_default()
+        } else {
+            let is_limited = differs && cause.is_some() && self.causes.rows_max(doubts).is_some();
+            self.limited |= Doubts::when(is_limited, doubts);
+            self.unverified
+                .entry(UnverifiedClass { suspicion: finding.suspicion(), kind, cause, is_limited })
+                .or_default()
+        };
+        rows.count += finding.count;
+        if rows.examples.len() < self.examples_max {
+            rows.examples.push(example(self.layout, self.sources, finding, cause, self.shows_values));
+        }
+    }
+
+    /// Turns the rows that exceed the limit of their causes into differences.
+    fn enforce_limits(&mut self) {
+        let limited = Vec::from_iter(self.unverified.iter_mut().filter(|(class, _)| class.is_limited));
+        let explained = self.causes.rows_max(self.limited).unwrap_or(u64::MAX);
+        let mut surplus = limited.iter().map(|(_, rows)| rows.count).sum::<u64>().saturating_sub(explained);
+        for (class, rows) in limited {
+            let (moved, differences) =
+                (surplus.min(rows.count), self.differences.entry(class.kind).or_default());
+            (surplus, rows.count, differences.count) =
+                (surplus - moved, rows.count - moved, differences.count + moved);
+            differences.examples.extend(rows.examples.drain(..rows.examples.len().min(moved as usize)));
+            differences.examples.truncate(self.examples_max);
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Totals {
+        self.enforce_limits();
+        let count = |kind| self.differences.get(&kind).map_or(0, |rows| rows.count);
+        let counts = MismatchCounts {
+            missing: count(MismatchKind::Missing),
+            extra: count(MismatchKind::Extra),
+            different: count(MismatchKind::Different),
+            unverified: self.unverified.values().map(|rows| rows.count).sum(),
+        };
+        let mut gaps = Vec::new();
+        for (cause, reach) in &self.causes.0 {
+            let classes = self.unverified.iter().filter(|(class, _)| class.cause == Some(*cause));
+            let rows = classes.map(|(_, rows)| rows.count).sum();
+            if rows > 0 || reach.evidence == Evidence::Untraceable {
+                gaps.push(VerificationGap {
+                    rows,
+                    ..VerificationGap::new(cause.code(), reach.message.clone())
+                });
+            }
+        }
+        Totals {
+            counts,
+            examples: self.differences.into_values().flat_map(|rows| rows.examples).collect(),
+            unverified_examples: self
+                .unverified
+                .into_values()
+                .flat_map(|rows| rows.examples)
+                .take(self.examples_max)
+                .collect(),
+            gaps,
+        }
+    }
+}
+
+fn example(
+    layout: &ComparisonLayout,
+    sources: &Sources,
+    finding: &Finding<'_>,
+    cause: Option<Cause>,
+    shows_values: bool,
+) -> MismatchExample {
+    let expected = finding.expected.map(|(_, values)| values);
+    let key = match layout.identity {
+        Identity::Content => {
+            let stored = finding.found.into_iter().chain(finding.labels.last()).flatten();
+            named(
+                layout
+                    .columns
+                    .iter()
+                    .chain(&layout.labels)
+                    .zip(stored)
+                    .filter(|(column, _)| layout.unique.contains(&column.index)),
+            )
+        }
+        _ => named(
+            layout.columns[..layout.identity_columns]
+                .iter()
+                .zip(finding.found.or(expected).into_iter().flatten()),
+        ),
+    };
+    let values = |values: Option<&RowValues>| {
+        let all = layout.columns.iter().zip(values.filter(|_| shows_values)?).enumerate();
+        Some(named(
+            all.filter(|(nth, _)| finding.columns.is_empty() || finding.columns.contains(nth))
+                .map(|(_, cell)| cell),
+        ))
+    };
+    MismatchExample {
+        kind: finding.kind,
+        rows: finding.count,
+        key,
+        record: finding
+            .record
+            .map(|record| format!("{}@{}", sources.partitions[record.source].place, record.offset)),
+        duplicate: finding.is_duplicate(),
+        columns: finding.columns.iter().map(|nth| layout.columns[*nth].name.clone()).collect(),
+        cause: cause.map(Cause::code),
+        expected: values(expected),
+        found: values(finding.found),
+    }
+}
+
+fn named<'v>(cells: impl Iterator<Item = (&'v ComparedColumn, &'v Option<Vec<u8>>)>) -> ValuesByColumn {
+    let text = |bytes: &[u8]| {
+        std::str::from_utf8(bytes).map_or_else(|_| format!("\\x{}", hex::encode(bytes)), String::from)
+    };
+    cells.map(|(column, value)| (column.name.clone(), value.as_deref().map(text))).collect()
+}

@@ -1,0 +1,95 @@
+//! Compares single values, given as the text that the database prints for them.
+
+use std::str::FromStr;
+
+use super::model::decimal;
+use crate::plan::capability::Class;
+use crate::plan::text_version;
+
+/// The values of a row. `None` is NULL.
+pub(super) type RowValues = Vec<Option<Vec<u8>>>;
+
+/// How the values of a column are compared.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum ColumnMatchRule {
+    Exact,
+    /// The number of trailing zeros depends on how the records were batched.
+    ExactSum,
+    /// The rounding depends on how the records were batched.
+    FloatSum {
+        tolerance: f64,
+    },
+}
+
+impl ColumnMatchRule {
+    pub(super) fn matches(self, expected: Option<&[u8]>, found: Option<&[u8]>) -> bool {
+        expected == found
+            || match self {
+                Self::Exact => false,
+                Self::ExactSum => expected.map(without_trailing_zeros) == found.map(without_trailing_zeros),
+                Self::FloatSum { tolerance } => {
+                    number::<f64>(expected).zip(number::<f64>(found)).is_some_and(|(expected, found)| {
+                        (expected - found).abs() <= tolerance * expected.abs().max(1.0)
+                    })
+                }
+            }
+    }
+}
+
+fn without_trailing_zeros(mut digits: &[u8]) -> &[u8] {
+    if digits.contains(&b'.') && !digits.contains(&b'e') {
+        while let Some(shorter) = digits.strip_suffix(b"0") {
+            digits = shorter;
+        }
+    }
+    digits.strip_suffix(b".").unwrap_or(digits)
+}
+
+pub(super) fn number<N: FromStr>(text: Option<&[u8]>) -> Option<N> {
+    std::str::from_utf8(text?).ok()?.parse().ok()
+}
+
+/// Returns false only if a stored version is known to be at most the expected one.
+pub(super) fn may_be_newer(class: Option<Class>, found: Option<&[u8]>, expected: Option<&[u8]>) -> bool {
+    let (Some(found), Some(expected)) = (found, expected) else { return found.is_some() };
+    let (found, expected) = (String::from_utf8_lossy(found), String::from_utf8_lossy(expected));
+    match class {
+        _ if found == expected => false,
+        Some(Class::Text) => text_version::compare(&found, &expected).is_gt(),
+        // The first 19 characters are the date and the whole seconds.
+        Some(Class::Date | Class::WallTime | Class::Instant) => {
+            let is_plain = |text: &str| text.as_bytes().get(4) == Some(&b'-') && !text.ends_with("BC");
+            !is_plain(&found) || !is_plain(&expected) || found.bytes().take(19).ge(expected.bytes().take(19))
+        }
+        _ => decimal(&found).zip(decimal(&expected)).is_none_or(|(found, expected)| found > expected),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_version_is_older_only_if_its_text_proves_it() {
+        let is_newer = |class, found: &str, expected: &str| {
+            may_be_newer(class, Some(found.as_bytes()), Some(expected.as_bytes()))
+        };
+        assert!(is_newer(None, "10", "9") && !is_newer(None, "-10", "9") && is_newer(None, "NaN", "9"));
+        assert!(is_newer(Some(Class::Text), "log.10", "log.9"));
+        assert!(is_newer(Some(Class::WallTime), "2026-01-01 00:00:00.5", "2026-01-01 00:00:00.25"));
+        assert!(!is_newer(Some(Class::Date), "2025-12-31", "2026-01-01"));
+    }
+
+    #[test]
+    fn sums_may_differ_only_in_their_form_or_rounding() {
+        let matches = |rule: ColumnMatchRule, one: &str, other: &str| {
+            rule.matches(Some(one.as_bytes()), Some(other.as_bytes()))
+        };
+        assert!(
+            matches(ColumnMatchRule::ExactSum, "10.00", "10")
+                && !matches(ColumnMatchRule::ExactSum, "10", "100")
+        );
+        let float = ColumnMatchRule::FloatSum { tolerance: 1e-9 };
+        assert!(matches(float, "0.30000000000000004", "0.3") && !matches(float, "0.3", "0.31"));
+    }
+}

@@ -1,0 +1,275 @@
+//! Turns records into changes of single rows, with the same code that maps them for writing.
+//!
+//! Invariant: no statement is built here, so neither custom SQL nor the expression of a column can run.
+
+use oncesink_engine::{BadRecord, Failure, Record};
+use serde::{Deserialize, Serialize};
+
+use super::destination::DestinationTable;
+use crate::batch::encode::TopicMappings;
+use crate::batch::fold::MissingRowAction;
+use crate::batch::merge::RowVersion;
+use crate::batch::stages::row_op;
+use crate::decode::arena::RecordArena;
+use crate::map::row::RowBuilder;
+use crate::route::step::{RowAction, RowStep};
+use crate::route::topic::RecordRouter;
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+use crate::value::{self, Value};
+
+/// The lengths that stand for a cell without a value.
+const NULL: i32 = -1;
+const OMITTED: i32 = -2;
+
+/// What a row has in one column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EncodedCell<'c> {
+    /// The column keeps its value, or gets its default.
+    Omitted,
+    /// The column is set to NULL.
+    Null,
+    /// A value in the connector's encoding.
+    Value(&'c [u8]),
+}
+
+impl<'c> EncodedCell<'c> {
+    /// Returns the encoded value, if there is one.
+    pub fn value(self) -> Option<&'c [u8]> {
+        if let Self::Value(bytes) = self { Some(bytes) } else { None }
+    }
+}
+
+/// One cell for each column of a table, in a single buffer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncodedRow(#[serde(with = "serde_bytes")] Vec<u8>);
+
+impl EncodedRow {
+    /// Returns the cells in the order of the columns.
+    pub fn cells(&self) -> impl Iterator<Item = EncodedCell<'_>> + Clone {
+        let mut rest = self.0.as_slice();
+        std::iter::from_fn(move || {
+            let (length, after) = rest.split_first_chunk()?;
+            rest = after;
+            Some(match i32::from_ne_bytes(*length) {
+                NULL => EncodedCell::Null,
+                OMITTED => EncodedCell::Omitted,
+                length => EncodedCell::Value(rest.split_off(..length as usize)?),
+            })
+        })
+    }
+
+    /// Appends the cell of the next column.
+    pub fn push(&mut self, cell: EncodedCell<'_>) {
+        let length = match cell {
+            EncodedCell::Omitted => OMITTED,
+            EncodedCell::Null => NULL,
+            EncodedCell::Value(bytes) => bytes.len() as i32,
+        };
+        self.0.extend_from_slice(&length.to_ne_bytes());
+        self.0.extend_from_slice(cell.value().unwrap_or_default());
+    }
+
+    /// Returns the size of the buffer.
+    pub fn bytes(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns an empty row with room for this many bytes.
+    pub fn with_capacity(bytes: usize) -> Self {
+        Self(Vec::with_capacity(bytes))
+    }
+}
+
+/// What a record does to a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeAction {
+    /// Creates the row. The record is bad if that violates a unique index.
+    Insert,
+    /// Creates the row unless it exists.
+    InsertIgnore,
+    /// Creates or updates the row.
+    Upsert,
+    /// Updates the row. The record is bad if the row does not exist.
+    Update,
+    /// Updates the row if it exists.
+    UpdateIfExists,
+    /// Deletes all rows with the key.
+    Delete,
+    /// Deletes all rows of the table.
+    Truncate,
+    /// The mapping rejects the row. The cells that could be read may still identify it.
+    Unknown,
+}
+
+/// The version of a change, for the option `newer`.
+#[derive(Clone, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
+pub struct ChangeVersion(RowVersion);
+
+/// The number that a change has for a column in which some mapping keeps a running total.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Amount {
+    /// The index of the column.
+    pub column: usize,
+    /// Whether the number is added to the stored one. If not, it replaces it.
+    pub is_added: bool,
+    /// The decimal text, or `None` if the value is not a finite number.
+    pub number: Option<String>,
+}
+
+/// One change of one table.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RowChange {
+    /// The index of the table among the destinations.
+    pub table: usize,
+    /// What happens to the row.
+    pub action: ChangeAction,
+    /// The values. A delete has only its key and its version.
+    pub row: EncodedRow,
+    /// The change is ignored if the stored row has a higher version.
+    pub version: Option<ChangeVersion>,
+    /// Whether the change removes the stored version.
+    pub clears_version: bool,
+    /// The numbers for the columns with running totals.
+    pub amounts: Vec<Amount>,
+}
+
+/// All that one record does.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct RecordChanges {
+    /// The changes in their order.
+    pub changes: Vec<RowChange>,
+    /// The reason code, if the mappings reject the record.
+    pub rejection: Option<&'static str>,
+    /// Whether the record may have further changes, because it could not be read to its end.
+    pub is_incomplete: bool,
+    /// Whether the record is an array or a sequence of values.
+    pub has_several_values: bool,
+}
+
+impl<T: Table> TopicMappings<T> {
+    /// Returns the changes of each record. `destinations` are the tables of the topic.
+    ///
+    /// # Errors
+    /// Fails if the sink was not opened for the topic.
+    #[doc(hidden)]
+    pub fn row_changes(
+        &self,
+        topic: &str,
+        destinations: &[&DestinationTable<T>],
+        records: &[Record<'_>],
+    ) -> Result<Vec<RecordChanges>, Failure> {
+        let topic = self.topic(topic)?;
+        let by_section = Vec::from_iter(topic.sections.iter().map(|section| {
+            let name = section.mapping().filter(|mapping| !mapping.is_statement())?.table.sql();
+            destinations.iter().enumerate().find(|(_, destination)| destination.table.sql() == name)
+        }));
+        let (arena, mut buffers) = (RecordArena::default(), Buffers::default());
+        let mut router = RecordRouter::new(topic, &arena);
+        let mut builders = Vec::from_iter(topic.sections.iter().map(|_| None));
+        let mut all = Vec::with_capacity(records.len());
+        for record in records {
+            let mut found = RecordChanges { changes: Vec::with_capacity(1), ..RecordChanges::default() };
+            let routed = router.route(record, &mut |step| {
+                if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
+                    return Ok(());
+                }
+                let row = builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, &arena));
+                let is_first = step.element.is_none_or(|nth| nth == 0);
+                if is_first {
+                    row.cells.fill(None);
+                }
+                let built = row.build(step);
+                let encoded = buffers.encode(step, row);
+                let bad = built.and(encoded).err();
+                found.has_several_values |= step.input.nth.is_some();
+                found.rejection = found.rejection.or(bad.as_ref().map(|bad| bad.code()));
+                // A later element that fails may still have the cells of the previous one.
+                found.is_incomplete |= bad.is_some() && !is_first;
+                if let Some((table, destination)) = by_section[step.section] {
+                    found.changes.push(RowChange {
+                        table,
+                        action: if bad.is_some() { ChangeAction::Unknown } else { action_of(step, row) },
+                        row: buffers.row.clone(),
+                        version: row.version.clone().map(ChangeVersion),
+                        clears_version: row.clears_version,
+                        amounts: destination.sums.iter().filter_map(|sum| amount(step, row, *sum)).collect(),
+                    });
+                }
+                Ok(())
+            });
+            if let Err(bad) = routed {
+                (found.rejection, found.is_incomplete) = (Some(bad.code()), true);
+            }
+            all.push(found);
+        }
+        Ok(all)
+    }
+}
+
+#[derive(Default)]
+struct Buffers {
+    row: EncodedRow,
+    value: Vec<u8>,
+}
+
+impl Buffers {
+    /// Encodes the cells of the real columns. A value that does not fit is omitted, and is an error.
+    fn encode<T: Table>(
+        &mut self,
+        step: &RowStep<'_, '_, T>,
+        row: &RowBuilder<'_>,
+    ) -> Result<(), Box<BadRecord>> {
+        let (mapping, mut result) = (step.mapping, Ok(()));
+        self.row.0.clear();
+        for (column, cell) in row.cells.iter().enumerate() {
+            self.value.clear();
+            let cell = match cell {
+                None => EncodedCell::Omitted,
+                Some(Value::Null) => EncodedCell::Null,
+                Some(value) => {
+                    match row.encode_value(mapping, step.input.record, column, value, &mut self.value) {
+                        Ok(()) => EncodedCell::Value(&self.value),
+                        Err(bad) => {
+                            result = Err(bad);
+                            EncodedCell::Omitted
+                        }
+                    }
+                }
+            };
+            if !mapping.merge.is_parameter(column) {
+                self.row.push(cell);
+            }
+        }
+        result
+    }
+}
+
+fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> ChangeAction {
+    match (step.action, step.mapping.mode) {
+        (RowAction::Truncate, _) => ChangeAction::Truncate,
+        (RowAction::Delete | RowAction::Clear, _) if step.mapping.section.soft.is_none() => {
+            ChangeAction::Delete
+        }
+        (RowAction::Write, Mode::Insert) => ChangeAction::Insert,
+        (RowAction::Write, Mode::InsertIgnore) => ChangeAction::InsertIgnore,
+        _ => match row_op(step, row) {
+            MissingRowAction::Upsert => ChangeAction::Upsert,
+            MissingRowAction::Update => ChangeAction::Update,
+            MissingRowAction::UpdateIfExists => ChangeAction::UpdateIfExists,
+        },
+    }
+}
+
+fn amount<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>, column: usize) -> Option<Amount> {
+    let number = match row.untyped_cell(step.mapping, column)? {
+        // A stored NULL counts as 0 when a later record adds to it.
+        Value::Null => Some("0".to_owned()),
+        Value::Json(json) | Value::Formatted { json, .. } => value::number(json).ok().map(String::from),
+        _ => None,
+    };
+    Some(Amount { column, is_added: step.mapping.merge.sums.contains(&column), number })
+}

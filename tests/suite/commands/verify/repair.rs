@@ -1,0 +1,89 @@
+//! `verify --repair` corrects proven differences, and nothing else.
+
+use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::proxy::{Action, Point, Proxy};
+
+use super::*;
+use crate::harness::{Folder, Mysql, Sqlite, TestDatabaseServer, on_all, on_pooler};
+
+on_all!(a_table_without_a_key_is_repaired_after_a_confirmation, no_cascade_or_constraint_spoils_other_rows);
+on_pooler!(a_table_without_a_key_is_repaired_after_a_confirmation);
+
+async fn a_table_without_a_key_is_repaired_after_a_confirmation<P: TestDatabase>() {
+    let pipeline = pipeline::<P>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
+    load(&pipeline, [1, 2, 2, 3].map(|id| numbered(0, id, id))).await;
+    pipeline
+        .schema
+        .execute("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (2, 2); UPDATE t SET n = 0 WHERE id = 3")
+        .await;
+    pipeline.cli("verify --repair").await.failed(1, "a repair would insert 2 rows, update 0 and delete 2");
+    assert_eq!(pairs(&pipeline).await, ["2=2", "2=2", "2=2", "3=0"]);
+    pipeline.cli("verify --repair --yes --reason ticket-7").await.failed(0, "repaired 4 rows");
+    assert_eq!(pairs(&pipeline).await, ["1=1", "2=2", "2=2", "3=3"]);
+    let events = pipeline.cli("events").await.done();
+    assert!(events.contains("repaired") && events.contains("t: ticket-7"), "{events}");
+}
+
+async fn no_cascade_or_constraint_spoils_other_rows<P: TestDatabase>() {
+    let tables = "CREATE TABLE t (id integer PRIMARY KEY, n integer UNIQUE);
+                  CREATE TABLE notes (id integer, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)";
+    let pipeline = pipeline::<P>(1, tables, UPSERT).await;
+    load(&pipeline, [numbered(0, 1, 1), numbered(0, 2, 2)]).await;
+    pipeline
+        .schema
+        .execute("DELETE FROM t; INSERT INTO t VALUES (8, 8), (9, 1); INSERT INTO notes VALUES (9)")
+        .await;
+    pipeline.cli("verify --repair --yes").await.failed(1, "were not deleted, because a foreign key");
+    assert_eq!(pairs(&pipeline).await, ["2=2", "9=1"]);
+    assert_eq!(pipeline.schema.count("notes").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_terminal_is_asked_for_the_confirmation() {
+    let pipeline = pipeline::<Sqlite>(1, KEYED, UPSERT).await;
+    load(&pipeline, [numbered(0, 1, 1)]).await;
+    pipeline.schema.execute("DELETE FROM t").await;
+    let folder = Folder::new();
+    folder.write("oncesink.toml", pipeline.config());
+    for (answer, code, rows) in [("no", 1, 0), ("yes", 0, 1)] {
+        folder
+            .says(
+                &format!("echo {answer} | script -qec 'oncesink verify --repair' /dev/null"),
+                code,
+                "Type yes",
+            )
+            .await;
+        assert_eq!(pipeline.schema.count("t").await, rows);
+    }
+}
+
+/// Damages every row, and writes a newer record for each one after the repair has been planned.
+async fn with_newer_records<P: TestDatabaseServer>(lines: &str, records: Vec<Record>, expected: &[&str]) {
+    let mut pipeline = pipeline::<P>(1, KEYED, lines).await;
+    load(&pipeline, (1..4).map(|id| numbered(0, id, 1))).await;
+    pipeline.schema.execute("DELETE FROM t; INSERT INTO t VALUES (1, 7), (3, 7), (9, 7)").await;
+    let proxy = Proxy::start(&pipeline.url);
+    proxy.arm(Point::Statement("ORDER BY partition_id FOR".into()), Action::Hold);
+    let url = std::mem::replace(&mut pipeline.url, proxy.url().to_owned());
+    let repair = pipeline.command(&["verify", "--repair", "--yes"]).start();
+    pipeline.url = url;
+    proxy.wait_for(|seen| seen.held > 0).await;
+    load(&pipeline, records).await;
+    proxy.release();
+    assert_eq!(repair.wait_exit(PATIENCE).await, 0, "{}", repair.text());
+    assert_eq!(pairs(&pipeline).await, expected);
+    // Writing an older value and then correcting that would give the same rows.
+    assert_eq!(pipeline.schema.count("oncesink_events WHERE kind = 'repaired'").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newer_record_is_never_overwritten() {
+    // These records have the damaged values, so the rows themselves do not show that they were written.
+    let records = || vec![numbered(0, 1, 7), tombstone(0, 2), numbered(0, 9, 7)];
+    let sums = UPSERT.replace(" }", ", columns.n.add = true }");
+    tokio::join!(
+        with_newer_records::<Schema>(UPSERT, records(), &["1=7", "3=1", "9=7"]),
+        with_newer_records::<Mysql>(UPSERT, records(), &["1=7", "3=1", "9=7"]),
+        with_newer_records::<Schema>(&sums, vec![numbered(0, 1, 10)], &["1=11", "2=1", "3=1"]),
+    );
+}
