@@ -20,6 +20,16 @@ use serde::{Deserialize, Serialize};
 use self::pauses::TopicOrSinkPause;
 use crate::commands::cluster::StoredTopicStatus;
 
+/// A producer's transaction is overdue after this time, which is its default timeout.
+const TRANSACTION_MAX: Duration = Duration::from_secs(60);
+/// A short transaction can have records with old timestamps, so it must also be seen open for this long.
+pub(crate) const TRANSACTION_WATCH: Duration = Duration::from_secs(3);
+
+/// Returns whether a transaction is overdue, given how long it was seen open and the age of its first record.
+pub(crate) fn is_transaction_overdue(watched: Duration, age: Option<Duration>) -> bool {
+    watched >= TRANSACTION_WATCH && watched.max(age.unwrap_or_default()) >= TRANSACTION_MAX
+}
+
 /// Everything that is known about a partition, as the input of [`diagnose`]. `None` means that Kafka did not
 /// report the value.
 #[derive(Clone, Copy, Debug)]
@@ -46,6 +56,8 @@ pub(crate) struct PartitionFacts<'f> {
     /// Set by an observer that has seen readable records wait this long without a commit, if it considers
     /// that too long.
     pub(crate) stalled_for: Option<Duration>,
+    /// Whether all readable records are written, and an overdue transaction holds back the later ones.
+    pub(crate) waits_for_transaction: bool,
     /// Whether the sink supports `resume --dead-letter`.
     pub(crate) can_dead_letter: bool,
 }
@@ -66,6 +78,7 @@ impl<'f> PartitionFacts<'f> {
             ends: None,
             group: None,
             stalled_for: None,
+            waits_for_transaction: false,
             can_dead_letter: false,
         }
     }
@@ -109,6 +122,11 @@ impl<'f> PartitionFacts<'f> {
         )
     }
 
+    fn skip_expired(&self, row: &StatusRow) -> SuggestedCommand {
+        let purpose = "The stored offset has expired. To continue at the oldest record".to_owned();
+        SuggestedCommand { purpose, ..self.reset(NeededReset::Earliest, row) }
+    }
+
     fn reset_topic(&self, purpose: &str, to: &str) -> SuggestedCommand {
         self.advice(purpose, "reset", &self.place.topic, &format!("--to {to} {REASON}"))
     }
@@ -139,7 +157,7 @@ pub(crate) enum PartitionState {
     NoProcess,
     /// The partition's process keeps retrying after an error.
     Blocked,
-    /// The partition has a process and readable records, but nothing is committed.
+    /// The partition has a process and waiting records, but nothing is committed.
     Stalled,
     /// The partition's topic does not exist.
     #[serde(rename = "no topic")]
@@ -272,6 +290,9 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         diagnose_process(facts, &mut diagnosis);
     }
+    if let Some((row, ends)) = facts.row.zip(ends) {
+        diagnose_log(facts, row, ends, &mut diagnosis);
+    }
     // A member that has the partition runs with a newer configuration than ours.
     let has_member = facts.group.is_some_and(|group| group.owner(facts.place).is_some());
     match facts.configured {
@@ -286,6 +307,35 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
         _ => {}
     }
     diagnosis
+}
+
+/// Adds what only the log shows, because no process has stored it in the row.
+fn diagnose_log(
+    facts: &PartitionFacts<'_>,
+    row: &StatusRow,
+    ends: &PartitionBounds,
+    diagnosis: &mut PartitionDiagnosis,
+) {
+    match diagnosis.state {
+        state @ (PartitionState::Paused | PartitionState::NoProcess) if row.offset < ends.log_start => {
+            let (state, during) = match state {
+                PartitionState::Paused => (PartitionState::Stopped, "the partition was paused"),
+                _ => (state, "no process was reading them"),
+            };
+            let reason =
+                format!("Kafka has deleted offsets {} to {} while {during}", row.offset, ends.log_start - 1);
+            diagnosis.set(state, Some(&reason), Some(facts.skip_expired(row)));
+        }
+        PartitionState::Running | PartitionState::Unknown if facts.waits_for_transaction => {
+            let reason = format!(
+                "a producer's transaction at offset {} is still open, and Kafka delivers no later record until \
+                 it ends. kafka-transactions.sh describe-producers shows the producer",
+                ends.last_stable
+            );
+            diagnosis.set(PartitionState::Stalled, Some(&reason), None);
+        }
+        _ => {}
+    }
 }
 
 /// Diagnoses a partition that no process would continue by itself. Returns whether it is one.
@@ -334,9 +384,7 @@ fn needs_operator(
             diagnosis.set(PartitionState::Stopped, Some(reason), Some(advice));
         }
         (Some(_), _) if is_expired => {
-            let mut advice = facts.reset(NeededReset::Earliest, row);
-            "The stored offset has expired. To continue at the oldest record".clone_into(&mut advice.purpose);
-            diagnosis.set(PartitionState::Stopped, reason, Some(advice));
+            diagnosis.set(PartitionState::Stopped, reason, Some(facts.skip_expired(row)))
         }
         (Some(HaltKind::PartialCommit), _) => {
             diagnosis.set(PartitionState::Stopped, reason, Some(facts.resume("To accept the gap")));

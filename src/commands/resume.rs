@@ -2,7 +2,10 @@
 //!
 //! Everything is checked before anything is changed. A partition that only a reset can help is not resumed.
 
-use oncesink::config::SinkSection;
+use std::collections::BTreeMap;
+
+use oncesink::config::{OnExpired, SinkSection};
+use oncesink::kafka::PartitionBounds;
 use oncesink::position::StartPolicy;
 use oncesink::store::halts::HaltKind;
 use oncesink::store::operator_rules::{CommandError, LockedRow, StatusRow, resumed, standing};
@@ -90,7 +93,13 @@ pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result
         }
         (rows, _) => {
             let rows = store_result(sink, rows)?;
-            store_result(sink, ResumePlan::new(sink, &scopes, &rows, pauses, controls.is_some()))?
+            let expired = expired(context, sink, &scopes, &rows).await.unwrap_or_else(|error| {
+                tracing::warn!(
+                    "it is not known whether Kafka still has the records at the stored offsets: {error}"
+                );
+                BTreeMap::new()
+            });
+            store_result(sink, ResumePlan::new(sink, &scopes, &rows, &expired, pauses, controls.is_some()))?
         }
     };
     let ends =
@@ -130,6 +139,29 @@ pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result
     Ok(Exit::Done)
 }
 
+/// Returns the ends of the halted partitions that would stop again, because their stored offsets have expired.
+async fn expired(
+    context: &CommandContext,
+    sink: &SinkSection,
+    scopes: &[PauseScope],
+    rows: &[StatusRow],
+) -> Result<BTreeMap<TopicPartition, PartitionBounds>, CliError> {
+    let halted = Vec::from_iter(rows.iter().filter(|row| {
+        scopes.iter().any(|scope| scope.contains(&row.place))
+            && HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()).is_some()
+    }));
+    if halted.is_empty() || sink.on_expired != OnExpired::Stop {
+        return Ok(BTreeMap::new());
+    }
+    let (kafka, places) = (&context.config.kafka, Vec::from_iter(halted.iter().map(|row| row.place.clone())));
+    let ends =
+        cluster::monitor(kafka)?.ends(&places).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
+    let expired = halted.into_iter().zip(ends).filter_map(|(row, ends)| {
+        Some((row.place.clone(), ends.ok().filter(|ends| row.offset < ends.log_start)?))
+    });
+    Ok(expired.collect())
+}
+
 async fn accept_damage(context: &CommandContext, sink: &SinkSection, reason: &str) -> Result<Exit, CliError> {
     let (store, name) = (context.store(sink)?, &sink.name);
     let controls = store.controls().ok_or_else(|| unsupported(sink, "resume --accept-damage"))?;
@@ -158,6 +190,7 @@ impl ResumePlan {
         sink: &SinkSection,
         scopes: &[PauseScope],
         rows: &[StatusRow],
+        expired: &BTreeMap<TopicPartition, PartitionBounds>,
         mut pauses: Pauses,
         has_controls: bool,
     ) -> Result<Self, CommandError> {
@@ -169,10 +202,12 @@ impl ResumePlan {
             }
             let (resumable, hopeless) = (plan.partitions.len(), plan.not_resumed.len());
             let rows = Vec::from_iter(rows.iter().filter(|row| scope.contains(&row.place)));
-            rows.iter().for_each(|row| plan.add(sink, row));
+            rows.iter().for_each(|row| plan.add(sink, row, expired.get(&row.place)));
             // The pause of a partition that has a row ends with the event of that row.
             let is_one_row = matches!(scope, PauseScope::Partition(_)) && plan.partitions.len() > resumable;
-            let ends_pause = pauses.set(scope, None) && !is_one_row;
+            let is_all_expired =
+                plan.partitions.len() == resumable && expired.keys().any(|place| scope.contains(place));
+            let ends_pause = !is_all_expired && pauses.set(scope, None) && !is_one_row;
             plan.pauses.extend(ends_pause.then(|| scope.clone()));
             if ends_pause || plan.partitions.len() > resumable {
                 continue;
@@ -203,13 +238,17 @@ impl ResumePlan {
         Ok(plan)
     }
 
-    fn add(&mut self, sink: &SinkSection, row: &StatusRow) {
+    fn add(&mut self, sink: &SinkSection, row: &StatusRow, expired: Option<&PartitionBounds>) {
         match HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) {
             None => {}
-            Some(HaltKind::NeedsReset(_) | HaltKind::Renamed | HaltKind::OtherLog) => {
+            Some(kind)
+                if expired.is_some()
+                    || matches!(kind, HaltKind::NeedsReset(_) | HaltKind::Renamed | HaltKind::OtherLog) =>
+            {
                 let diagnosis = diagnose(&PartitionFacts {
                     sink: Some(&sink.name),
                     row: Some(row),
+                    ends: expired,
                     ..PartitionFacts::new(&row.place)
                 });
                 let advice = diagnosis.advice.map(|advice| format!(". {advice}")).unwrap_or_default();

@@ -2,6 +2,7 @@
 
 mod remote;
 mod report;
+mod stalls;
 mod text;
 
 use std::io::{IsTerminal, Write};

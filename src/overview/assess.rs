@@ -18,7 +18,7 @@ use super::snapshot::{
     OutboxStatus, PartitionStatus, Severity, SinkStatus, StatusSnapshot,
 };
 use crate::diagnosis::pauses::TopicOrSinkPause;
-use crate::diagnosis::{PartitionFacts, PartitionState, diagnose};
+use crate::diagnosis::{PartitionFacts, PartitionState, diagnose, is_transaction_overdue};
 use crate::start_positions::PredictedStart;
 
 /// A partition is stalled if readable records have waited this long, plus the sink's linger, for a commit.
@@ -275,7 +275,20 @@ fn partition(
     let running =
         row.filter(|row| has_records && has_owner && row.stored_state() == Some(StoredState::Running));
     let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
+    let now_ms = clock.now_ms;
+    let age = |next: Option<NextRecord>| match next? {
+        NextRecord::At(then) => {
+            Some(Duration::from_millis(now_ms.saturating_sub(then).max(0).unsigned_abs()))
+        }
+        _ => None,
+    };
+    let uncommitted = offset.and_then(|offset| cluster.uncommitted(place, offset)).filter(|_| !has_records);
+    let uncommitted_age =
+        age(uncommitted.as_ref().and_then(|position| cluster.next_records.get(position)).copied());
+    let waiting = row.filter(|_| uncommitted.is_some());
     let mut found = diagnose(&PartitionFacts {
+        waits_for_transaction: waiting
+            .is_some_and(|row| is_transaction_overdue(clock.waited(row), uncommitted_age)),
         sink: stored.name.as_deref(),
         is_row_deleted: row.is_none()
             && stored.recorded.get(&*place.topic).is_some_and(|count| place.partition < *count),
@@ -309,11 +322,20 @@ fn partition(
             _ => {}
         }
     }
-    let lag_seconds = found.lag.and(match (&unread, next) {
-        (None, _) | (_, Some(NextRecord::Nothing)) => Some(0.0),
-        (_, Some(NextRecord::At(then))) => Some(clock.now_ms.saturating_sub(then).max(0) as f64 / 1000.0),
-        _ => None,
-    });
+    if stored.is_of_other_file {
+        // A command would run with our configuration file, and so act on another group.
+        (found.advice, found.alternatives) = (None, Vec::new());
+        let hint = "the configuration file has no sink with this consumer group. Start it with its own file, \
+                    or delete its offsets if it is retired";
+        found.reason = found.reason.or((found.state == PartitionState::NoProcess).then(|| hint.to_owned()));
+    }
+    let is_open = ends.is_some_and(|ends| ends.last_stable < ends.high_watermark) && found.lag > Some(0);
+    let waited = match (&unread, next) {
+        (None, _) | (_, Some(NextRecord::Nothing)) if is_open => uncommitted_age,
+        (None, _) | (_, Some(NextRecord::Nothing)) => Some(Duration::ZERO),
+        _ => age(next),
+    };
+    let lag_seconds = found.lag.and(waited).map(|waited| waited.as_millis() as f64 / 1000.0);
     let member = members.and_then(|members| members.owner(place));
     let owner = match stored.kind {
         GroupKind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),

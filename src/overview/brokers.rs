@@ -57,9 +57,23 @@ impl ClusterView {
         (offset < ends.last_stable).then(|| (place.clone(), offset))
     }
 
+    /// Returns where a consumer at this offset waits for a producer's transaction to end, if it does. Other
+    /// consumers than ours stop before the marker of the previous transaction.
+    pub(super) fn uncommitted(&self, place: &TopicPartition, offset: i64) -> Option<PartitionOffset> {
+        let ends = self.ends_of(place).filter(|ends| ends.last_stable - offset <= 1)?;
+        let offset = offset.max(ends.last_stable);
+        (offset < ends.high_watermark).then(|| (place.clone(), offset))
+    }
+
+    fn is_uncommitted(&self, (place, offset): &PartitionOffset) -> bool {
+        self.ends_of(place).is_some_and(|ends| *offset >= ends.last_stable)
+    }
+
     /// Returns what must stay the same for an earlier lookup to remain valid.
-    fn version(&self, place: &TopicPartition, found: NextRecord) -> RecordTimeCacheValidity {
-        let end = self.ends_of(place).filter(|_| found == NextRecord::Nothing).map(|ends| ends.last_stable);
+    fn version(&self, position: &PartitionOffset, found: NextRecord) -> RecordTimeCacheValidity {
+        let (place, may_change) =
+            (&position.0, found == NextRecord::Nothing || self.is_uncommitted(position));
+        let end = self.ends_of(place).filter(|_| may_change).map(|ends| ends.last_stable);
         match self.topics.get(&place.topic) {
             Some(TopicState::Exists { id, .. }) => (id.clone(), end),
             _ => (None, end),
@@ -67,14 +81,15 @@ impl ClusterView {
     }
 }
 
-/// The id of the topic and, if no record was found, the last stable offset.
+/// The id of the topic and, if no committed record was found, the last stable offset.
 type RecordTimeCacheValidity = (Option<String>, Option<i64>);
 
 /// The Kafka clients of the snapshot collector, which are created when they are first needed.
 #[derive(Default)]
 pub(super) struct BrokerClients {
     monitor: Option<Monitor>,
-    times: Option<RecordTimeReader>,
+    /// The readers of committed and of uncommitted records.
+    times: [Option<RecordTimeReader>; 2],
     /// A partition that does not move is fetched only once.
     looked_up: HashMap<PartitionOffset, (NextRecord, RecordTimeCacheValidity)>,
 }
@@ -121,26 +136,32 @@ impl BrokerClients {
         wanted: BTreeSet<PartitionOffset>,
     ) {
         self.looked_up.retain(|position, (found, version)| {
-            wanted.contains(position) && cluster.version(&position.0, *found) == *version
+            wanted.contains(position) && cluster.version(position, *found) == *version
         });
-        let missing: Vec<PartitionOffset> =
-            wanted.into_iter().filter(|at| !self.looked_up.contains_key(at)).collect();
-        if !missing.is_empty()
-            && let Some(mut times) = self.times.take().or_else(|| self.connect_consumer(group))
-            && let Ok((found, times)) =
-                tokio::task::spawn_blocking(move || (look_up(&mut times, missing), times)).await
-        {
-            self.times = Some(times);
-            for (position, next) in found {
-                let version = cluster.version(&position.0, next);
-                self.looked_up.insert(position, (next, version));
+        for is_uncommitted in [false, true] {
+            let is_missing = |at: &&PartitionOffset| {
+                !self.looked_up.contains_key(*at) && cluster.is_uncommitted(at) == is_uncommitted
+            };
+            let (missing, slot) =
+                (Vec::from_iter(wanted.iter().filter(is_missing).cloned()), usize::from(is_uncommitted));
+            if !missing.is_empty()
+                && let Some(mut times) =
+                    self.times[slot].take().or_else(|| self.connect_consumer(group, is_uncommitted))
+                && let Ok((found, times)) =
+                    tokio::task::spawn_blocking(move || (look_up(&mut times, missing), times)).await
+            {
+                self.times[slot] = Some(times);
+                for (position, next) in found {
+                    let version = cluster.version(&position, next);
+                    self.looked_up.insert(position, (next, version));
+                }
             }
         }
         cluster.next_records = self.looked_up.iter().map(|(at, (next, _))| (at.clone(), *next)).collect();
     }
 
-    fn connect_consumer(&self, group: &str) -> Option<RecordTimeReader> {
-        let times = self.monitor.as_ref()?.record_times(group);
+    fn connect_consumer(&self, group: &str, reads_uncommitted: bool) -> Option<RecordTimeReader> {
+        let times = self.monitor.as_ref()?.record_times(group, reads_uncommitted);
         times.inspect_err(|error| tracing::warn!("the lag in seconds is unknown: {error}")).ok()
     }
 }

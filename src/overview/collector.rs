@@ -170,7 +170,10 @@ impl SnapshotCollector {
         if let Ok(mut cluster) = answer {
             let unread = |stored: &StoredGroupState| {
                 let positions = positions(stored, &cluster).into_iter();
-                Vec::from_iter(positions.filter_map(|(place, _, offset)| cluster.unread(&place, offset?)))
+                let next = positions.filter_map(|(place, _, offset)| {
+                    Some([cluster.unread(&place, offset?), cluster.uncommitted(&place, offset?)])
+                });
+                Vec::from_iter(next.flatten().flatten())
             };
             let wanted: BTreeSet<_> = seen.groups.iter().flat_map(unread).collect();
             let group = seen.groups.first().map_or("", |stored| stored.group.as_str());

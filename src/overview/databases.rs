@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
-use oncesink::observer::{OffsetsSnapshot, StoreObserver};
+use oncesink::observer::{OffsetsSnapshot, StoreObserver, USE_A_VIEW};
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::store::pauses::Pauses;
@@ -37,6 +37,10 @@ pub(super) struct StoredGroupState {
     pub(super) pauses: Pauses,
     /// Whether it is known to be the only sink in its configuration file.
     pub(super) is_only_sink: bool,
+    /// Whether this process has a configuration file with sinks, but none of them has this group.
+    pub(super) is_of_other_file: bool,
+    /// Why the rows of a plain table do not show the offsets of this group.
+    pub(super) ambiguity: Option<String>,
     pub(super) outbox: Option<Result<Backlog, String>>,
 }
 
@@ -55,6 +59,8 @@ pub(super) struct OffsetsSource {
     observer: Option<Box<dyn StoreObserver>>,
     /// The groups of the last answer, which stay on the page while the database is unavailable.
     known: BTreeMap<String, (Option<String>, GroupKind, bool)>,
+    /// The groups whose ambiguous rows have been logged.
+    ambiguous: BTreeSet<String>,
 }
 
 impl OffsetsSource {
@@ -70,9 +76,12 @@ impl OffsetsSource {
             };
             match sources.iter_mut().find(|source| is_same(&source.sinks[0])) {
                 Some(source) => source.sinks.push(sink.clone()),
-                None => {
-                    sources.push(Self { sinks: vec![sink.clone()], observer: None, known: BTreeMap::new() })
-                }
+                None => sources.push(Self {
+                    sinks: vec![sink.clone()],
+                    observer: None,
+                    known: BTreeMap::new(),
+                    ambiguous: BTreeSet::new(),
+                }),
             }
         }
         sources
@@ -121,7 +130,7 @@ impl OffsetsSource {
             let stored = groups.entry(sink.group.clone()).or_default();
             (stored.name, stored.section) = (Some(sink.name.clone()), Some(sink.clone()));
             stored.is_only_sink = context.config.sinks.len() == 1;
-            if connection.up {
+            if connection.up && stored.ambiguity.is_none() {
                 stored.rows.get_or_insert_default();
             }
             if let Some(relay) = sink.relay() {
@@ -148,6 +157,9 @@ impl OffsetsSource {
             pauses: pauses.remove(&group).unwrap_or_default(),
             group,
             target: target.clone(),
+            is_of_other_file: stored.section.is_none()
+                && stored.kind != GroupKind::Consumer
+                && matches!(scope, MonitorScope::Tables { has_sinks: true, .. }),
             ..stored
         });
         OffsetsTableContents { groups: groups.collect(), connection, dead_letters, events }
@@ -186,7 +198,11 @@ impl OffsetsSource {
         self.known.iter().map(|(group, known)| (group.clone(), stored(known.clone()))).collect()
     }
 
-    fn groups_of(&self, survey: OffsetsSnapshot, scope: &MonitorScope) -> BTreeMap<String, StoredGroupState> {
+    fn groups_of(
+        &mut self,
+        survey: OffsetsSnapshot,
+        scope: &MonitorScope,
+    ) -> BTreeMap<String, StoredGroupState> {
         let mut groups: BTreeMap<String, StoredGroupState> = BTreeMap::new();
         for row in survey.rows.into_iter().filter(|row| scope.includes(&row.group)) {
             let stored = groups.entry(row.group.clone()).or_default();
@@ -202,18 +218,29 @@ impl OffsetsSource {
         for row in survey.plain_rows {
             let named = row.group.as_ref().or(named.as_ref());
             let group = named.unwrap_or(&self.sinks[0].target.offsets).clone();
-            // A plain table may lack a primary key, and a series must not appear twice.
-            if seen.insert((group.clone(), row.place.clone())) {
-                let stored = groups.entry(group.clone()).or_default();
-                (stored.kind, stored.is_unnamed) = (GroupKind::Consumer, named.is_none());
-                let offset = row.offset.saturating_add(meaning.shortfall()).max(0);
-                stored.rows.get_or_insert_default().push(bare_row(
-                    group,
-                    row.place,
-                    offset,
-                    StoredState::Running.as_str(),
-                ));
+            let stored = groups.entry(group.clone()).or_default();
+            (stored.kind, stored.is_unnamed) = (GroupKind::Consumer, named.is_none());
+            if !seen.insert((group.clone(), row.place.clone())) {
+                let (table, place) = (&survey.table, &row.place);
+                stored
+                    .ambiguity
+                    .get_or_insert_with(|| format!("{table} has several rows for {place}. {USE_A_VIEW}"));
             }
+            let offset = row.offset.saturating_add(meaning.shortfall()).max(0);
+            stored.rows.get_or_insert_default().push(bare_row(
+                group,
+                row.place,
+                offset,
+                StoredState::Running.as_str(),
+            ));
+        }
+        // If the table mixes several groups, even a partition's only row may belong to another one.
+        for (group, stored) in &mut groups {
+            let Some(reason) = &stored.ambiguity else { continue };
+            if self.ambiguous.insert(group.clone()) {
+                tracing::warn!("the lag of {group} is unknown, because {reason}");
+            }
+            stored.rows = None;
         }
         groups
     }

@@ -41,6 +41,9 @@ pub(super) fn of_sink(
     if let Some(cluster) = cluster {
         problems.extend(of_unknown_lag(sink, cluster));
     }
+    if let Some(reason) = &stored.ambiguity {
+        problems.push(obstacle("The lag is unknown".to_owned(), reason, Vec::new()));
+    }
     if let Some(Err(error)) = &stored.outbox {
         problems.push(obstacle("The outbox cannot be read".to_owned(), error, Vec::new()));
     }

@@ -5,16 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use oncesink::config::SinkSection;
 use oncesink::kafka::{GroupMembers, Monitor, MonitorError, PartitionBounds, TopicState};
 use oncesink::store::StoredState;
-use oncesink::store::operator_rules::{CommandError, StatusRow};
+use oncesink::store::operator_rules::StatusRow;
 use oncesink::store::pauses::Pauses;
 use oncesink::{TopicPartition, Topics};
 use serde::Serialize;
 
+use super::stalls::{find_open_transactions, find_stalls};
 use crate::commands::cluster::{self, StoredTopicStatus};
 use crate::commands::{CommandContext, obstacles, relay, sink_error, store_result};
 use crate::diagnosis::pauses::TopicOrSinkPause;
@@ -23,11 +23,6 @@ use crate::exit::{CliError, Exit};
 use crate::output::{counted, now_ms};
 use crate::registry::AnyStore;
 use crate::start_positions::{self, PredictedStart};
-
-/// A process that commits nothing for this long while records are waiting is shown as stalled. The sink's
-/// `batch.linger` is added to it.
-const STALLED_AFTER: Duration = Duration::from_secs(3);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One partition. The members that come from its row are null before its first run.
 #[derive(Debug, Serialize)]
@@ -240,8 +235,9 @@ impl StatusReport {
         let mut kafka = SinkKafkaState::default();
         let mut unanswered = None;
         // A client that cannot be created is reported among the obstacles.
-        if let Ok(monitor) = cluster::monitor(&context.config.kafka) {
-            let asked = kafka.ask(&monitor, sink, &topics, &*store, &mut places).await;
+        let monitor = cluster::monitor(&context.config.kafka).ok();
+        if let Some(monitor) = &monitor {
+            let asked = kafka.ask(monitor, sink, &topics, &*store, &mut places).await;
             unanswered = asked.err().map(|error| cluster::kafka_error(&context.config.kafka, &error).message);
         }
         places.retain(|place, _| !deleted.contains(place));
@@ -268,6 +264,11 @@ impl StatusReport {
                 }),
             );
         find_stalls(&*store, sink, &mut facts).await;
+        if let Some(monitor) = &monitor
+            && let Err(error) = find_open_transactions(monitor, sink, &mut facts).await
+        {
+            tracing::warn!("the age of an open transaction is unknown: {error}");
+        }
         self.lines.extend(facts.iter().map(|facts| PartitionStatusLine::new(&sink.group, facts)));
 
         let found = obstacles::find(context, sink, unanswered).await;
@@ -354,28 +355,4 @@ impl SinkKafkaState {
         self.starts = start_positions::predict(monitor, sink, &recorded, new).await?;
         Ok(())
     }
-}
-
-/// A process that was killed stays in its consumer group until its session times out, and a hanging one may
-/// stay for good. If records are waiting, this watches the stored offsets until their owner commits
-/// something.
-async fn find_stalls(store: &dyn AnyStore, sink: &SinkSection, facts: &mut [PartitionFacts<'_>]) {
-    let rows: HashMap<&TopicPartition, &StatusRow> =
-        facts.iter().filter_map(|facts| Some((facts.place, facts.row?))).collect();
-    let mut suspects = Vec::from_iter(facts.iter_mut().filter(|facts| {
-        let has_backlog = facts.row.zip(facts.ends).is_some_and(|(row, ends)| row.offset < ends.last_stable);
-        has_backlog && diagnose(facts).state == PartitionState::Running
-    }));
-    let (began, limit) = (Instant::now(), STALLED_AFTER + sink.batch.linger);
-    while !suspects.is_empty() && began.elapsed() < limit {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let now: Result<Vec<StatusRow>, CommandError> = store.status(&sink.group).await;
-        // A process works through its partitions in turn, so a commit in any of them shows that it is alive.
-        for row in now.iter().flatten() {
-            if let Some(before) = rows.get(&row.place).filter(|before| before.offset != row.offset) {
-                suspects.retain(|facts| facts.row.is_none_or(|suspect| suspect.owner != before.owner));
-            }
-        }
-    }
-    suspects.into_iter().for_each(|facts| facts.stalled_for = Some(limit));
 }

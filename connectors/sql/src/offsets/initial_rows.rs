@@ -11,7 +11,7 @@ use super::statement::verbatim;
 use super::{SqlStore, SqlTransaction};
 
 /// The kind of the events. Their reason is `COUNT in TABLE` or `many in TABLE`, which is a stored format.
-const INITIAL_ROWS: &str = "initial_rows";
+pub(super) const INITIAL_ROWS: &str = "initial_rows";
 
 /// Counting stops after this many rows, so that a large table does not delay the start.
 const COUNTED_MAX: i64 = 1_000_000;

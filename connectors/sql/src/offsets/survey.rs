@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow};
+use oncesink_engine::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow, USE_A_VIEW};
 use oncesink_engine::store::controls::EventFilter;
 use oncesink_engine::{Failure, command_hints};
 
@@ -13,7 +13,8 @@ use super::status::status_within;
 use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
 
 /// The kinds of events that only record facts for oncesink itself.
-const BOOKKEEPING: [&str; 2] = [super::table_owners::FILLED, super::inbox::PATHS];
+const BOOKKEEPING: [&str; 3] =
+    [super::initial_rows::INITIAL_ROWS, super::table_owners::FILLED, super::inbox::PATHS];
 
 /// Reads the rows of one consumer group, or of all groups.
 pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
@@ -29,7 +30,7 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
                 "does not exist, or this account may not read it. To create it, run: {}",
                 command_hints::command("migrate")
             ),
-            false => "does not have the columns topic, partition_id and last_offset".to_owned(),
+            false => format!("does not have the columns topic, partition_id and last_offset. {USE_A_VIEW}"),
         };
         return Err(Failure::fatal(format!("the offsets table {} {cause}", survey.table)));
     }

@@ -1,5 +1,6 @@
 //! `oncesink monitor`, and the status page that it and `run` serve.
 
+mod hidden_lag;
 mod lag;
 mod outages;
 mod page;

@@ -46,6 +46,11 @@ pub struct OffsetsSnapshot {
     pub recorded: BTreeMap<String, BTreeMap<String, i32>>,
 }
 
+/// The fix for a plain table that has other columns.
+pub const USE_A_VIEW: &str = "Create a view with one row for each group and partition, and name it with \
+    --offsets. For example: CREATE VIEW monitored_offsets AS SELECT <group column> AS consumer_group, \
+    <topic column> AS topic, <partition column> AS partition_id, <offset column> AS last_offset FROM <table>";
+
 /// A row of a plain table `(topic, partition_id, last_offset)`.
 #[derive(Clone, Debug)]
 pub struct PlainOffsetRow {

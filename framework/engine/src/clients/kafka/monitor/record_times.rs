@@ -30,7 +30,7 @@ const SMALL_FETCHES: [(&str, &str); 5] = [
 /// How long a topic is left alone after the brokers denied access to it. Each attempt may be audited.
 const DENIED_PAUSE: Duration = Duration::from_secs(300);
 
-/// What a `read_committed` consumer finds at an offset.
+/// What a consumer finds at an offset.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -55,15 +55,23 @@ pub struct RecordTimeReader {
 
 impl Monitor {
     /// Creates the consumer. The consumer group is named for brokers that check it, and is not joined.
+    /// With `reads_uncommitted`, it also finds the records of open and aborted transactions.
     ///
     /// # Errors
     /// Fails if librdkafka rejects the properties.
     #[doc(hidden)]
-    pub fn record_times(&self, group: &str) -> Result<RecordTimeReader, ClientError> {
+    pub fn record_times(
+        &self,
+        group: &str,
+        reads_uncommitted: bool,
+    ) -> Result<RecordTimeReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
         config.set("group.id", group);
         for (key, value) in READING.into_iter().chain(SMALL_FETCHES) {
             config.set(key, value);
+        }
+        if reads_uncommitted {
+            config.set("isolation.level", "read_uncommitted");
         }
         Ok(RecordTimeReader { client: client_of(&config)?, visited: HashMap::new(), denied: HashMap::new() })
     }
