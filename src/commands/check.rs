@@ -175,6 +175,10 @@ fn report_startup(sink: &SinkSection, startup: StartupCheckResult, findings: &mu
             findings
                 .checks
                 .extend(checked.start.map(|says| CheckFinding::new("start", &sink.name, Ok(says))));
+            let expired = checked.expired_history.into_iter();
+            findings
+                .checks
+                .extend(expired.map(|(topic, says)| CheckFinding::warning("topic", &*topic, says)));
             findings.checks.extend(checked.mirror.map(|verdict| match verdict {
                 Err(says) => CheckFinding::warning("mirror", &sink.group, says),
                 exact => CheckFinding::new("mirror", &sink.group, exact),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_engine::position::Interval;
 use oncesink_engine::store::EventRow;
 use oncesink_engine::store::controls::EventFilter;
 use oncesink_engine::tables::{
@@ -91,6 +92,10 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
         let mut filter = EventFilter::of_group(Some(self.0.group()));
         filter.kinds.push(CONNECTOR_EVENT.to_owned());
         Ok(recent_events(self.0, &filter, 1).await?.pop().map(|event| event.reason))
+    }
+
+    async fn earlier_readers(&self) -> Result<Vec<(String, TopicPartition, Interval)>, Failure> {
+        table_owners::earlier_readers(self.0).await
     }
 
     async fn record_initial_rows(&self, topic: &str, table: &TargetTable) -> Result<(), Failure> {

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::position::Interval;
 use oncesink_engine::store::StoredSinkName;
 use oncesink_engine::tables::{GroupTargetTable, TableOwners};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{SqlStore, SqlTransaction};
+use super::{ResultRow, STARTED, SqlStore, SqlTransaction};
 
 /// The kind of the events. Their reason has the form `TABLE (id ID)`, which is a stored format.
 pub(super) const FILLED: &str = "table_filled";
@@ -47,6 +48,29 @@ pub(super) async fn other_writer<S: SqlStore>(
         other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
     };
     Ok(others.into_iter().find(has_target).map(|other| other.group))
+}
+
+/// See [`Tables::earlier_readers`](oncesink_engine::tables::Tables::earlier_readers).
+pub(super) async fn earlier_readers<S: SqlStore>(
+    store: &S,
+) -> Result<Vec<(String, TopicPartition, Interval)>, Failure> {
+    let query = format!(
+        "SELECT o.consumer_group, o.topic, o.partition_id, e.new_offset, o.last_offset FROM @offsets@ AS o
+         LEFT JOIN @events@ AS e ON e.consumer_group = o.consumer_group AND e.topic = o.topic
+                                AND e.partition_id = o.partition_id AND e.kind = '{STARTED}'
+         WHERE o.last_offset > 0 AND o.topic NOT IN (SELECT topic FROM @offsets@ WHERE consumer_group = $1)"
+    );
+    let mut transaction = store.begin_read().await?;
+    let rows = transaction.fetch(&query, &[store.group().into()]).await?;
+    store.finish(transaction).await?;
+    let reader = |row: &ResultRow| {
+        Ok((
+            row.text(0)?,
+            row.partition(1)?,
+            Interval { from: row.maybe_int(3)?.unwrap_or(0), to: row.int(4)? },
+        ))
+    };
+    rows.iter().map(reader).collect()
 }
 
 async fn read(

@@ -12,6 +12,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use crate::model::position::Interval;
+use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::{Class, Failure, command_hints};
@@ -98,6 +100,12 @@ pub trait Tables: Send + Sync {
     #[doc(hidden)]
     async fn connector(&self) -> Result<Option<String>, Failure> {
         Ok(None)
+    }
+
+    /// Returns what other consumer groups have read of the topics in which this group has no offset yet.
+    #[doc(hidden)]
+    async fn earlier_readers(&self) -> Result<Vec<(String, TopicPartition, Interval)>, Failure> {
+        Ok(Vec::new())
     }
 
     /// Records how many rows a table has before the first record of a topic is written to it.

@@ -126,7 +126,9 @@ async fn a_rebuilt_table_has_no_other_writer_but_may_lack_expired_records() {
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &config);
         ended(launch.args(line.replace('@', &pipeline.topic).split(' ')).run(PATIENCE).await)
     };
-    rebuild("'t2'", "run --until-end").await.done();
+    for line in ["check", "run --until-end"] {
+        rebuild("'t2'", line).await.failed(0, "Kafka has deleted 3 of the offsets");
+    }
     rebuild("'t2'", "verify").await.failed(4, "/0 before offset 3");
     pipeline.schema.execute("ALTER TABLE t RENAME TO t1; ALTER TABLE t2 RENAME TO t").await;
     rebuild("'t'", "reset @ --to stored --reason swapped").await.done();

@@ -8,6 +8,7 @@
 mod brokers;
 mod connector;
 mod emptied;
+mod expired_history;
 mod filled_targets;
 mod initial_rows;
 mod matches;
@@ -24,6 +25,7 @@ use self::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
 use self::connector::check_connector;
 pub(crate) use self::connector::refuse_other_connector;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
+use self::expired_history::expired_history;
 use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
 use self::initial_rows::record_initial_rows;
 use self::matches::{PatternMatches, WritableTopics};
@@ -74,6 +76,9 @@ pub struct StartupCheckReport {
     /// not in `targets` or `partitions`, and a running sink reads them once they can be written.
     #[doc(hidden)]
     pub left_out: BTreeMap<Arc<str>, String>,
+    /// A warning for each new topic that has lost records which another consumer group has written.
+    #[doc(hidden)]
+    pub expired_history: BTreeMap<Arc<str>, String>,
     pub(crate) handover: HandoverGuard,
     pub(crate) claimed_topics: TopicSet,
     pub(crate) topics_without_id: TopicSet,
@@ -251,7 +256,11 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         Some(sink) if wait => samples::look::<S, K>(settings, store, &monitor, sink, &partitions).await?,
         _ => samples::BackgroundSamples::default(),
     };
+    let expired_history = retry
+        .wait(AwaitedService::Database, || expired_history(settings, &**store, &monitor, &partitions))
+        .await?;
     if wait {
+        expired_history.iter().for_each(|(topic, warning)| tracing::warn!("topic {topic}: {warning}"));
         let record = || record_initial_rows(settings, &**store, sink.as_deref(), &opened.tables);
         retry.wait(AwaitedService::Database, record).await?;
     }
@@ -303,6 +312,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         start: handover.old.as_ref().map(|old| old.describe(&takeover)),
         mirror: mirror.filter(|_| settings.mirror_offsets),
         left_out,
+        expired_history,
         handover,
         claimed_topics,
         topics_without_id: TopicSet::default(),
