@@ -14,7 +14,7 @@ use super::repair::{RepairPlan, count_repairs};
 use super::replay::Lookups;
 use super::report::{RecordCounts, SinkReport, VerificationGap};
 use super::sources::{SourceTopic, Sources};
-use super::writers::OtherWriters;
+use super::writers::{OtherWriters, note_shared_partitions};
 use super::{VerifiableDatabase, VerifyRequest};
 use crate::TableSink;
 use crate::offsets::SqlStore;
@@ -254,6 +254,8 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 );
                 gaps.push(VerificationGap::new("custom_sql", message));
             }
+            let partitioned = self.sink.mappings().separate_partitions(topic).into_iter();
+            gaps.extend(partitioned.map(|message| VerificationGap::new("source_partitions", message)));
             for table in self.sink.mappings().absent_tables(topic) {
                 let message =
                     format!("the sink has read {topic}, but table {} does not exist", table.display());
@@ -303,5 +305,6 @@ async fn models<D: VerifiableDatabase>(
         }
         models.push(model);
     }
+    note_shared_partitions(&mut models);
     Ok(models)
 }

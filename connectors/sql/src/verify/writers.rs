@@ -14,6 +14,7 @@ use super::report::VerificationGap;
 use super::sources::Sources;
 use crate::offsets::{InitialRows, STARTED, SqlStore, SqlTransaction, read_initial_rows, was_swapped_in};
 use crate::plan::Table;
+use crate::plan::replica::TableObject;
 
 /// A stored offset that is not one of those that are verified.
 struct OtherOffset {
@@ -138,5 +139,28 @@ impl OtherWriters {
              rebuilds that group's table, its own table lacks their rows"
         );
         Some(VerificationGap::new("late_start", message))
+    }
+}
+
+/// Notes the tables that share their rows, because the sink writes both a table and one of its partitions.
+pub(super) fn note_shared_partitions<T: Table>(models: &mut [TableModel<T>]) {
+    let (names, mut pairs) = (Vec::from_iter(models.iter().map(|model| model.table().display())), Vec::new());
+    for (child, model) in models.iter().enumerate() {
+        for object in model.table().objects() {
+            let TableObject::Ancestor { name, .. } = object else { continue };
+            pairs.extend(names.iter().position(|other| other == name).map(|parent| (child, parent)));
+        }
+    }
+    for (child, parent) in pairs {
+        let message = format!("the sink writes both {} and its partition {}", names[parent], names[child]);
+        for index in [child, parent] {
+            models[index].causes.add(
+                Cause::SharedTable,
+                Scope::AllRows,
+                Evidence::Untraceable,
+                None,
+                &message,
+            );
+        }
     }
 }

@@ -35,6 +35,19 @@ impl<T: Table> TopicMappings<T> {
         warnings
     }
 
+    /// Returns a message for each table of a topic that seems to lack the changes of its source's partitions.
+    #[doc(hidden)]
+    pub fn separate_partitions(&self, topic: &str) -> Vec<String> {
+        let describe = |mapping: &Mapping<T>| {
+            Some(format!(
+                "table {}: {}",
+                mapping.table.display(),
+                self.describe_separate_partitions(topic, mapping)?
+            ))
+        };
+        self.all_of(topic).into_iter().flatten().filter_map(describe).collect()
+    }
+
     /// Recognizes a partitioned source table whose partitions have become unrelated tables, as they do with
     /// `create = true`. The events do not show partitioning, so this goes by names and columns.
     fn describe_separate_partitions(&self, topic: &str, mapping: &Mapping<T>) -> Option<String> {

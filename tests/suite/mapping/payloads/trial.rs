@@ -54,7 +54,7 @@ pub(super) async fn run<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>,
     let after = Counts::of(&sinks.until(async |now| Counts::of(now).all() >= left).await?);
     sinks.kill9();
 
-    let mut failed = Vec::from_iter(trial.false_differences(&ways[1]).await);
+    let mut failed = Vec::new();
     for named in &trial.cases {
         let Case { name, idea, records, skipped, .. } = named.case;
         // Ways that fail alike are told once.
@@ -77,6 +77,7 @@ pub(super) async fn run<H: TestDatabase>(cases: &[&Case]) -> Result<Vec<String>,
             failed.push(format!("== {name}: {idea}\n{told}{log}").replace(&named.suffix, ""));
         }
     }
+    failed.extend(trial.verify_and_repair(&ways[1], &mut sessions[1]).await.err());
     Ok(failed)
 }
 
@@ -172,26 +173,42 @@ impl<'a> Trial<'a> {
         Ok(half)
     }
 
-    /// Returns the output of `verify` for one way, if it fails or calls a correct table different.
-    async fn false_differences(&self, way: &(&str, &str)) -> Option<String> {
-        let verify = self.command("verify", &[*way]).args(["--json", "--values"]).start();
-        let code = verify.wait_exit(PATIENCE).await;
+    /// Checks that no table is different, and that a repair writes every value of the equal ones again.
+    async fn verify_and_repair(&self, way: &(&str, &str), session: &mut Session) -> Result<(), String> {
+        let quote = if self.database == "mysql" { '`' } else { '"' };
+        for table in self.verify(way, &[]).await?.iter().filter(|table| table["result"] == "equal") {
+            let name = table["table"].as_str().unwrap();
+            let name =
+                name.split_once('.').filter(|_| self.database != "sqlite").map_or(name, |(_, name)| name);
+            // The rows that a case inserts itself do not come from its records.
+            let mut ddl = self
+                .cases
+                .iter()
+                .flat_map(|named| named.case.ddl[self.database].iter().map(|sql| named.sql(sql)));
+            if ddl.any(|sql| sql.starts_with("INSERT INTO") && sql.split([' ', '(']).nth(2) == Some(name)) {
+                continue;
+            }
+            if let Err(error) = session.execute(&format!("DELETE FROM {quote}{name}{quote}")).await {
+                assert!(error.to_string().to_lowercase().contains("foreign key"), "{error}");
+            }
+        }
+        self.verify(way, &["--repair", "--yes"]).await.map(drop)
+    }
+
+    /// Returns the results of the tables, or an error if one of them is different.
+    async fn verify(&self, way: &(&str, &str), flags: &[&str]) -> Result<Vec<Value>, String> {
+        let verify =
+            self.command("verify", &[*way]).args(["--json", "--values"]).args(flags.iter().copied()).start();
+        let code = verify.wait_exit(4 * PATIENCE).await;
         let output = verify.lines().into_iter().find(|line| line.stream == Stream::Out);
         let report: Value = output.and_then(|line| serde_json::from_str(&line.text).ok()).unwrap_or_default();
-        // The rows that a case inserts itself do not come from its records.
-        let ddl = self
-            .cases
-            .iter()
-            .flat_map(|named| named.case.ddl[self.database].iter().map(|sql| named.sql(sql)));
-        let inserts: Vec<String> = ddl.filter(|sql| sql.starts_with("INSERT INTO")).collect();
-        let is_wrong = |table: &&Value| {
-            let name = table["table"].as_str().and_then(|name| name.rsplit('.').next());
-            table["result"] == "different" && !inserts.iter().any(|sql| sql.split([' ', '(']).nth(2) == name)
-        };
-        match report["sinks"][0]["tables"].as_array() {
-            Some(tables) => tables.iter().find(is_wrong).map(|table| format!("== verify reports {table}")),
-            None => Some(format!("== verify exits with {code}\n{}", verify.text())),
-        }
+        let tables = report["sinks"][0]["tables"]
+            .as_array()
+            .ok_or_else(|| format!("== verify exits with {code}: {report}"))?;
+        let different = tables.iter().filter(|table| table["result"] == "different");
+        let errors =
+            String::from_iter(different.map(|table| format!("== verify {flags:?} reports {table}\n")));
+        if errors.is_empty() { Ok(tables.clone()) } else { Err(errors) }
     }
 
     fn records(&self) -> usize {

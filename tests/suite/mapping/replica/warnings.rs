@@ -107,8 +107,14 @@ async fn partitions_with_their_own_topics_are_named_on_postgres() {
         pipeline.more_topics += &format!(", '{root}_{nth}'");
     }
     expect_warnings(&pipeline, &["look like partitions"]).await;
+    pipeline.kafka.produce(&root, [tombstone(&json!(1))]).await;
+    pipeline.kafka.produce(&format!("{root}_1"), [event(&json!({ "id": 2 }))]).await;
+    pipeline.run_until_end().await;
+    pipeline.cli("verify").await.failed(4, "look like partitions");
     pipeline.schema.execute(&format!("ALTER TABLE {root} ATTACH PARTITION {root}_1 DEFAULT")).await;
     expect_warnings(&pipeline, &["it is a partition of"]).await;
+    pipeline.cli("verify").await.failed(4, "and its partition");
+    pipeline.schema.execute(&format!("DELETE FROM {root}")).await;
     (pipeline.topic, pipeline.more_topics) = (format!("{root}_1"), String::new());
     expect_warnings(&pipeline, &[]).await;
 }
