@@ -154,7 +154,14 @@ fn hints(init: &InitArgs, topics: &[SampledTopic]) -> Vec<String> {
     let offsets = (!init.offsets && proposals.any(|proposal| proposal.appends)).then(|| {
         "--offsets stores the partition and offset of each record, which reset --delete-rows needs".to_owned()
     });
-    snake_case.into_iter().chain(offsets).collect()
+    let pattern = init.topics.iter().find(|topic| topic.starts_with('^')).map(|pattern| {
+        format!(
+            "the file lists the topics that match {} now. To read later ones too, put the pattern in topics, \
+             and give the sink a table mapping for them",
+            toml_string(pattern)
+        )
+    });
+    snake_case.into_iter().chain(offsets).chain(pattern).collect()
 }
 
 /// `sql` is the file with the table definitions, unless all tables exist.

@@ -45,7 +45,8 @@ impl ExistingCopies {
         }
         if found.needs_replica_mode {
             found.hints.push(
-                "the target has replica = true, because its tables have foreign keys or triggers".to_owned(),
+                "the target has replica = true, because its tables have foreign keys or triggers. The command \
+                 check names any privilege that this needs, and the objects that can still spoil the copy".to_owned(),
             );
         } else if let Some(error) = error {
             found.hints.push(format!(

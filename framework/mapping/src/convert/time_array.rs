@@ -12,10 +12,13 @@ impl ColumnConverter {
     pub(super) fn time_from_array<'b>(&self, raw: &str, arena: &'b RecordArena) -> ConversionResult<'b> {
         let parts: Vec<i64> = serde_json::from_str(raw).unwrap_or_default();
         let (text, what) = match self.class {
-            Class::TimeOfDay => (time(&parts), "an array that is not a time of the form [23,59,59]"),
+            Class::TimeOfDay => (time(&parts), "an array that is not a valid time of the form [23,59,59]"),
+            Class::Date if parts.iter().skip(3).any(|part| *part != 0) => {
+                (None, "an array with a time of day (use a timestamp column)")
+            }
             _ => (
                 timestamp(&parts),
-                "an array that is not a time of the form [2026,11,30] or [2026,11,30,23,59]",
+                "an array that is not a valid time of the form [2026,11,30] or [2026,11,30,23,59]",
             ),
         };
         Ok(self.iso_time(&text.ok_or(ConversionError::new(Reason::NotATime, what))?, arena))

@@ -22,7 +22,11 @@ impl<T: Table> TopicMappings<T> {
         let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
         for mapping in mappings.iter().filter(|mapping| mapping.mode.folds() && mapping.absent.is_none()) {
             let table = mapping.table.display();
-            for object in mapping.table.objects() {
+            // The objects of a partition are already listed for its table, if the sink writes that too.
+            let is_written_root = |object: &TableObject| matches!(object, TableObject::Ancestor { name, is_partitioned: true } if written.contains(name.as_str()));
+            let has_root = mapping.table.objects().iter().any(is_written_root);
+            for object in mapping.table.objects().iter().filter(|object| !has_root || is_written_root(object))
+            {
                 let needs_replica_mode =
                     matches!(object, TableObject::ForeignKey { .. } | TableObject::Trigger { .. });
                 let message = describe(object, mapping, written);

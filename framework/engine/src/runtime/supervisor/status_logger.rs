@@ -256,8 +256,9 @@ impl StatusLogger {
                     partition,
                     offset = stored,
                     "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
-                     written.\n  After fixing the table, the configuration or the producer, run: \
-                     {to_resume}\n  To skip the record, run: {to_skip}{or_dead_letter}",
+                     written.\n  After fixing the table or the producer, run: {to_resume}\n  \
+                     A change of the configuration needs a restart of the sink.\n  \
+                     To skip the record, run: {to_skip}{or_dead_letter}",
                     halt.reason
                 );
             }
