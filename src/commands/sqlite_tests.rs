@@ -162,7 +162,17 @@ async fn skip_resume_and_reset_work_on_a_sqlite_file_beside_a_running_sink() {
     let events: Vec<String> = fixture.file.column("SELECT kind FROM oncesink_events ORDER BY id").await;
     assert_eq!(
         events,
-        ["started", "started", "resumed", "skipped", "log_replaced", "reset", "reset", "reset"]
+        [
+            "started",
+            "started",
+            "resumed",
+            "skipped",
+            "log_replaced",
+            "reset",
+            "log_replaced",
+            "reset",
+            "reset"
+        ]
     );
     let here: Vec<String> = fixture.file.column("SELECT DISTINCT topic_id FROM kafka_offsets").await;
     assert_ne!(here, ["before"], "a reset takes over the identity");

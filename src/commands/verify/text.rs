@@ -89,7 +89,7 @@ fn table(table: &TableReport) -> Vec<String> {
     lines.extend(table.not_verified.iter().map(|one| format!("  {}", limit(one))));
     if !table.unwritten_columns.is_empty() && !table.columns.is_empty() {
         lines.push(format!(
-            "  not compared, because no record writes them: {}",
+            "  not compared, because no replayed record writes them: {}",
             table.unwritten_columns.join(", ")
         ));
     }

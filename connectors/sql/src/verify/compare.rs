@@ -144,7 +144,13 @@ impl<'c, T: Table> TableComparison<'c, T> {
             }
             let finding =
                 Finding::expected(MismatchKind::Missing, copies.unmatched, (doubts, values), copies.record);
-            self.tally.add(&finding, doubts.existence | of_group);
+            match doubts.is_optional {
+                true => self.tally.add(
+                    &Finding { kind: MismatchKind::Matching, ..finding },
+                    doubts.existence.within(self.certain),
+                ),
+                false => self.tally.add(&finding, doubts.existence | of_group),
+            }
         }
         for (notes, values) in group.absent.iter().filter(|_| group.stored.is_empty()) {
             let finding = Finding::expected(MismatchKind::Matching, 1, (&notes.doubts, values), notes.record);
@@ -154,6 +160,12 @@ impl<'c, T: Table> TableComparison<'c, T> {
         if self.model.destination.only_updates && group.keys == 0 {
             return;
         }
+        let mut unwritten = group
+            .stored
+            .values()
+            .flat_map(|copies| &copies.labels)
+            .map(|labels| &labels[self.layout.unwritten_labels.clone()]);
+        let has_distinct_copies = unwritten.next().is_some_and(|first| unwritten.any(|other| other != first));
         for (found, mut copies) in
             std::mem::take(&mut group.stored).into_iter().filter(|(_, copies)| copies.unmatched > 0)
         {
@@ -168,6 +180,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 found: Some(&found),
                 labels: copies.take(copies.unmatched),
                 columns: Vec::new(),
+                is_ambiguous: has_distinct_copies && original.is_some(),
             };
             self.tally.add(&finding, self.doubts_about_extra(&group, &found) | of_group);
         }
@@ -204,7 +217,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
 
     /// Pairs each remaining expected row with the most similar stored row, unless that may be another row.
     fn pair_differing(&mut self, group: &mut Group, of_group: Doubts) {
-        let is_same_row = matches!(self.layout.identity, Identity::Key | Identity::PrimaryKey);
+        let is_same_row = matches!(self.layout.identity, Identity::Key | Identity::Unique);
         let left = group.stored.iter().filter(|(found, copies)| {
             copies.unmatched > 0
                 && !group.expected.is_empty()

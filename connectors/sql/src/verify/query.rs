@@ -1,5 +1,7 @@
 //! Chooses the columns by which a table is compared, and runs the queries of the comparison.
 
+use std::ops::Range;
+
 use oncesink_engine::Failure;
 
 use super::model::TableModel;
@@ -25,8 +27,8 @@ pub(super) struct ComparedColumn {
 pub(super) enum Identity {
     /// The key by which records find their rows.
     Key,
-    /// The primary key of a table to which records append.
-    PrimaryKey,
+    /// A unique key of a table to which records append.
+    Unique,
     /// The partition and the offset.
     Record,
     /// All columns that the records determine.
@@ -42,6 +44,10 @@ pub(super) struct ComparisonLayout {
     pub(super) identity_columns: usize,
     /// The columns of the primary key that are not compared. They follow the compared ones.
     pub(super) labels: Vec<ComparedColumn>,
+    /// The further labels, by which a repair notices that another program has written one of two duplicates.
+    pub(super) unwritten_labels: Range<usize>,
+    /// Whether the identity consists of all columns of the table.
+    pub(super) is_whole_row: bool,
     /// The columns that identify a stored row, if there are any.
     pub(super) unique: Vec<usize>,
     /// The system columns that follow the labels, and identify a stored row for a repair.
@@ -74,10 +80,12 @@ pub(super) fn layout<D: VerifiableDatabase>(
         _ => Vec::new(),
     };
     let is_usable = |columns: &[usize]| !columns.is_empty() && columns.iter().all(is_exact);
+    let required =
+        model.rules.unique_indexes.iter().filter(|index| index.iter().all(|column| real[*column].not_null));
     let (identity, first) = if model.is_keyed() {
         (Identity::Key, model.key.clone())
-    } else if is_usable(&primary) {
-        (Identity::PrimaryKey, primary.clone())
+    } else if let Some(unique) = [&primary].into_iter().chain(required).find(|index| is_usable(index)) {
+        (Identity::Unique, unique.clone())
     } else if is_usable(&record) {
         (Identity::Record, record)
     } else {
@@ -94,6 +102,11 @@ pub(super) fn layout<D: VerifiableDatabase>(
         |index: &usize| ComparedColumn { index: *index, name: real[*index].name.clone(), rule: rule(*index) };
     let has_unique_key = primary.is_empty() && identity == Identity::Key && !destination.replaces;
     let unique = if has_unique_key { first.clone() } else { primary };
+    let mut labels = Vec::from_iter(unique.iter().filter(|index| !written.contains(index)).map(column));
+    let key_labels = labels.len();
+    if plans_repair && identity != Identity::Unique && (identity != Identity::Key || destination.replaces) {
+        labels.extend(model.unwritten_columns().iter().filter(|index| !unique.contains(index)).map(column));
+    }
     ComparisonLayout {
         columns: first
             .iter()
@@ -102,7 +115,9 @@ pub(super) fn layout<D: VerifiableDatabase>(
             .collect(),
         identity,
         identity_columns: first.len(),
-        labels: unique.iter().filter(|index| !written.contains(index)).map(column).collect(),
+        unwritten_labels: key_labels..labels.len(),
+        labels,
+        is_whole_row: first.len() == real.len(),
         address: if plans_repair && unique.is_empty() { D::ROW_ADDRESS } else { &[] },
         unique,
     }

@@ -231,8 +231,8 @@ impl SinkReport {
 
     /// Returns whether the sink has stopped or could not be compared at all, which an operator has to fix.
     pub fn needs_attention(&self) -> bool {
-        const CODES: [&str; 5] =
-            ["stopped", "not_started", "no_table", "unsupported_target", "unreadable_log"];
+        const CODES: [&str; 6] =
+            ["stopped", "expired_unread", "not_started", "no_table", "unsupported_target", "unreadable_log"];
         self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
     }
 

@@ -194,7 +194,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         }));
         self.plan = RepairPlan {
             earlier_repairs: count_repairs::<D::Store>(tx, &section.group).await?,
-            tables: Vec::new(),
+            ..RepairPlan::default()
         };
         let mut records = RecordCounts {
             skipped_offsets: self.sources.partitions.iter().map(|one| one.history.skipped()).sum(),
@@ -239,6 +239,12 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 "the sink has stopped in {stopped}, so later records are not being written. Run: {status}"
             );
             gaps.push(VerificationGap::new("stopped", message));
+        }
+        if let Some(lost) = list(&self.sources.lost) {
+            gaps.push(VerificationGap::new(
+                "expired_unread",
+                format!("Kafka has deleted {lost} before the sink read them"),
+            ));
         }
         let unreadable = self.sources.partitions.iter().filter(|partition| partition.mismatch.is_some());
         if let Some(places) = list(&Vec::from_iter(unreadable.map(|partition| partition.place.to_string()))) {

@@ -110,6 +110,8 @@ pub(super) struct Sources {
     policies: BTreeMap<Arc<str>, Option<bool>>,
     /// The number of offsets beyond the stored ones.
     pub(super) unread: u64,
+    /// The ranges of those that Kafka has deleted.
+    pub(super) lost: Vec<String>,
 }
 
 impl Sources {
@@ -179,12 +181,15 @@ impl Sources {
         let places = self.check_identities(logs).await?;
         let ends = logs.monitor().ends(&places).await.map_err(|error| logs.failure(&error))?;
         let mut ranges = Vec::new();
-        self.unread = 0;
+        (self.unread, self.lost) = (0, Vec::new());
         for (place, ends) in places.into_iter().zip(ends) {
             let ends = ends.map_err(|reason| Failure::fatal(format!("cannot read {place}: {reason}")))?;
             let partition = self.indices.get(&place).map(|index| &mut self.partitions[*index]);
             let stored = partition.as_ref().map_or(ends.log_start, |partition| partition.history.stored);
-            self.unread += length(Interval { from: stored, to: ends.high_watermark });
+            if stored < ends.log_start {
+                self.lost.push(format!("{place} offsets {stored} to {}", ends.log_start - 1));
+            }
+            self.unread += length(Interval { from: stored.max(ends.log_start), to: ends.high_watermark });
             let Some(partition) = partition.filter(|_| self.topics[&place.topic].identity.is_some()) else {
                 continue;
             };

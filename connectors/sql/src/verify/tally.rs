@@ -26,6 +26,8 @@ pub(super) struct Finding<'r> {
     pub(super) labels: Vec<RowValues>,
     /// The positions at which the rows differ.
     pub(super) columns: Vec<usize>,
+    /// Whether the rows are duplicates that differ in columns which are not compared.
+    pub(super) is_ambiguous: bool,
 }
 
 impl<'r> Finding<'r> {
@@ -43,6 +45,7 @@ impl<'r> Finding<'r> {
             found: None,
             labels: Vec::new(),
             columns: Vec::new(),
+            is_ambiguous: false,
         }
     }
 
@@ -160,6 +163,13 @@ impl<'t> Tally<'t> {
     }
 
     pub(super) fn finish(mut self) -> Totals {
+        // An unverified row may be an edited one, unless the causes account for exactly these rows.
+        let extra = self.unverified.iter().filter(|(class, _)| class.kind == MismatchKind::Extra);
+        let count: u64 = extra.clone().map(|(_, rows)| rows.count).sum();
+        let is_accounted_for = count == 0
+            || (extra.clone().all(|(class, _)| class.is_limited)
+                && self.causes.rows_max(self.limited) == Some(count));
+        self.plan.iter_mut().for_each(|plan| plan.pair_edited_rows(self.layout, is_accounted_for));
         self.enforce_limits();
         let count = |kind| self.differences.get(&kind).map_or(0, |rows| rows.count);
         let counts = MismatchCounts {
@@ -202,6 +212,7 @@ fn example(
 ) -> MismatchExample {
     let expected = finding.expected.map(|(_, values)| values);
     let key = match layout.identity {
+        Identity::Content if finding.count > 1 => ValuesByColumn::new(),
         Identity::Content => {
             let stored = finding.found.into_iter().chain(finding.labels.last()).flatten();
             named(

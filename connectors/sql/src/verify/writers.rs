@@ -110,7 +110,8 @@ impl OtherWriters {
             // The rows of a writer that had ended are among those that the table had at the start.
             let is_retired = initial.is_some_and(|initial| other.updated_at < initial.counted_at)
                 || was_swapped_in(owners, &name, &sink.group, &other.group);
-            (!is_retired).then(|| format!("sink {} from {}", writer.name, other.place.topic))
+            (!is_retired)
+                .then(|| format!("sink {} (group {}) from {}", writer.name, other.group, other.place.topic))
         });
         if let Some(writers) = list(&Vec::from_iter(BTreeSet::from_iter(writers))) {
             // Rows that another sink creates for this one to update are not compared.

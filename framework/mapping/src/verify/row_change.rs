@@ -2,8 +2,11 @@
 //!
 //! Invariant: no statement is built here, so neither custom SQL nor the expression of a column can run.
 
+use std::collections::BTreeMap;
+
 use oncesink_engine::{BadRecord, Failure, Record};
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 use super::destination::DestinationTable;
 use crate::batch::encode::TopicMappings;
@@ -132,6 +135,8 @@ pub struct RowChange {
     pub version: Option<ChangeVersion>,
     /// Whether the change removes the stored version.
     pub clears_version: bool,
+    /// Whether the Kafka key follows from the key of the row, so that all its records share a partition.
+    pub stays_in_partition: bool,
     /// The numbers for the columns with running totals.
     pub amounts: Vec<Amount>,
 }
@@ -196,6 +201,7 @@ impl<T: Table> TopicMappings<T> {
                         row: buffers.row.clone(),
                         version: row.version.clone().map(ChangeVersion),
                         clears_version: row.clears_version,
+                        stays_in_partition: destination.follows_kafka_key || repeats_row_key(step, row),
                         amounts: destination.sums.iter().filter_map(|sum| amount(step, row, *sum)).collect(),
                     });
                 }
@@ -262,6 +268,23 @@ fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Chang
             MissingRowAction::UpdateIfExists => ChangeAction::UpdateIfExists,
         },
     }
+}
+
+/// Returns whether a record's Kafka key is the value of a key column, or a JSON object of such values.
+fn repeats_row_key<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> bool {
+    let key = step.input.record.key().filter(|_| !step.mapping.key.is_empty());
+    let Some(Ok(key)) = key.map(std::str::from_utf8) else { return false };
+    let is_key_value = |text: &str| {
+        step.mapping.key.iter().any(|column| match row.untyped_cell(step.mapping, *column) {
+            Some(Value::Json(json) | Value::Formatted { json, .. }) => {
+                json.trim_matches('"') == text.trim_matches('"')
+            }
+            _ => false,
+        })
+    };
+    is_key_value(key)
+        || serde_json::from_str::<BTreeMap<&str, &RawValue>>(key)
+            .is_ok_and(|fields| fields.values().all(|value| is_key_value(value.get())))
 }
 
 fn amount<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>, column: usize) -> Option<Amount> {

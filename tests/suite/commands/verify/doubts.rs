@@ -214,3 +214,42 @@ async fn a_value_that_only_the_server_rejects_does_not_end_the_comparison() {
     .await;
     assert_eq!(verify(&pipeline, EQUAL).await["tables"][0]["rows"], 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_row_stays_in_its_partition_only_if_the_kafka_key_follows_from_its_key() {
+    let lines = "table = { table = 't', mode = 'upsert', key_from = 'value', delete = 'none' }";
+    for (key, verdict) in
+        [("user", "exit 4, unverified 1, retention"), ("1", "exit 1, different 1, retention")]
+    {
+        let pipeline = pipeline::<Sqlite>(2, KEYED, lines).await;
+        load(&pipeline, [numbered(0, 1, 5).key(key), numbered(1, 2, 7)]).await;
+        pipeline.kafka.delete_records(&pipeline.topic, 1, 1).await;
+        // This is the right table if the expired record had the ID 1.
+        pipeline.schema.execute("DELETE FROM t WHERE id = 2; UPDATE t SET n = 7").await;
+        verify(&pipeline, verdict).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_soft_delete_determines_its_mark_even_if_the_row_has_expired() {
+    let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer, gone boolean)";
+    let pipeline = pipeline::<Sqlite>(1, table, &UPSERT.replace("tombstone", "soft:gone")).await;
+    load(&pipeline, [numbered(0, 1, 1)].into_iter().chain((1..4).map(|id| tombstone(0, id)))).await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
+    verify(&pipeline, "exit 4, unverified 3, retention").await;
+    pipeline.schema.execute("UPDATE t SET gone = false").await;
+    verify(&pipeline, "exit 1, different 1, unverified 2, retention").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_that_expired_unread_are_reported_even_without_a_temporary_directory() {
+    let pipeline = pipeline::<Schema>(1, KEYED, UPSERT).await;
+    load(&pipeline, [numbered(0, 1, 1)]).await;
+    pipeline.kafka.produce(&pipeline.topic, [numbered(0, 2, 2)]).await;
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 2).await;
+    let output = ended(
+        pipeline.command(&["verify", "--allow-unverified"]).env("TMPDIR", "absent").run(PATIENCE).await,
+    );
+    assert!(output.err.contains("kept in memory"), "{}", output.err);
+    output.failed(4, "offsets 1 to 1 before the sink read them");
+}

@@ -95,7 +95,7 @@ table t: 2 missing, 1 extra, 1 different (3 rows, 2 columns)
   extra      id = 9; no record produces this row
   different  id = 2; from T/0@2; differs in n
   and 1 more; raise --examples to see them
-  not compared, because no record writes them: other
+  not compared, because no replayed record writes them: other
 sink ledger: 2 missing, 1 extra, 1 different (4 records replayed)";
     let (code, text) = command(&pipeline, "verify ledger --examples 1").await;
     let (hints, lines): (Vec<_>, Vec<_>) =

@@ -16,9 +16,9 @@ async fn a_table_without_a_key_is_repaired_after_a_confirmation<P: TestDatabase>
         .schema
         .execute("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (2, 2); UPDATE t SET n = 0 WHERE id = 3")
         .await;
-    pipeline.cli("verify --repair").await.failed(1, "a repair would insert 2 rows, update 0 and delete 2");
+    pipeline.cli("verify --repair").await.failed(1, "a repair would insert 1 row, update 1 and delete 1");
     assert_eq!(pairs(&pipeline).await, ["2=2", "2=2", "2=2", "3=0"]);
-    pipeline.cli("verify --repair --yes --reason ticket-7").await.failed(0, "repaired 4 rows");
+    pipeline.cli("verify --repair --yes --reason ticket-7").await.failed(0, "repaired 3 rows");
     assert_eq!(pairs(&pipeline).await, ["1=1", "2=2", "2=2", "3=3"]);
     let events = pipeline.cli("events").await.done();
     assert!(events.contains("repaired") && events.contains("t: ticket-7"), "{events}");
@@ -54,6 +54,43 @@ async fn a_terminal_is_asked_for_the_confirmation() {
             )
             .await;
         assert_eq!(pipeline.schema.count("t").await, rows);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_other_programs_have_written_survives_in_a_table_without_a_key() {
+    let table = "CREATE TABLE t (nr serial PRIMARY KEY, id integer, n integer, note text)";
+    let pipeline = pipeline::<Schema>(1, table, INSERT).await;
+    load(&pipeline, (1..5).map(|id| numbered(0, id, id))).await;
+    let repair = async |damage: &str, code: i32| {
+        pipeline.schema.execute(damage).await;
+        assert_eq!(command(&pipeline, "verify --repair --yes").await.0, code, "{damage}");
+        pipeline.schema.texts("SELECT concat(nr, ':', n, note) FROM t ORDER BY nr").await.join(" ")
+    };
+    assert_eq!(repair("UPDATE t SET n = 9, note = 'x' WHERE id < 3", 0).await, "1:1x 2:2x 3:3 4:4");
+    // Only the copies of row 4 are interchangeable.
+    assert_eq!(
+        repair("INSERT INTO t VALUES (5, 3, 3, 'y'), (6, 4, 4, NULL)", 1).await,
+        "1:1x 2:2x 3:3 4:4 5:3y"
+    );
+    let rejected =
+        "DELETE FROM t WHERE nr = 5; UPDATE t SET n = 0 WHERE id = 4; ALTER TABLE t ADD CHECK (n < 4)";
+    assert_eq!(repair(rejected, 1).await, "1:1x 2:2x 3:3 4:0");
+    // The edited row cannot be told from that of the expired record.
+    pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
+    assert_eq!(repair("ALTER TABLE t DROP CONSTRAINT t_n_check", 1).await, "1:1x 2:2x 3:3 4:0");
+    assert_eq!(repair("DELETE FROM t WHERE id = 4", 4).await, "1:1x 2:2x 3:3 5:4");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_row_is_not_inserted_if_an_expired_record_may_have_had_more() {
+    for (lines, last) in [(UPSERT.to_owned(), "{}"), (UPSERT.replace(" }", ", newer = 'n' }"), r#"{"n":1}"#)]
+    {
+        let pipeline = pipeline::<Sqlite>(1, KEYED, &lines).await;
+        load(&pipeline, [numbered(0, 1, 5), Record::to(0).key("1").value(last)]).await;
+        pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
+        pipeline.schema.execute("DELETE FROM t").await;
+        pipeline.cli("verify --repair --yes").await.failed(1, "do not show how to correct");
     }
 }
 

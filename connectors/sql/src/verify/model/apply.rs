@@ -88,7 +88,7 @@ pub(crate) fn apply_records<T: Table>(
         for (change, key) in found.changes.into_iter().zip(keys) {
             let (table, appended) = (&mut *tables[change.table], &mut appended[change.table]);
             table.seen.has_several_values |= found.has_several_values;
-            table.seen.has_records_without_key |= record.key().is_none() && key.is_some();
+            table.seen.has_unrelated_keys |= !change.stays_in_partition && key.is_some();
             let needs_effect = matches!(change.action, ChangeAction::Insert | ChangeAction::Update);
             is_bad |= !table.apply(storage, change, key, &origin, appended)? && needs_effect && skips;
         }

@@ -3,7 +3,7 @@
 use oncesink_mapping::plan::dialect::{SqlDialect, SqlTokenKind};
 
 use super::TableModel;
-use crate::plan::{AcceptedValueKind, Table};
+use crate::plan::Table;
 use crate::verify::doubts::Evidence::{Certain, Possible, Untraceable};
 use crate::verify::doubts::{Cause, Causes, Doubts, Evidence, Scope, list};
 use crate::verify::sources::{SourcePartition, Sources};
@@ -160,11 +160,8 @@ impl<T: Table> TableModel<T> {
             causes.add(Cause::Retention, Scope::OtherRows, Untraceable, rows, &message);
         }
         // A removed record may be the only one that had a value for such a column.
-        let has_unwritten_column = self.destination.mapped.iter().any(|column| {
-            !self.seen.written[*column]
-                && !self.rules.generated_defaults.contains(column)
-                && self.table().columns()[*column].takes != AcceptedValueKind::Generated
-        });
+        let has_unwritten_column =
+            self.unwritten_columns().iter().any(|column| self.destination.mapped.contains(column));
         for partition in with(Cause::Compaction) {
             // An unread, bad or skipped record replaces the earlier records of its key, but not their row.
             let has_every_key =

@@ -30,6 +30,10 @@ pub(crate) struct RowDoubts {
     pub(crate) cells: Vec<(usize, Doubts)>,
     /// The doubts that apply to the whole row if the stored row has a higher version.
     pub(crate) newer_row: Doubts,
+    /// Whether the known records do not create the row, and only determine some values in case it exists.
+    pub(crate) is_optional: bool,
+    /// Whether the row may have values from unknown records in columns that are not compared.
+    pub(crate) has_hidden_values: bool,
 }
 
 impl RowDoubts {
@@ -72,6 +76,7 @@ pub(crate) struct ExpectedRows<'e, T> {
     keys: EntryRange,
     appended: EntryRange,
     compared: Vec<usize>,
+    unwritten: Vec<usize>,
     /// Each partition that lacks some of the table's records, with the causes.
     incomplete: Vec<(usize, Doubts)>,
     /// A key whose last record is older than this may also have had records in other partitions.
@@ -93,7 +98,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         let grown_at = partitions.iter().filter_map(|partition| partition.history.added_at).max();
         let settled_at = grown_at.map(|time| time + REPARTITIONING_MS);
         let moves_keys = model.destination.topics.len() > 1
-            || model.seen.has_records_without_key
+            || model.seen.has_unrelated_keys
             || model.seen.key_moved_at > settled_at;
         let incomplete = partitions.iter().map(|one| (one.index, one.gaps.after(model.seen.truncated_at)));
         Ok(Self {
@@ -107,6 +112,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             compared: (0..model.table().columns().len())
                 .filter(|column| model.is_compared(*column))
                 .collect(),
+            unwritten: model.unwritten_columns(),
             incomplete: incomplete.filter(|(_, doubts)| !doubts.is_empty()).collect(),
             unsettled_until: if moves_keys { i64::MAX } else { settled_at.unwrap_or(i64::MIN) },
             lists_absent_keys: model.has_inexact_key()
@@ -169,6 +175,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         let existence = Some(state.existence).filter(|_| model.destination.only_creates && state.exists);
         state.forget(self.later_gaps(&state));
         state.existence = existence.unwrap_or(state.existence);
+        let is_optional = state.reveal_mark();
         let is_absent = !state.exists && state.members.is_empty();
         if !is_absent {
             let parents = std::mem::take(&mut state.parents);
@@ -196,6 +203,9 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             doubts: RowDoubts {
                 existence: state.existence,
                 cells: Vec::new(),
+                is_optional,
+                has_hidden_values: !is_absent
+                    && self.unwritten.iter().any(|column| !state.cells[*column].doubts.is_empty()),
                 newer_row: Doubts::when(!model.destination.versions.is_empty(), state.newer_row),
             },
         };

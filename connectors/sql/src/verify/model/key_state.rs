@@ -79,6 +79,8 @@ pub(super) struct KeyState {
     pub(super) members: Vec<EncodedRow>,
     pub(super) exists: bool,
     pub(super) existence: Doubts,
+    /// Whether `row` has the values of a soft delete, for a row that only unknown records can have created.
+    has_mark: bool,
     version: Option<ChangeVersion>,
     /// The causes for which the table may have a row with a higher version.
     pub(super) newer_row: Doubts,
@@ -115,6 +117,7 @@ impl KeyState {
         self.existence |= doubts;
         self.newer_row |= doubts;
         self.unknown_past |= doubts;
+        self.has_mark = false;
     }
 
     fn is_newer_than(&self, change: &RowChange) -> bool {
@@ -131,7 +134,7 @@ impl KeyState {
             self.parents.clear();
         }
         (self.row, self.version) = (change.row.clone(), None);
-        (self.exists, self.existence) = (false, Doubts::NONE);
+        (self.exists, self.existence, self.has_mark) = (false, Doubts::NONE, false);
         self.cells.fill(CellState::default());
         self.totals.clear();
         self.members.clear();
@@ -160,7 +163,13 @@ impl KeyState {
                 return false;
             }
             _ if only_creates => remaining = self.existence,
-            ChangeAction::UpdateIfExists if !self.exists => return false,
+            ChangeAction::UpdateIfExists if !self.exists => {
+                self.has_mark = change.action == action && !self.existence.is_empty();
+                if self.has_mark {
+                    self.row = change.row.clone();
+                }
+                return false;
+            }
             ChangeAction::UpdateIfExists => remaining = self.existence.without(Cause::UpdatedRow),
             // The sink found the row, although the known records do not create it.
             ChangeAction::Update if !self.exists && self.existence.is_empty() => {
@@ -263,6 +272,18 @@ impl KeyState {
         let may_exist = history.was_created || history.was_updated || !self.unknown_past.is_empty();
         let is_contested = history.has_several_sources && history.was_deleted && may_exist;
         self.forget(self.lasting | Doubts::when(is_contested, Cause::PartitionOrder));
+    }
+
+    /// Turns the mark of a soft delete into a row whose existence is in doubt. Returns whether there is one.
+    pub(super) fn reveal_mark(&mut self) -> bool {
+        if !self.has_mark || self.exists || self.history.has_several_sources {
+            return false;
+        }
+        let marked =
+            self.cells.iter_mut().zip(self.row.cells()).filter(|(_, value)| *value != EncodedCell::Omitted);
+        marked.for_each(|(cell, _)| cell.doubts = Doubts::NONE);
+        self.exists = true;
+        true
     }
 
     /// Adds a row to a key in `mode = "replace"`.

@@ -19,7 +19,7 @@ pub(super) use self::key_state::{RecordId, decimal};
 pub(super) use self::storage::{EntryKind, Storage};
 use super::TableRules;
 use super::doubts::{Causes, Doubts};
-use crate::plan::Table;
+use crate::plan::{AcceptedValueKind, Table};
 
 /// One table of the sink, with what the records so far have shown about it.
 pub(super) struct TableModel<T> {
@@ -53,7 +53,8 @@ pub(super) struct Observations {
     /// The number of stored lists of appended rows.
     appended_lists: u64,
     has_several_values: bool,
-    has_records_without_key: bool,
+    /// Whether the key of some row does not determine the Kafka key of its record.
+    has_unrelated_keys: bool,
     /// The latest time at which a key was in two partitions.
     key_moved_at: Option<i64>,
     /// The offset of the last truncate.
@@ -133,6 +134,18 @@ impl<T: Table> TableModel<T> {
     pub(super) fn is_compared(&self, column: usize) -> bool {
         (self.seen.written[column] || (self.is_keyed() && self.key.contains(&column)))
             && !self.destination.computed.contains(&column)
+    }
+
+    /// Returns the columns that neither the replayed records nor the database have filled. Removed records or
+    /// other programs may have.
+    pub(super) fn unwritten_columns(&self) -> Vec<usize> {
+        let is_unwritten = |column: &usize| {
+            !self.is_compared(*column)
+                && !self.destination.computed.contains(column)
+                && !self.rules.generated_defaults.contains(column)
+                && self.table().columns()[*column].takes != AcceptedValueKind::Generated
+        };
+        (0..self.table().columns().len()).filter(is_unwritten).collect()
     }
 
     /// Returns whether the database may consider two keys equal that are different here.

@@ -7,7 +7,7 @@ use std::fmt::Display;
 use std::ops::Bound;
 
 use oncesink_engine::Failure;
-use redb::backends::FileBackend;
+use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -80,9 +80,17 @@ pub(crate) struct Storage {
 
 impl Storage {
     pub(crate) fn new() -> Result<Self, Failure> {
-        let backend = FileBackend::new(tempfile::tempfile().map_err(failed)?);
-        let database =
-            redb::Builder::new().set_cache_size(PAGES_BYTES).create_with_backend(backend).map_err(failed)?;
+        let mut builder = redb::Builder::new();
+        builder.set_cache_size(PAGES_BYTES);
+        let database = match tempfile::tempfile() {
+            Ok(file) => builder.create_with_backend(FileBackend::new(file)),
+            // Containers often have no writable directory.
+            Err(error) => {
+                tracing::warn!("the expected rows are kept in memory: {}", failed(error));
+                builder.create_with_backend(InMemoryBackend::new())
+            }
+        };
+        let database = database.map_err(failed)?;
         let transaction = database.begin_write().map_err(failed)?;
         Ok(Self {
             states: HashMap::new(),

@@ -79,9 +79,11 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 };
                 repaired += self.repair_table(batch).await?;
             }
+            let obstacles = std::mem::take(&mut self.plan.obstacles);
             let report = self.compare().await?;
             let is_done = !self.plan.corrections().any(|correction| confirmed.contains(&correction.id));
             if is_done || round == ROUNDS_MAX || (round > 1 && repaired == before) {
+                obstacles.iter().for_each(|obstacle| tracing::warn!("{obstacle}"));
                 return Ok(SinkReport { repaired: Some(repaired), ..report });
             }
             round += 1;
@@ -107,7 +109,9 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                     pending.extend(corrections.chunks(corrections.len().div_ceil(2)).rev())
                 }
                 Err(failure) => {
-                    tracing::warn!("the database rejected the correction of a row in {name}: {failure}");
+                    self.plan
+                        .obstacles
+                        .insert(format!("the database rejected a correction in {name}: {failure}"));
                     rejections += 1;
                 }
             }
@@ -165,10 +169,14 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let Some(overwritten) = overwritten(tx, model, &builder, batch.corrections).await? else {
             return Ok(None);
         };
-        let referenced = match self.store.is_replica() {
-            true => BTreeSet::new(),
-            false => referenced(tx, &builder, batch.corrections).await?,
-        };
+        let referenced = referenced(tx, &builder, batch.corrections).await?;
+        if !referenced.is_empty() {
+            self.plan.obstacles.insert(format!(
+                "some extra rows in {} were not deleted, because a foreign key would delete or change the \
+                 rows that refer to them",
+                model.table().display()
+            ));
+        }
         let corrections = batch.corrections.iter().enumerate().filter(|(nth, _)| !referenced.contains(nth));
         let mut rows = 0;
         for script in
@@ -253,14 +261,6 @@ async fn referenced<D: VerifiableDatabase>(
         for script in scripts(deletes.clone().map(query)) {
             D::scan(tx, &script, &mut |row| referenced.extend(number::<usize>(row[0]))).await?;
         }
-    }
-    if !referenced.is_empty() {
-        tracing::warn!(
-            "{} of the extra rows in {} were not deleted, because a foreign key would delete or change the \
-             rows that refer to them",
-            referenced.len(),
-            table.display()
-        );
     }
     Ok(referenced)
 }

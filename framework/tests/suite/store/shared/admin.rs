@@ -198,7 +198,11 @@ async fn reset_of_a_topic_replaces_all_its_rows() {
         fixture.schema.column("SELECT last_offset FROM kafka_offsets ORDER BY partition_id").await;
     assert_eq!(offsets, [1, 2, 30]);
     assert_eq!(store.recorded(&names(&["t"])).await.unwrap(), [Some(3)]);
-    assert_eq!(fixture.events().await, ["log_replaced", "log_replaced", "reset", "reset", "reset", "reset"]);
+    // Three partitions had a stored offset in the old topic.
+    assert_eq!(
+        fixture.events().await,
+        ["log_replaced", "log_replaced", "log_replaced", "reset", "reset", "reset", "reset"]
+    );
     let want: Vec<_> = (0..3)
         .map(|partition| oncesink::store::Wanted { topic: new.clone(), ..wanted("t", partition) })
         .collect();

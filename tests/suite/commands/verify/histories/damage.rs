@@ -177,7 +177,10 @@ impl<P: TestDatabase> History<P> {
             );
         }
         let has_key = !self.topic().tables[MAIN].key.is_empty();
-        if self.is_complete() || (is_determined && damage == Damage::Edit && has_key) {
+        // Without a key, several similar rows can make it unclear which one was edited.
+        let is_repairable =
+            if damage == Damage::Edit { is_determined && has_key } else { self.is_complete() };
+        if is_repairable {
             assert_eq!((&repaired, &last["result"]), (&right, &report["result"]), "the repair is incomplete");
         }
         self.features.extend((repaired == right).then_some(Repaired));
