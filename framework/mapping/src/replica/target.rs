@@ -23,7 +23,12 @@ impl<T: Table> TopicMappings<T> {
         for mapping in mappings.iter().filter(|mapping| mapping.mode.folds() && mapping.absent.is_none()) {
             let table = mapping.table.display();
             // The objects of a partition are already listed for its table, if the sink writes that too.
-            let is_written_root = |object: &TableObject| matches!(object, TableObject::Ancestor { name, is_partitioned: true } if written.contains(name.as_str()));
+            let is_written_root = |object: &TableObject| match object {
+                TableObject::Ancestor { name, is_partitioned } => {
+                    *is_partitioned && written.contains(name.as_str())
+                }
+                _ => false,
+            };
             let has_root = mapping.table.objects().iter().any(is_written_root);
             for object in mapping.table.objects().iter().filter(|object| !has_root || is_written_root(object))
             {
