@@ -9,7 +9,8 @@ use crate::harness::{Mysql, PATIENCE, TestPipeline};
 struct Row {
     what: &'static str,
     sql: &'static str,
-    /// In the place of the URL; `@url` is the right one, `@stranger` that of `@s`, `@host` the server.
+    /// The URL to use. `@url` stands for the correct one, `@unprivileged` for that of the account `@s`, and
+    /// `@host` for the server.
     url: &'static str,
     /// `[sinks.ledger.table]`
     table: &'static str,
@@ -86,7 +87,7 @@ fn rows() -> Vec<Row> {
             &["kafka_offsets", "MyISAM", "InnoDB"],
         ),
         Row {
-            url: "@stranger",
+            url: "@unprivileged",
             ..row(
                 "no right to the offsets",
                 "GRANT SELECT ON @d.* TO @s; GRANT INSERT ON @d.@t TO @s",
@@ -94,11 +95,11 @@ fn rows() -> Vec<Row> {
             )
         },
         Row {
-            url: "@stranger",
+            url: "@unprivileged",
             ..row("no right to the table", OURS, &["@d.@t does not let", "GRANT INSERT ON"])
         },
         Row {
-            url: "@stranger",
+            url: "@unprivileged",
             ..row(
                 "no look at the table",
                 OURS.replace("SELECT ON @d.@t", "INSERT ON @d.@t").leak(),
@@ -111,10 +112,10 @@ fn rows() -> Vec<Row> {
 /// What is wrong with a row's outcome, for people.
 async fn look(row: &Row) -> Vec<String> {
     let pipeline = TestPipeline::<Mysql>::of("start", 1).await;
-    let (stranger, account) = pipeline.schema.database.unprivileged_account().await;
+    let (unprivileged, account) = pipeline.schema.database.unprivileged_account().await;
     let host = Servers::shared().await.mysql().await.address().to_owned();
     let named = |text: &str| {
-        text.replace("@stranger", &stranger)
+        text.replace("@unprivileged", &unprivileged)
             .replace("@url", &pipeline.url)
             .replace("@host", &host)
             .replace("@t", &pipeline.topic)

@@ -22,8 +22,8 @@ async fn check_names_what_is_missing_and_migrate_makes_it_on_sqlite() {
     pipeline.cli("run --until-end").await.failed(3, &format!("no table {}", pipeline.topic));
 }
 
-/// A partition stops before a bad record, is told about, passed over, goes on, and is read again from an
-/// earlier place.
+/// A partition stops at a bad record and reports it. It continues after the record is skipped, and is read
+/// again after a reset to an earlier offset.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_stops_is_skipped_resumed_and_reset_on_sqlite() {
     let pipeline = TestPipeline::<Sqlite>::of("verbs", 1).await;

@@ -277,8 +277,8 @@ async fn topics_that_come_under_load(protocol: &str) {
         ))
         .await;
     println!("{protocol}: the longest gap of a partition that was there: {gap:.2} s");
-    // A partition that changes hands is claimed anew, one that stays does not stand still; a resubscribe that
-    // gave everything back would take longer.
+    // A reassigned partition is claimed again, and the others keep running. The pause would be longer if the
+    // new subscription revoked all partitions.
     assert!(gap < 5.0, "{protocol}: a partition stood still for {gap} s");
 }
 

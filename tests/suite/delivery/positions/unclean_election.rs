@@ -34,8 +34,8 @@ async fn ledger(cluster: &KafkaCluster) -> TestPipeline {
     pipeline
 }
 
-/// Offsets 60 to 99 of partition 0 are written while its follower is away, and `read`; then the leader dies,
-/// and the follower comes back as the new one.
+/// Produces offsets 60 to 99 of partition 0 while its follower is offline, and calls `read`. The leader is
+/// then killed, and the follower restarts and becomes the leader.
 async fn lose_the_tail(
     cluster: &KafkaCluster,
     pipeline: &mut TestPipeline,

@@ -25,7 +25,7 @@ pub(super) struct SentTime {
     pub(super) parts: TimeParts,
     /// The reading of the clock, in microseconds since 1970 or since midnight.
     pub(super) micros: i64,
-    /// The seconds by which that clock is ahead of UTC, if the database is told.
+    /// The UTC offset in seconds, if the value is sent with one.
     pub(super) offset: Option<i32>,
 }
 
