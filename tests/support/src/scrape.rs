@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -89,6 +90,19 @@ impl Http {
         let (status, text) = self.get("/metrics").await;
         assert_eq!(status, 200, "{text}");
         Scrape::read(&text)
+    }
+
+    /// Scrapes until the condition holds twice in a row, and returns the second scrape.
+    ///
+    /// The exporter reads its series one at a time. The first scrape that shows a change in one series may
+    /// therefore lack that change in another.
+    pub async fn scrape_until(&self, deadline: Duration, condition: impl Fn(&Scrape) -> bool) -> Scrape {
+        let has_held = AtomicBool::new(false);
+        let holds_again = |scrape: &Scrape| {
+            let holds = condition(scrape);
+            has_held.swap(holds, Ordering::Relaxed) && holds
+        };
+        crate::eventually_within(deadline, || self.scrape(), holds_again).await
     }
 }
 

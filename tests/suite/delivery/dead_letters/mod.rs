@@ -89,12 +89,8 @@ fn books(scrape: &Scrape, topic: &str) -> (f64, f64) {
     (of("read"), ["written", "collapsed", "deleted", "skipped", "dead_lettered"].map(of).iter().sum())
 }
 
-/// Waits until this many records were read and the books balance. A scrape may come between the counters of one transaction.
+/// Waits until this many records were read, and as many are counted by their outcome.
 async fn read<P: TestDatabaseServer>(http: &Http, pipeline: &TestPipeline<P>, wanted: i64) -> Scrape {
-    oncesink_test_support::eventually(PATIENCE, || async {
-        let scrape = http.scrape().await;
-        let (read, total) = books(&scrape, &pipeline.topic);
-        (read == wanted as f64 && total == read).then_some(scrape)
-    })
-    .await
+    http.scrape_until(PATIENCE, |scrape| books(scrape, &pipeline.topic) == (wanted as f64, wanted as f64))
+        .await
 }

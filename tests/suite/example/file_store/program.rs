@@ -186,9 +186,7 @@ async fn a_third_partys_program_has_every_command() {
     let process = fixture.run();
     says(&process, &format!("file_store skip archive {}/0 --expect 2 --reason", fixture.topic)).await;
     let http = Http::of(&process).await;
-    let scraped = http.scrape().await;
-    let stored = scraped.samples.iter().find(|sample| sample.name == "oncesink_stored_offset");
-    assert_eq!(stored.map(|sample| sample.value), Some(2.0));
+    http.scrape_until(PATIENCE, |scrape| scrape.sum("oncesink_stored_offset", &[]) == 2.0).await;
     let status = async || fixture.command("status").await.done();
     let stopped = |status: &String| status.contains("stopped") && status.contains("largest_line");
     eventually_within(PATIENCE, status, stopped).await;

@@ -50,12 +50,7 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
         for (total, add) in expected[1].iter_mut().zip([there + gone, there, 0.0, 0.0, gone]) {
             *total += add;
         }
-        scraped(&http, |scrape| {
-            let [read, written, collapsed, deleted, skipped] = books(scrape, &pipeline.topic);
-            assert_eq!(read, written + collapsed + deleted + skipped, "at any moment");
-            [books(scrape, &pipeline.topic), books(scrape, &other)] == expected
-        })
-        .await;
+        scraped(&http, |scrape| [books(scrape, &pipeline.topic), books(scrape, &other)] == expected).await;
     }
     let scrape = http.scrape().await;
     assert_eq!(

@@ -14,11 +14,7 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline};
 
 /// Scrapes until `wanted` holds.
 async fn scraped(http: &Http, wanted: impl Fn(&Scrape) -> bool) -> Scrape {
-    oncesink_test_support::eventually(PATIENCE, || async {
-        let scrape = http.scrape().await;
-        wanted(&scrape).then_some(scrape)
-    })
-    .await
+    http.scrape_until(PATIENCE, wanted).await
 }
 
 /// A running sink and its listener.

@@ -41,8 +41,11 @@ async fn partitions_in_a_strangers_hands_are_told_with_their_lag() {
     let says = "the consumer group assigned it to stranger at ";
     process.wait_for_line(move |line| line.text.contains(says), PATIENCE).await;
     readyz_says(&http, 200, says).await;
-    let scrape = http.scrape().await;
-    assert_eq!(scrape.partition("oncesink_lag_records", &pipeline.topic, partition), Some(EACH as f64));
+    let scrape = http
+        .scrape_until(PATIENCE, |scrape| {
+            scrape.partition("oncesink_lag_records", &pipeline.topic, partition) == Some(EACH as f64)
+        })
+        .await;
     assert_eq!(scrape.state(&pipeline.topic, partition).as_deref(), Some("elsewhere"));
     // It leaves. Closing it would wait for callbacks that nobody serves any more.
     stranger.unsubscribe();
