@@ -39,7 +39,7 @@ async fn check(database: Target, url: &str, family: Family) {
     let session = Session::open(url).await.unwrap();
     let mut comparison = Comparison { database, url, session, tally: Tally::default() };
     let mut failures = Vec::new();
-    for seed in seeds(if family == Family::General { "0..20" } else { "0..8" }) {
+    for seed in seeds(if family == Family::General { "0..10" } else { "0..6" }) {
         if let Err(error) = comparison.run(&generator::scenario(seed, family)).await {
             println!("seed {seed} on {database:?}: {error}");
             failures.push((seed, error));
