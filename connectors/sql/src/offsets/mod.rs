@@ -49,7 +49,7 @@ pub use self::survey::survey;
 pub use self::table_owners::table_id;
 pub(crate) use self::topics::{PARTITION_ADDED, STARTED};
 pub use self::topics::{recorded, register};
-pub(crate) use self::undo::{LOG_REPLACED, ROWS_DELETED, was_swapped_in};
+pub(crate) use self::undo::{LATER_ROWS_KEPT, LOG_REPLACED, ROWS_DELETED, was_swapped_in};
 
 // This name was released, and must keep working.
 #[doc(hidden)]

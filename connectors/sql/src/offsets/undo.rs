@@ -32,6 +32,9 @@ use super::{QueryParameter, SqlStore, SqlTransaction, status};
 /// The kind of the event that records a deletion.
 pub(crate) const ROWS_DELETED: &str = "rows_deleted";
 
+/// The end of that event's reason if the tables keep rows at or beyond the offsets that were stored.
+pub(crate) const LATER_ROWS_KEPT: &str = "later rows were kept";
+
 /// The rows to delete along with a reset, and the means to check that they can be written again.
 #[derive(Clone, Copy)]
 pub struct RowDeletion<'a> {
@@ -107,7 +110,8 @@ pub async fn reset_and_delete<S: SqlStore>(
     }
     refuse_expired(deletion.kafka, &ranges).await?;
     let deleted = named(check.counts);
-    let summary = Vec::from_iter(deleted.iter().map(|(table, count)| format!("{count} from {table}")));
+    let mut summary = Vec::from_iter(deleted.iter().map(|(table, count)| format!("{count} from {table}")));
+    summary.extend((!warnings.is_empty()).then(|| LATER_ROWS_KEPT.to_owned()));
     let first = &moves[..moves.len().min(1)];
     write_moves(store, &mut transaction, ROWS_DELETED, &summary.join(", "), first).await?;
     store.finish(transaction).await?;

@@ -13,7 +13,8 @@ use super::doubts::Cause;
 use super::letters::DeadLetterSummary;
 use super::model::RecordFate;
 use crate::offsets::{
-    LOG_REPLACED, PARTITION_ADDED, QueryParameter, ROWS_DELETED, ResultRow, STARTED, SqlStore, SqlTransaction,
+    LATER_ROWS_KEPT, LOG_REPLACED, PARTITION_ADDED, QueryParameter, ROWS_DELETED, ResultRow, STARTED,
+    SqlStore, SqlTransaction,
 };
 
 /// An event that moved the stored offset of a partition without reading records.
@@ -24,8 +25,8 @@ struct OffsetJump {
     to: i64,
     /// The time of the event, in milliseconds since the Unix epoch.
     at: i64,
-    /// Whether the rows of the records from `to` on were deleted.
-    deletes_rows: bool,
+    /// The offsets whose rows were deleted.
+    deleted: Option<Interval>,
     /// The offset from which the partition had other records before this event.
     replaces_from: Option<i64>,
 }
@@ -35,6 +36,16 @@ struct OffsetJump {
 struct ConsumedRange {
     range: Interval,
     began_at: i64,
+}
+
+impl ConsumedRange {
+    /// Returns the part before a range, even if it is empty, and any part after it.
+    fn without(self, undone: Interval) -> impl Iterator<Item = Self> {
+        let Interval { from, to } = self.range;
+        let before = Interval { from, to: to.min(undone.from) };
+        let after = (undone.to < to).then(|| Interval { from: from.max(undone.to), to });
+        [before].into_iter().chain(after).map(move |range| Self { range, ..self })
+    }
 }
 
 /// Some dead letters that one command has replayed or deleted.
@@ -111,8 +122,9 @@ impl PartitionHistory {
                 self.replaced += self.passes.iter().map(lost).sum::<u64>();
                 self.was_truncated |= first > 0;
             }
-            for end in step.replaces_from.into_iter().chain(step.deletes_rows.then_some(step.to)) {
-                self.passes.iter_mut().for_each(|pass| pass.range.to = pass.range.to.min(end));
+            let replaced = step.replaces_from.map(|from| Interval { from, to: i64::MAX });
+            for undone in replaced.into_iter().chain(step.deleted).filter(|range| !range.is_empty()) {
+                self.passes = self.passes.iter().flat_map(|pass| pass.without(undone)).collect();
             }
             (from, began_at) = (step.to, step.at);
         }
@@ -303,15 +315,15 @@ async fn follow_events<S: SqlStore>(
             ROWS_DELETED => {
                 // This event follows the moves of its reset, and names the partition of the first one.
                 let first = all.iter().rposition(|(moved, _)| *moved == place).unwrap_or(all.len());
-                let of_topic = all[first..].iter_mut().filter(|(moved, _)| moved.topic == place.topic);
-                of_topic.for_each(|(_, step)| step.deletes_rows = true);
+                let keeps_later_rows = row.text(6)?.ends_with(LATER_ROWS_KEPT);
+                for (_, step) in all[first..].iter_mut().filter(|(moved, _)| moved.topic == place.topic) {
+                    let end = step.from.filter(|_| keeps_later_rows).unwrap_or(i64::MAX);
+                    step.deleted = Some(Interval { from: step.to, to: end });
+                }
             }
             PARTITION_ADDED => {
                 history.added_at = Some(at);
-                all.push((
-                    place,
-                    OffsetJump { from: Some(0), to, at, deletes_rows: false, replaces_from: None },
-                ));
+                all.push((place, OffsetJump { from: Some(0), to, at, deleted: None, replaces_from: None }));
             }
             _ => {
                 history.was_reset |= kind == "reset";
@@ -325,7 +337,7 @@ async fn follow_events<S: SqlStore>(
                 }
                 history.was_taken_over |= is_first_offset && (to > 0 || history.added_at.is_none());
                 let replaces_from = replaced.remove(&place);
-                all.push((place, OffsetJump { from, to, at, deletes_rows: false, replaces_from }));
+                all.push((place, OffsetJump { from, to, at, deleted: None, replaces_from }));
             }
         }
     }
@@ -356,7 +368,7 @@ mod tests {
             from,
             to,
             at: 10 * nth,
-            deletes_rows: false,
+            deleted: None,
             replaces_from: None,
         });
         let mut history = PartitionHistory { stored, ..PartitionHistory::default() };

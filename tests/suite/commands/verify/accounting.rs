@@ -4,7 +4,7 @@ use oncesink_test_support::kafka::Record;
 use serde_json::json;
 
 use super::{EQUAL, INSERT, command, load, numbered, pipeline, succeed, verify};
-use crate::harness::{TestDatabase, on_all};
+use crate::harness::{Sqlite, TestDatabase, on_all};
 
 on_all!(
     a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires,
@@ -117,6 +117,20 @@ async fn rows_that_a_reset_deleted_are_not_expected<P: TestDatabase>() {
     succeed(&pipeline, "reset @ --to 2 --delete-rows --reason test").await;
     succeed(&pipeline, "reset @ --to latest --reason test").await;
     assert_eq!(verify(&pipeline, EQUAL).await["records"]["skipped_offsets"], 6);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_that_a_reset_kept_beyond_the_stored_offset_are_expected() {
+    let table = "CREATE TABLE t (id integer, n integer, p integer, o bigint)";
+    let pipeline =
+        pipeline::<Sqlite>(1, table, "table = { table = 't', columns = { p = 'partition', o = 'offset' } }")
+            .await;
+    load(&pipeline, (0..10).map(|id| numbered(0, id, id))).await;
+    succeed(&pipeline, "reset @ --to 4 --write-again --reason test").await;
+    succeed(&pipeline, "reset @ --to 2 --delete-rows --reason test").await;
+    succeed(&pipeline, "reset @ --to latest --reason test").await;
+    assert_eq!(pipeline.schema.count("t").await, 8);
+    assert_eq!(verify(&pipeline, EQUAL).await["records"]["skipped_offsets"], 2);
 }
 
 async fn duplicates_are_left_out_as_the_inbox_left_them_out<P: TestDatabase>() {

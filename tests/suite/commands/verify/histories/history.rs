@@ -54,6 +54,8 @@ pub(super) struct History<P> {
     scenario: Scenario,
     compacted: Option<CompactedTopic>,
     stores_offsets: bool,
+    /// The number of further events after each batch, with which commands follow each other directly.
+    further_events: usize,
     pub(super) produced: Vec<Produced>,
     /// The number of produced records that the sink has read or passed over.
     passed: usize,
@@ -132,6 +134,7 @@ impl<P: TestDatabase> History<P> {
             scenario,
             compacted,
             stores_offsets,
+            further_events: if seed % 4 == 3 { 4 } else { 0 },
             produced: Vec::new(),
             passed: 0,
             features,
@@ -186,6 +189,9 @@ impl<P: TestDatabase> History<P> {
                 _ => self.run().await,
             }
             if self.dice.chance(events) {
+                self.operate().await;
+            }
+            for _ in 0..self.further_events {
                 self.operate().await;
             }
         }
