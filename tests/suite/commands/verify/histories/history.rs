@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::ops::Range;
 
 use oncesink::plan::capability::Target;
 use oncesink_test_support::database::Session;
@@ -14,6 +15,10 @@ use crate::mapping::random::read_rows;
 use crate::mapping::random::reference::Row;
 use crate::mapping::random::scenario::{MAIN, Mode, Record, Scenario, Topic};
 use crate::mapping::random::values::Type;
+
+/// The numbers by which [`History::operate`] chooses an event, and those that stand for an operator's command.
+const ALL_EVENTS: Range<u64> = 0..16;
+const COMMANDS: Range<u64> = 5..16;
 
 /// What can be part of a history, and what its checks have found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,8 +59,8 @@ pub(super) struct History<P> {
     scenario: Scenario,
     compacted: Option<CompactedTopic>,
     stores_offsets: bool,
-    /// The number of further events after each batch, with which commands follow each other directly.
-    further_events: usize,
+    /// The number of further commands that are drawn after each batch, with no run of the sink between them.
+    further_commands: usize,
     pub(super) produced: Vec<Produced>,
     /// The number of produced records that the sink has read or passed over.
     passed: usize,
@@ -134,7 +139,7 @@ impl<P: TestDatabase> History<P> {
             scenario,
             compacted,
             stores_offsets,
-            further_events: if seed % 4 == 3 { 4 } else { 0 },
+            further_commands: if seed % 4 == 3 { 4 } else { 0 },
             produced: Vec::new(),
             passed: 0,
             features,
@@ -189,10 +194,10 @@ impl<P: TestDatabase> History<P> {
                 _ => self.run().await,
             }
             if self.dice.chance(events) {
-                self.operate().await;
+                self.operate(ALL_EVENTS).await;
             }
-            for _ in 0..self.further_events {
-                self.operate().await;
+            for _ in 0..self.further_commands {
+                self.operate(COMMANDS).await;
             }
         }
     }
@@ -283,7 +288,7 @@ impl<P: TestDatabase> History<P> {
     }
 
     /// Does what Kafka or an operator might do between two batches.
-    async fn operate(&mut self) {
+    async fn operate(&mut self, events: Range<u64>) {
         let (stored, kafka, topic) = (self.stored().await, self.pipeline.kafka, self.pipeline.topic.clone());
         let (partition, stored) = self.dice.of(&stored);
         let start = kafka.watermarks(&topic, partition).await.start;
@@ -291,7 +296,7 @@ impl<P: TestDatabase> History<P> {
         let is_repeatable =
             self.topic().mappings.iter().all(|mapping| !mapping.adds && !mapping.mode.is_statement())
                 && !self.topic().tables[MAIN].key.is_empty();
-        match self.dice.within(0..16) {
+        match self.dice.within(events) {
             0..4 if earlier > start => {
                 kafka.delete_records(&topic, partition, earlier).await;
                 self.journal += &format!("partition {partition} starts at {earlier}: ");
