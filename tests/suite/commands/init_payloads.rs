@@ -52,7 +52,13 @@ async fn init_has_a_table_for_every_format<H: TestDatabase>() {
         .zip(previewed)
         .filter(|(one, other)| one != other)
         .collect();
-    assert_eq!(differing, [], "init and preview --ddl differ");
+    // One case has a field that its schema does not declare, and only `init` proposes a column for that.
+    let [(proposed, previewed)] = &differing[..] else {
+        panic!("init and preview --ddl differ in {differing:?}")
+    };
+    assert!(proposed.contains("connect_omitted_fields"), "{proposed}");
+    let is_declared = |column: &&str| !column.starts_with("\"d\"") && !column.starts_with("`d`");
+    assert!(proposed.split(',').filter(is_declared).eq(previewed.split(',')), "{proposed}\n{previewed}");
     folder.says("oncesink check", 0, "").await;
     folder.says("oncesink run --until-end", 0, "").await;
     // What no table could take: broken JSON, truncates, and updates that lack a value and their row.
