@@ -67,12 +67,7 @@ async fn c137_a_partition_that_expires_while_the_sink_runs_stops_alone() {
     stops(&pipeline, &pipeline.topic, 0).await;
     pipeline.kafka.delete_records(&pipeline.topic, 0, 500).await;
     let rebalances = metric(&process, &["oncesink_rebalances_total"]).await;
-    verb(&pipeline, &["resume", &format!("{}/0", pipeline.topic)]).await;
-    says(
-        &process,
-        &[&format!("{}/0@100 stopped", pipeline.topic), "400 offsets", "1 other partition is still running"],
-    )
-    .await;
+    pipeline.cli("resume @/0").await.failed(1, "The stored offset has expired");
     let more = pipeline.records(1, 10);
     pipeline.kafka.produce(&pipeline.topic, more).await;
     stands_at(&pipeline, &pipeline.topic, 1, 110).await;

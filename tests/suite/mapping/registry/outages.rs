@@ -56,6 +56,8 @@ async fn a_standstill_is_told_in_four_places() {
     let mut fixture = RegistryPipeline::new(registry, 2).await;
     let process = fixture.pipeline.run();
     let http = Http::of(&process).await;
+    // An outage during the start is also logged by the check of the first records.
+    fixture.logged(&process, "2 partitions claimed").await;
     for (mood, words) in [
         (Mood::Away, "is not available"),
         (Mood::Login("sink:other"), "refuses the login"),

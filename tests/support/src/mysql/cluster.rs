@@ -63,6 +63,9 @@ impl MysqlServer {
                 ("group-replication-group-seeds", &addresses[0]),
                 ("group-replication-ip-allowlist", "127.0.0.1"),
                 ("group-replication-bootstrap-group", if nth == 0 { "ON" } else { "OFF" }),
+                // MySQL 9.5 requires TLS between the nodes by default, and these have no certificates.
+                ("group-replication-ssl-mode", "DISABLED"),
+                ("group-replication-recovery-use-ssl", "OFF"),
                 ("group-replication-start-on-boot", "OFF"),
                 ("group-replication-single-primary-mode", "OFF"),
                 ("group-replication-enforce-update-everywhere-checks", "ON"),
