@@ -16,8 +16,9 @@ use crate::mapping::random::reference::Row;
 use crate::mapping::random::scenario::{MAIN, Mode, Record, Scenario, Topic};
 use crate::mapping::random::values::Type;
 
-/// The numbers by which [`History::operate`] chooses an event, and those that stand for an operator's command.
+/// The numbers by which [`History::operate`] chooses an event.
 const ALL_EVENTS: Range<u64> = 0..16;
+/// The numbers of the events that are commands of an operator.
 const COMMANDS: Range<u64> = 5..16;
 
 /// What can be part of a history, and what its checks have found.
@@ -59,7 +60,7 @@ pub(super) struct History<P> {
     scenario: Scenario,
     compacted: Option<CompactedTopic>,
     stores_offsets: bool,
-    /// The number of further commands that are drawn after each batch, with no run of the sink between them.
+    /// The number of further commands that are drawn after each batch.
     further_commands: usize,
     pub(super) produced: Vec<Produced>,
     /// The number of produced records that the sink has read or passed over.
