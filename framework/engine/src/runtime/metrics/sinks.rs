@@ -13,7 +13,7 @@ use super::partitions::{escaped, family};
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct SinkMetrics {
-    /// The topic's name.
+    /// The sink's name.
     pub sink: String,
     /// The Kafka consumer group.
     pub group: String,
