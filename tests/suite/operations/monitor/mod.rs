@@ -47,7 +47,7 @@ async fn status(http: &Http, condition: impl Fn(&Value) -> bool) -> Value {
 /// Waits for metrics of which the condition holds.
 async fn scraped(http: &Http, condition: impl Fn(&Scrape) -> bool) -> Scrape {
     status(http, |status| status["summary"].is_string()).await;
-    eventually_within(PATIENCE, || http.scrape(), |scrape| condition(scrape)).await
+    http.scrape_until(PATIENCE, condition).await
 }
 
 /// Returns the time that many seconds ago, in milliseconds since the epoch.
