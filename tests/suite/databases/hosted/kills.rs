@@ -35,8 +35,7 @@ async fn create_tables(schema: &Schema) {
     });
     schema
         .execute(&format!(
-            "SET password_encryption = 'scram-sha-256';
-             CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE oncesink_with_password;
+            "CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE oncesink_with_password;
              GRANT USAGE, CREATE ON SCHEMA {name} TO app;
              ALTER ROLE app SET search_path = {name};
              CREATE TYPE origin AS ENUM ('x', 'y');

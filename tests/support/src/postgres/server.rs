@@ -326,6 +326,8 @@ const TUNING: &[(&str, &str)] = &[
     ("unix_socket_directories", ""),
     ("shared_buffers", "64MB"),
     ("max_connections", "200"),
+    // The authentication rules require SCRAM, but the default of Postgres 13 is MD5.
+    ("password_encryption", "scram-sha-256"),
     ("max_wal_size", "512MB"),
     // This puts shared memory in the data folder, which is removed even if the server was killed.
     ("dynamic_shared_memory_type", "mmap"),
