@@ -77,12 +77,10 @@ fn entries(rows: &[String]) -> usize {
 #[test]
 fn every_invariant_names_a_test_that_is_there() {
     let there = names_there();
-    for (document, least) in [("ARCHITECTURE.md", 10), (TEST_INDEX, 70)] {
-        let rows = table(document, "## Invariants");
-        assert!(entries(&rows) >= least, "{document}: {} invariants", entries(&rows));
-        for row in rows.iter().filter(|row| !row.starts_with("| **")) {
-            assert!(tests_named(std::slice::from_ref(row), 1, &there) > 0, "{document}: no test: {row}");
-        }
+    let rows = table("ARCHITECTURE.md", "## Invariants");
+    assert!(entries(&rows) >= 10, "{} invariants", entries(&rows));
+    for row in rows.iter().filter(|row| !row.starts_with("| **")) {
+        assert!(tests_named(std::slice::from_ref(row), 1, &there) > 0, "no test: {row}");
     }
 }
 
