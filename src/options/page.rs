@@ -8,7 +8,7 @@ pub(super) fn page(options: &OptionCatalog) -> String {
     let mut blocks = vec![include_str!("introduction.txt").trim_end().to_owned()];
     for section in &options.sections {
         blocks.push(format!("## {}", section.title));
-        blocks.extend(paragraphs(&section.about).iter().map(|paragraph| wrapped(paragraph, "")));
+        blocks.extend(paragraphs(&section.about).iter().map(|paragraph| wrapped(paragraph)));
         blocks.extend(section.options.iter().flat_map(option));
     }
     blocks.join("\n\n") + "\n"
@@ -16,28 +16,40 @@ pub(super) fn page(options: &OptionCatalog) -> String {
 
 fn option(option: &OptionDescription) -> Vec<String> {
     let mut blocks = vec![format!("### `{}`", option.name)];
-    blocks.extend(paragraphs(&option.about).iter().map(|paragraph| wrapped(paragraph, "")));
-    let range = option.range.map(|(least, most)| format!(" ({least} to {most})")).unwrap_or_default();
-    let default = match (&option.default, &option.omitted) {
-        (Some(default), _) => format!("`{default}`"),
-        (None, Some(omitted)) => omitted.clone(),
-        (None, None) => "not set".to_owned(),
-    };
-    let lines: Vec<String> = option.example.iter().map(|line| format!("`{line}`")).collect();
-    let (example, needed) = lines.split_first().expect("every option has an example");
-    let needed = if needed.is_empty() { String::new() } else { format!(", with {}", needed.join(" and ")) };
-    let facts = [
-        format!("- Type: {}", alternatives(&option.types).replace("integer", &format!("integer{range}"))),
-        format!("- Default: {default}"),
-        format!("- Example: {example}{needed}"),
-    ];
-    blocks.push(facts.map(|fact| wrapped(&fact, "  ")).join("\n"));
+    blocks.extend(paragraphs(&option.about).iter().map(|paragraph| wrapped(paragraph)));
+    blocks.push(wrapped(&facts(option)));
     if !option.values.is_empty() {
         let rows: Vec<_> =
             option.values.iter().map(|(value, about)| format!("| `{value}` | {about} |")).collect();
         blocks.push(format!("| Value | Meaning |\n|---|---|\n{}", rows.join("\n")));
     }
     blocks
+}
+
+/// Returns the type, the default and the example. The example is left out if the other facts imply it.
+fn facts(option: &OptionDescription) -> String {
+    let range = option.range.map(|(least, most)| format!(" ({least} to {most})")).unwrap_or_default();
+    let types = alternatives(&option.types).replace("integer", &format!("integer{range}"));
+    let mut facts = format!("Type: {types}.");
+    let default = option.default.as_ref().map(|default| format!("`{default}`"));
+    if let Some(default) = default.as_ref().or(option.omitted.as_ref()) {
+        facts += &match default.strip_prefix("none; this option is required") {
+            Some(condition) => format!(" Required{condition}."),
+            None => format!(" Default: {default}."),
+        };
+    }
+    let lines: Vec<String> = option.example.iter().map(|line| format!("`{line}`")).collect();
+    let (example, needed) = lines.split_first().expect("every option has an example");
+    let type_shows_form = matches!(
+        option.types[..],
+        [OptionValueType::Boolean | OptionValueType::Duration | OptionValueType::OptionSection(_)]
+    );
+    if !needed.is_empty() {
+        facts += &format!(" Example: {example}, with {}.", needed.join(" and "));
+    } else if !type_shows_form && default.is_none() && option.values.is_empty() {
+        facts += &format!(" Example: {example}.");
+    }
+    facts
 }
 
 fn alternatives(types: &[OptionValueType]) -> String {
@@ -68,7 +80,7 @@ fn name(kind: &OptionValueType) -> String {
 }
 
 /// Wraps a paragraph, but not inside a code span.
-pub(super) fn wrapped(paragraph: &str, indent: &str) -> String {
+pub(super) fn wrapped(paragraph: &str) -> String {
     let mut in_code = false;
     let words = paragraph.split(|letter: char| {
         in_code ^= letter == '`';
@@ -78,8 +90,7 @@ pub(super) fn wrapped(paragraph: &str, indent: &str) -> String {
     for word in words {
         match lines.last_mut() {
             Some(line) if line.len() + word.len() < WIDTH => *line += &format!(" {word}"),
-            Some(_) => lines.push(format!("{indent}{word}")),
-            None => lines.push(word.to_owned()),
+            _ => lines.push(word.to_owned()),
         }
     }
     lines.join("\n")

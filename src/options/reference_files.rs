@@ -74,7 +74,7 @@ fn section(catalog: &OptionCatalog, title: &str, place: &str, is_active: bool) -
             (None, Some(value)) => (" Default:", format!("# {name} = {value}")),
             (None, None) => (" Example:", format!("# {}", option.example[0])),
         };
-        for comment in super::page::wrapped(&(summary(option) + remark), "").lines() {
+        for comment in super::page::wrapped(&(summary(option) + remark)).lines() {
             text += &format!("## {comment}\n");
         }
         text += &format!("{line}\n");

@@ -196,11 +196,6 @@ impl Case {
         self.ddl.iter().filter(move |(on, _)| here(on)).map(|(_, sql)| sql.as_str())
     }
 
-    /// The databases with another outcome, and why.
-    pub(crate) fn differences(&self) -> impl Iterator<Item = (Database, &'static str)> {
-        self.differs.iter().map(|differs| (differs.database, differs.why)).collect::<Vec<_>>().into_iter()
-    }
-
     /// What is expected of a database, the books complete.
     pub(crate) fn expected_on(&self, database: Database) -> Expected {
         let differs = self.differs.iter().find(|differs| differs.database == database);

@@ -12,35 +12,13 @@ pub(crate) mod postgres;
 pub(crate) mod sqlite;
 mod world;
 
-use case::{Case, Database};
 pub(crate) use world::World;
-
-/// A case by its name, and the databases that it makes no sense on.
-struct Entry {
-    name: &'static str,
-    case: fn() -> Case,
-    left_out: &'static [Database],
-    why: &'static str,
-}
 
 /// One test for each case and database. `only` and `but` leave databases out, and say why; `tests/cases.tsv` repeats it where the case is one from the field.
 macro_rules! cases {
     ($($name:ident $(only $one:ident $only_why:literal)? $(but $other:ident $but_why:literal)?),+ $(,)?) => {
         $( cases!(@tests $name $(only $one)? $(but $other)?); )+
-        pub(super) const ALL: &[$crate::mapping::behaviour::Entry] = &[$( $crate::mapping::behaviour::Entry {
-            name: stringify!($name),
-            case: $name,
-            left_out: cases!(@left_out $(only $one)? $(but $other)?),
-            why: concat!("" $(, $only_why)? $(, $but_why)?),
-        } ),+];
     };
-    (@left_out) => { &[] };
-    (@left_out only postgres) => { cases!(@databases Mysql Sqlite) };
-    (@left_out only sqlite) => { cases!(@databases Postgres Mysql) };
-    (@left_out only mysql) => { cases!(@databases Postgres Sqlite) };
-    (@left_out but sqlite) => { cases!(@databases Sqlite) };
-    (@left_out but mysql) => { cases!(@databases Mysql) };
-    (@databases $($database:ident)+) => { &[$($crate::mapping::behaviour::case::Database::$database),+] };
     (@tests $name:ident) => {
         mod $name {
             cases!(@test $name postgres Postgres);
@@ -93,34 +71,3 @@ mod trips;
 mod unparsed;
 mod values;
 mod versions;
-
-/// Every difference between the databases that a case writes down: the case, the database, why.
-pub(crate) fn differences() -> Vec<(&'static str, Database, &'static str)> {
-    let all = [
-        absent::ALL,
-        csv::ALL,
-        deletes::ALL,
-        flattened::ALL,
-        key_fields::ALL,
-        keys::ALL,
-        matching::ALL,
-        modes::ALL,
-        names::ALL,
-        nulls::ALL,
-        paths::ALL,
-        reports::ALL,
-        sections::ALL,
-        snapshots::ALL,
-        statements::ALL,
-        sums::ALL,
-        unparsed::ALL,
-        values::ALL,
-        versions::ALL,
-    ];
-    let mut found = Vec::new();
-    for Entry { name, case, left_out, why } in all.into_iter().flatten() {
-        found.extend(case().differences().map(|(database, why)| (*name, database, why)));
-        found.extend(left_out.iter().map(|database| (*name, *database, *why)));
-    }
-    found
-}

@@ -1,5 +1,4 @@
-//! Generates the capabilities page from the table in the code, and the list of database differences from the
-//! shared test cases. To update both pages, run:
+//! Generates the capabilities page from the table in the code. To update the page, run:
 //! `ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --test suite -- capabilities::manual`
 
 use std::fmt::Write as _;
@@ -8,27 +7,15 @@ use std::path::Path;
 use oncesink::plan::Mode;
 use oncesink::plan::capability::{self, CapabilityRow, Class, OptionRule, OptionalFeature, Support, Target};
 
-use crate::mapping::behaviour;
+const CAPABILITIES: &str = "# Capabilities by database
 
-const CAPABILITIES: &str = r#"# Capabilities by database
-
-Use this page to check whether a mode, an option or a column type works on your database. For
-example, the tables below show that this configuration works on Postgres but not on MySQL, which
-does not support `pooler`:
-
-```toml
-[sinks.orders]
-topics = ["orders"]
-target = { kind = "postgres", url = "postgres://app@pgbouncer/shop", pooler = true }
-table = { mode = "upsert", delete = "tombstone" }
-```
-
-oncesink refuses to start with an unsupported mode or option. All
-[record formats](../guides/formats.md) and the `flatten` option work on every database. See
-[Compatibility](compatibility.md) for the supported server versions.
+This page shows which modes, options and column types work on each SQL database. oncesink refuses to
+start with an unsupported mode or option. All [record formats](../guides/formats.md) and the
+`flatten` option work on every database. [Compatibility](compatibility.md) lists the server
+versions.
 
 <!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual -->
-"#;
+";
 
 const OTHER_MODES: &str = "
 In the modes `upsert` and `update`, you can omit `delete` if the mapping sets the option
@@ -41,50 +28,13 @@ const COLUMN_TYPES: &str = "
 ## Column types
 
 A target table can have columns of an unsupported type, as long as no record has a value for them.
-In the lists below, \"As key\" shows whether a column of that type can be named in the `key` option.
-If a mapping has key columns, the target table needs a unique index on exactly those columns, except
-in `replace` mode.
+Some types cannot be used in the `key` option, because oncesink cannot tell reliably whether two of
+their values are equal.
 
 The pages for [Postgres](../../connectors/postgres/README.md),
 [MySQL and MariaDB](../../connectors/mysql/README.md) and
 [SQLite](../../connectors/sqlite/README.md) describe which values each type accepts.
 ";
-
-const DIFFERENCES: &str = "# Database differences in the tests
-
-The cases in `tests/suite/mapping/behaviour` write the same records to every database and expect
-the same result. This page lists the exceptions, so that you can tell an intended difference from a
-bug. To run the cases:
-
-```console
-$ scripts/test behaviour::
-```
-
-<!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test capabilities::manual -->
-
-| Case | Database | Why the result differs or the case is not run |
-|---|---|---|
-";
-
-/// Formats a list item and wraps it at 100 columns. Text in backticks is not broken.
-fn item(text: &str) -> String {
-    let mut words: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match words.last_mut() {
-            Some(last) if last.matches('`').count() % 2 == 1 => *last = format!("{last} {word}"),
-            _ => words.push(word.to_owned()),
-        }
-    }
-    let (mut wrapped, mut line) = (String::new(), "-".to_owned());
-    for word in words {
-        if line.chars().count() + 1 + word.chars().count() > 100 {
-            let _ = writeln!(wrapped, "{line}");
-            line = " ".to_owned();
-        }
-        let _ = write!(line, " {word}");
-    }
-    format!("{wrapped}{line}\n")
-}
 
 fn capitalized(text: &str) -> String {
     if text.starts_with("oncesink") {
@@ -108,21 +58,22 @@ const fn yes_or_no(supported: bool) -> &'static str {
     if supported { "Yes" } else { "No" }
 }
 
-/// Appends a table with one column per database, followed by the notes for each database.
-fn comparison(text: &mut String, heading: &str, rows: &[(String, CapabilityRow)]) {
+/// Starts a table with one column for each database.
+fn header(text: &mut String, heading: &str) {
     let names: Vec<&str> = Target::ALL.iter().map(|target| target.name()).collect();
     let _ = writeln!(text, "\n| {heading} | {} |\n|---|{}", names.join(" | "), "---|".repeat(names.len()));
+}
+
+fn support_cell(support: Support) -> String {
+    let answer = yes_or_no(support.holds());
+    note(support).map_or_else(|| answer.to_owned(), |note| format!("{answer}. {note}"))
+}
+
+fn comparison(text: &mut String, heading: &str, rows: &[(String, CapabilityRow)]) {
+    header(text, heading);
     for (name, row) in rows {
-        let cells: Vec<&str> = Target::ALL.iter().map(|target| yes_or_no(row.on(*target).holds())).collect();
+        let cells: Vec<String> = Target::ALL.iter().map(|target| support_cell(row.on(*target))).collect();
         let _ = writeln!(text, "| {} | {} |", capitalized(name), cells.join(" | "));
-    }
-    for target in Target::ALL {
-        let _ = writeln!(text, "\nNotes for {}:\n", target.name().replace(", ", " and "));
-        for (name, row) in rows {
-            if let Some(note) = note(row.on(*target)) {
-                text.push_str(&item(&format!("**{}**: {note}", capitalized(name))));
-            }
-        }
     }
 }
 
@@ -168,28 +119,35 @@ fn type_name(name: &str) -> String {
     }
 }
 
-fn column_type(text: &mut String, class: Class, target: Target) {
-    let (written, as_key) = (capability::written(class).on(target), capability::as_key(class).on(target));
+fn column_type(class: Class, target: Target) -> String {
+    let written = capability::written(class).on(target);
+    let as_key = capability::as_key(class).on(target);
     let types: Vec<String> = class.types(target).iter().map(|name| type_name(name)).collect();
-    // Other databases have nothing that corresponds to SQLite's misleading type names.
-    if class == Class::Misread && types.is_empty() {
-        return;
+    let types = capitalized(&types.join(", "));
+    let mut sentences = Vec::new();
+    if types.is_empty() {
+        // Other databases have nothing that corresponds to SQLite's misleading type names.
+        if class == Class::Misread {
+            return String::new();
+        }
+    } else if !written.holds() {
+        sentences.push(format!("Not supported: {types}."));
+    } else if as_key.holds() {
+        sentences.push(format!("{types}."));
+    } else {
+        sentences.push(format!("{types} (not as a key)."));
     }
-    let types = if types.is_empty() { "None".to_owned() } else { capitalized(&types.join(", ")) };
-    let key_note = note(as_key).filter(|_| written.holds());
-    let notes: Vec<String> = note(written).into_iter().chain(key_note).collect();
-    let supported = [written, as_key].map(|holds| yes_or_no(holds.holds())).join(" | ");
-    let _ = writeln!(text, "| {} | {types} | {supported} | {} |", capitalized(class.name()), notes.join(" "));
+    sentences.extend(note(written));
+    sentences.extend(note(as_key).filter(|_| as_key.holds()));
+    sentences.join(" ")
 }
 
 fn column_types(text: &mut String) {
     text.push_str(COLUMN_TYPES);
-    for target in Target::ALL {
-        let _ = writeln!(text, "\n### {}\n", target.name().replace(", ", " and "));
-        text.push_str("| Data | Column types | Supported | As key | Notes |\n|---|---|---|---|---|\n");
-        for class in Class::ALL {
-            column_type(text, *class, *target);
-        }
+    header(text, "Data");
+    for class in Class::ALL {
+        let cells: Vec<String> = Target::ALL.iter().map(|target| column_type(*class, *target)).collect();
+        let _ = writeln!(text, "| {} | {} |", capitalized(class.name()), cells.join(" | "));
     }
 }
 
@@ -215,13 +173,4 @@ fn the_manual_is_what_the_table_says() {
         part(&mut text);
     }
     assert_current("docs/reference/capabilities.md", &text);
-}
-
-#[test]
-fn the_list_of_database_differences_is_current() {
-    let mut text = DIFFERENCES.to_owned();
-    for (name, target, why) in behaviour::differences() {
-        let _ = writeln!(text, "| `{name}` | {} | {}. |", target.name(), capitalized(why));
-    }
-    assert_current("docs/contributing/database-differences.md", &text);
 }

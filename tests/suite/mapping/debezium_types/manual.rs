@@ -1,15 +1,15 @@
 //! Generates the reference page of Debezium's types from `types.toml`.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use super::table::{Case, Form, SOURCES, Source, Table};
+use super::table::{Case, Form, SOURCES, Table};
 use crate::mapping::capabilities::manual::assert_current;
 
 const INTRODUCTION: &str = r#"# Debezium types
 
-Use this page to look up what Debezium sends for a column type, and whether oncesink needs an option
-to write it. For example, the row for SQL Server's `datetime2(7)` shows that events without a schema
-need `as = "epoch-ns"` for such a column:
+Use this page to choose a target column for a source type, and to see whether it needs an option.
+For example, SQL Server's `datetime2(7)` needs these options if its events have no schema:
 
 ```toml
 [sinks.shop.table]
@@ -19,23 +19,16 @@ columns.updated_at = { as = "epoch-ns" }
 ```
 
 See [Replicating tables with Debezium](../guides/debezium.md) for the rest of the configuration.
+"MySQL" includes MariaDB. Events from MongoDB must be flattened with `ExtractNewDocumentState`. The
+[test data](../../tests/suite/mapping/debezium_types/types.toml) shows the schema and the JSON that
+Debezium sends for each type.
 
 <!-- This page is generated: ONCESINK_WRITE_MANUAL=1 scripts/test debezium_types::manual -->
 
-## How to read the tables
+## Required options
 
-Each section lists the column types of one source database. oncesink's tests write every example to
-Postgres, MySQL and SQLite, from events with and without a schema. The tables have these headings:
-
-| Heading | Meaning |
-|---|---|
-| Source type, Example | A column type in the source database, and an example of a value. Some types have additional rows for special values. If both cells are empty, the row continues the example above it. |
-| Target types | A suitable column type in Postgres, MySQL and SQLite, in this order. |
-| Mode | The value of the Debezium connector property that determines how this type is sent. The next table lists these properties. An example can have one row for each mode. "The other modes" stands for all modes that have no row of their own. A condition in parentheses restricts the row, for example to older releases of Debezium or to events from a snapshot. |
-| Schema | The type of the field in the event's schema. The type is the same in JSON and Avro events. |
-| Sent as | The example value as it appears in a JSON event. |
-| Options | The options that you must set in the table mapping. Set `as` in the column's entry in `columns`, as in the example above. |
-| Notes | Exceptions and losses of information. In a note, "the source" is the Debezium source connector. "On MySQL" and similar phrases refer to the target database. A note that applies to all rows of an example appears only in its first row. |
+The options depend on the *mode*, which is the value of one of these Debezium connector properties.
+Only recent releases of Debezium have the time mode `structured`.
 
 | Connector property | Affects | Default |
 |---|---|---|
@@ -46,13 +39,37 @@ Postgres, MySQL and SQLite, from events with and without a schema. The tables ha
 | `hstore.handling.mode` | `hstore` | `json` |
 | `bigint.unsigned.handling.mode` | `bigint unsigned` | `long` |
 
-If you omit a required option, oncesink rejects the record or [warns about the
-column](../guides/debezium.md#warnings-about-misread-columns). The message names the missing option.
-In a few cases, oncesink cannot detect that the option is missing, and the note in that row says so.
+Types and modes that are not listed need no option, except for
+[special values](#special-values-and-losses). If you omit a required option, oncesink rejects the
+record or [warns about the column](../guides/debezium.md#warnings-about-misread-columns), and names
+the option. A row without source types continues the row above it.
 
-Events from MongoDB must be flattened with the transform `ExtractNewDocumentState`. The value
-`structured` of `time.precision.mode` exists only in recent releases of Debezium.
+| Source types | Modes | Without a schema | With a schema |
+|---|---|---|---|
 "#;
+
+const NOTES: &str = r#"
+## Special values and losses
+
+"The source" is the Debezium connector. "On MySQL" and similar phrases refer to the target database.
+A note that begins with modes in parentheses applies only in those modes.
+
+| Source types | Example values | Note |
+|---|---|---|
+"#;
+
+const TARGET_TYPES: &str = "
+## Target types
+
+These are the columns that the tests write to. Choose a size and a range type that fit your source.
+On SQLite, numbers that exceed 64 bits, or have a fraction and more than 15 digits, need `TEXT`.
+
+| Source types | Column type in Postgres, MySQL and SQLite |
+|---|---|
+";
+
+const STORED_AS_SENT: &str =
+    "If the event has no schema, a JSON or integer column stores the value as it was sent.";
 
 const DATABASES: [&str; 3] = ["Postgres", "MySQL", "SQLite"];
 
@@ -64,20 +81,68 @@ fn codes<S: AsRef<str>>(texts: &[S]) -> String {
     texts.iter().map(|text| code(text.as_ref())).collect::<Vec<_>>().join(", ")
 }
 
-/// Long objects and arrays would make the tables too wide.
-fn shortened(json: &str) -> String {
-    const WIDTH: usize = 48;
-    let is_long = json.chars().count() > WIDTH;
-    code(&if is_long { json.chars().take(WIDTH - 3).chain("...".chars()).collect() } else { json.to_owned() })
+/// Removes repetitions and keeps the order.
+fn distinct<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut seen = BTreeSet::new();
+    items.filter(|item| seen.insert(item.clone())).collect()
 }
 
-fn options(form: &Form) -> String {
-    let (with, without) = (form.options(true), form.options(false));
-    if with == without {
-        return codes(&with);
+/// Collects the cases that have the same description, in the order of their first appearance.
+fn grouped<'c, T: PartialEq>(described: impl IntoIterator<Item = (T, &'c Case)>) -> Vec<(T, Vec<&'c Case>)> {
+    let mut groups: Vec<(T, Vec<&Case>)> = Vec::new();
+    for (description, case) in described {
+        match groups.iter_mut().find(|(other, _)| *other == description) {
+            Some((_, cases)) => cases.push(case),
+            None => groups.push((description, vec![case])),
+        }
     }
-    let listed = [("With", with), ("Without", without)].into_iter().filter(|(_, all)| !all.is_empty());
-    listed.map(|(word, all)| format!("{word} a schema: {}.", codes(&all))).collect::<Vec<_>>().join(" ")
+    groups
+}
+
+fn source_types(cases: &[&Case]) -> String {
+    let lists = SOURCES.iter().filter_map(|source| {
+        let types = distinct(cases.iter().filter_map(|case| case.types.get(source.key)).flatten());
+        (!types.is_empty()).then(|| format!("{} {}", source.title, codes(&types)))
+    });
+    lists.collect::<Vec<_>>().join("; ")
+}
+
+fn modes<'t>(table: &'t Table, case: &Case, form: &Form) -> Vec<&'t str> {
+    distinct(case.sources().flat_map(|source| table.modes(case, form, source)))
+}
+
+/// Returns the modes of a form and its further condition, such as a snapshot.
+fn condition(table: &Table, case: &Case, form: &Form) -> String {
+    let modes = codes(&modes(table, case, form));
+    match &form.when {
+        Some(when) if modes.is_empty() => when.clone(),
+        Some(when) => format!("{modes} in {when}"),
+        None => modes,
+    }
+}
+
+/// Returns the first case that has all the source types of `case`. Later ones are its special values.
+fn ordinary_case<'t>(table: &'t Table, case: &Case) -> &'t Case {
+    let has_all_types = |other: &&Case| {
+        case.types.iter().all(|(source, types)| {
+            other.types.get(source).is_some_and(|known| types.iter().all(|name| known.contains(name)))
+        })
+    };
+    table.cases.iter().find(has_all_types).expect("a case has its own types")
+}
+
+/// Returns the options that a special value needs in addition to those of its ordinary case.
+fn additional_options(table: &Table, case: &Case, form: &Form, has_schema: bool) -> Vec<String> {
+    let ordinary = ordinary_case(table, case);
+    let own_modes = modes(table, case, form);
+    let shares_a_mode = |other: &&Form| {
+        own_modes.is_empty() || modes(table, ordinary, other).iter().any(|mode| own_modes.contains(mode))
+    };
+    let mut options = form.options(has_schema);
+    options.retain(|option| {
+        !ordinary.sends.iter().filter(shares_a_mode).all(|other| other.options(has_schema).contains(option))
+    });
+    options
 }
 
 /// Returns the notes that apply to all forms of a case. Databases with the same note share it.
@@ -103,52 +168,75 @@ fn case_notes(case: &Case) -> Vec<String> {
     case.note.iter().cloned().chain(notes).collect()
 }
 
-fn rows(text: &mut String, table: &Table, case: &Case, source: Source) {
-    let columns = case.targets().map(|target| target.column.replace("public.", ""));
-    let mut first =
-        Some([codes(&case.types[source.key]), shortened(&case.value), codes(&columns)].join(" | "));
-    for form in &case.sends {
-        let modes = table.modes(case, form, source);
-        let mut mode = if modes.len() > 3 { "The other modes".to_owned() } else { codes(&modes) };
-        if let Some(when) = &form.when {
-            mode = format!("{mode} ({when})").trim_start().to_owned();
+fn form_notes(table: &Table, case: &Case, form: &Form) -> Vec<String> {
+    let mut notes: Vec<String> = form.lost.iter().cloned().collect();
+    notes.extend(form.null.iter().map(|why| format!("The source sends null or fails. {why}")));
+    for (has_schema, word) in [(false, "Without"), (true, "With")] {
+        let options = additional_options(table, case, form, has_schema);
+        if !options.is_empty() {
+            notes.push(format!("{word} a schema, set {}.", codes(&options)));
         }
-        let mut notes = if first.is_some() { case_notes(case) } else { Vec::new() };
-        notes.extend(form.null.iter().chain(&form.lost).cloned());
-        notes.extend(form.undetected.then(|| "A missing option is not detected.".to_owned()));
-        if form.schemaless_stored.is_some() {
-            notes.push(
-                "If the event has no schema, a target column of a JSON or integer type stores the value \
-                 that the source sent, without conversion."
-                    .to_owned(),
-            );
+    }
+    notes.extend(form.undetected.then(|| "A missing option is not detected.".to_owned()));
+    notes.extend(form.schemaless_stored.as_ref().map(|_| STORED_AS_SENT.to_owned()));
+    let condition = condition(table, case, form);
+    if condition.is_empty() || notes.is_empty() {
+        notes
+    } else {
+        vec![format!("({condition}) {}", notes.join(" "))]
+    }
+}
+
+/// Returns the last three cells of each row that a case has in the table of required options.
+fn option_cells(table: &Table, case: &Case) -> Vec<String> {
+    let options = |form: &Form| [false, true].map(|has_schema| codes(&form.options(has_schema)));
+    let combinations = distinct(case.sends.iter().map(options));
+    let rows = combinations.iter().filter(|cells| !cells.concat().is_empty()).map(|cells| {
+        let forms = case.sends.iter().filter(|form| options(form) == *cells);
+        let conditions: Vec<String> = forms.map(|form| condition(table, case, form)).collect();
+        format!("{} | {}", conditions.join(", "), cells.join(" | "))
+    });
+    rows.collect()
+}
+
+fn required_options(text: &mut String, table: &Table) {
+    let ordinary = table.cases.iter().filter(|case| std::ptr::eq(*case, ordinary_case(table, case)));
+    for (rows, cases) in grouped(ordinary.map(|case| (option_cells(table, case), case))) {
+        let mut types = source_types(&cases);
+        for row in rows {
+            let _ = writeln!(text, "| {} | {row} |", std::mem::take(&mut types));
         }
-        let sent = match form.null {
-            Some(_) => " | Null, or an error in the source".to_owned(),
-            None => format!("{} | {}", code(&form.schema), shortened(&form.json)),
-        };
-        let start = first.take().unwrap_or_else(|| " | | ".to_owned());
-        let line = format!("| {start} | {mode} | {sent} | {} | {} |", options(form), notes.join(" "));
-        let _ = writeln!(
-            text,
-            "{}",
-            line.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
-        );
+    }
+}
+
+fn special_values(text: &mut String, table: &Table) {
+    text.push_str(NOTES);
+    let notes = table.cases.iter().flat_map(|case| {
+        let of_forms = case.sends.iter().flat_map(move |form| form_notes(table, case, form));
+        case_notes(case).into_iter().chain(of_forms).map(move |note| (note, case))
+    });
+    for (note, cases) in grouped(notes) {
+        // A placeholder for an unchanged value does not depend on that value.
+        let examples = cases.iter().filter(|case| case.sends.iter().all(|form| form.previous.is_none()));
+        let values = codes(&distinct(examples.map(|case| &case.value)));
+        let _ = writeln!(text, "| {} | {values} | {note} |", source_types(&cases));
+    }
+}
+
+fn target_types(text: &mut String, table: &Table) {
+    text.push_str(TARGET_TYPES);
+    let columns = |case: &Case| case.targets().map(|target| target.column.replace("public.", ""));
+    for (columns, cases) in grouped(table.cases.iter().map(|case| (columns(case), case))) {
+        let _ = writeln!(text, "| {} | {} |", source_types(&cases), codes(&columns));
     }
 }
 
 #[test]
 fn the_reference_page_is_what_the_table_says() {
-    let (table, mut text) = (Table::read(), INTRODUCTION.to_owned());
-    for source in SOURCES {
-        let _ = writeln!(text, "\n## {}\n", source.title);
-        text.push_str(
-            "| Source type | Example | Target types | Mode | Schema | Sent as | Options | Notes |\n",
-        );
-        text.push_str("|---|---|---|---|---|---|---|---|\n");
-        for case in table.cases.iter().filter(|case| case.types.contains_key(source.key)) {
-            rows(&mut text, &table, case, source);
-        }
+    let table = Table::read();
+    let mut text = INTRODUCTION.to_owned();
+    for part in [required_options, special_values, target_types] {
+        part(&mut text, &table);
     }
     assert_current("docs/reference/debezium-types.md", &text);
 }

@@ -11,7 +11,7 @@ pub(super) const SQLITE: usize = 2;
 
 pub(super) const SOURCES: [Source; 5] = [
     Source { key: "postgres", title: "Postgres", connector: Some("postgresql") },
-    Source { key: "mysql", title: "MySQL and MariaDB", connector: Some("mysql") },
+    Source { key: "mysql", title: "MySQL", connector: Some("mysql") },
     Source { key: "sqlserver", title: "SQL Server", connector: Some("sqlserver") },
     Source { key: "oracle", title: "Oracle", connector: Some("oracle") },
     Source { key: "mongodb", title: "MongoDB", connector: None },
