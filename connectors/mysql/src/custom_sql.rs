@@ -2,7 +2,6 @@
 
 use oncesink_engine::SinkError;
 use oncesink_sql::plan::capability::Class;
-use oncesink_sql::plan::dialect::{MYSQL, SqlTokenKind};
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
@@ -13,26 +12,6 @@ use crate::value::{WireType, any};
 /// Returns the SQL of a custom statement, with placeholders for its parameters.
 pub(crate) fn text(statement: &Statement) -> String {
     statement.text(|_| "?".to_owned())
-}
-
-/// Returns the SQL of a custom statement with IGNORE added, if it has a place for that.
-pub(crate) fn with_ignore(statement: &Statement) -> Option<String> {
-    const BEFORE_IGNORE: [&str; 6] =
-        ["INSERT", "UPDATE", "DELETE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED"];
-    if !BEFORE_IGNORE.contains(&statement.verb.as_str()) {
-        return None;
-    }
-    let (text, mut at) = (text(statement), 0);
-    for token in MYSQL.tokens(&text) {
-        match token.kind {
-            SqlTokenKind::ExecutableComment => return None,
-            SqlTokenKind::Blank => {}
-            _ if BEFORE_IGNORE.iter().any(|word| word.eq_ignore_ascii_case(token.text)) => {}
-            _ => break,
-        }
-        at += token.text.len();
-    }
-    Some(format!("{} IGNORE {}", &text[..at], &text[at..]))
 }
 
 /// Has the server validate a custom statement.

@@ -20,6 +20,7 @@ pub type TableSink<C> = sink::TableSink<Mysql, C>;
 
 pub(crate) type BatchChanges = sink::BatchChanges<Table>;
 pub(crate) type TableChanges = sink::TableChanges<Table>;
+pub(crate) type Step<'p> = sink::Step<'p, Table>;
 
 /// The marker type that selects MySQL and MariaDB for the shared table sink.
 #[derive(Debug)]
@@ -90,8 +91,8 @@ impl Database for Mysql {
     ) -> Result<Written, SinkError> {
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;
         if same.is_empty() {
-            return write::write(tx, batch, mappings, &same, plan).await;
+            return write::write(tx, batch, plan).await;
         }
-        write::write(tx, batch, mappings, &same, &BatchChanges::new(mappings, batch, &same)?).await
+        write::write(tx, batch, &BatchChanges::new(mappings, batch, &same)?).await
     }
 }

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Batch, Failure, FailureCause, SinkError};
 use oncesink_sql::plan::dialect::MYSQL;
-use oncesink_sql::plan::{AcceptedValueKind, Changes, EqualKeys, TopicMappings};
+use oncesink_sql::plan::{AcceptedValueKind, Changes};
 use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
@@ -104,7 +104,7 @@ impl VerifiableDatabase for Mysql {
 
     async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
         let (batch, plan) = (Batch::new(Vec::new()), BatchChanges::inserting(table, rows));
-        write::write(tx, &batch, &TopicMappings::default(), &EqualKeys::default(), &plan).await.map(drop)
+        write::write(tx, &batch, &plan).await.map(drop)
     }
 
     fn drop_statement(table: &str) -> Option<String> {

@@ -23,11 +23,10 @@ mod value;
 
 mod block;
 mod encode;
+mod parsing;
 mod statement;
 
 mod custom_sql;
-mod findings;
-mod rejections;
 mod verify;
 mod write;
 

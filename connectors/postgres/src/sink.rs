@@ -3,20 +3,24 @@
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::plan::dry::TableFactory;
-use oncesink_sql::plan::{Config, RecordPosition, TableMappingSection, TableName, TopicMappings};
+use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::{Database, sink};
 
 use crate::catalog::{self, RequiredOperations, Table};
-use crate::encode::{self, EncodedBatch};
+use crate::encode::EncodedBatch;
 use crate::store::Tx;
-use crate::{custom_sql, rejections};
+use crate::{custom_sql, write};
 
 /// A sink that writes records to Postgres tables, configured in code with a [`Config`].
 pub type Tables = TableSink<Config>;
 
 /// A sink that writes records to Postgres tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Postgres, C>;
+
+pub(crate) type TableChanges = sink::TableChanges<Table>;
+pub(crate) type Step<'p> = sink::Step<'p, Table>;
+pub(crate) type Run<'p> = sink::Run<'p, Table>;
 
 /// The marker type that selects Postgres for the shared table sink.
 #[derive(Debug)]
@@ -73,15 +77,15 @@ impl Database for Postgres {
     }
 
     fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<EncodedBatch, SinkError> {
-        encode::encode(batch, mappings)
+        Ok(EncodedBatch::new(&sink::BatchChanges::new(mappings, batch, &EqualKeys::default())?))
     }
 
     async fn write(
         tx: &mut Tx,
         batch: &Batch,
-        mappings: &TopicMappings<Table>,
+        _: &TopicMappings<Table>,
         plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
-        rejections::write(tx, batch, mappings, plan).await
+        write::write(tx, batch, plan).await
     }
 }

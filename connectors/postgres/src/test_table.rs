@@ -43,7 +43,6 @@ fn table(key: &[String]) -> Table {
         schema: "public".to_owned(),
         name: "every".to_owned(),
         may_lock: true,
-        may_stage: true,
         unique: vec![key.to_vec()],
         ..Table::default()
     };

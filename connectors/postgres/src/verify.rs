@@ -7,17 +7,18 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::{Class, Failure, SinkError};
+use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan::Changes;
+use oncesink_sql::sink::BatchChanges;
 use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
-use crate::block::may_come_from_parsing;
 use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions};
+use crate::encode::EncodedBatch;
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
-use crate::{encode, quote, write};
+use crate::{quote, write};
 
 /// The SQLSTATE insufficient_privilege.
 const DENIED: &str = "42501";
@@ -133,23 +134,13 @@ impl VerifiableDatabase for Postgres {
         table.fingerprint = present.try_get("fingerprint")?;
         table.omissions = omissions(tx, &[table.oid]).await?.remove(&table.oid).unwrap_or_default();
         table.types[notes] = TypeCatalog::read(tx, &[TEXT]).await?.resolve(TEXT.0, -1);
-        // A staging table is emptied only by a commit.
-        table.may_stage = false;
         (table.row_security, table.has_children, table.overriding) = (false, false, false);
         table.rejects_row_locks = Default::default();
         Ok(table)
     }
 
     async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
-        let plan = encode::encode_inserts(table, rows);
-        match write::send(tx, &plan).await {
-            Err(SinkError::Failed(failure))
-                if plan.has_parsed && failure.sql_state.as_deref().is_some_and(may_come_from_parsing) =>
-            {
-                Err(Failure { class: Class::BadRecord, ..failure }.into())
-            }
-            sent => sent.map(drop),
-        }
+        write::send(tx, &EncodedBatch::new(&BatchChanges::inserting(table, rows)), &mut Vec::new()).await
     }
 
     fn drop_statement(_: &str) -> Option<String> {

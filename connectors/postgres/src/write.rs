@@ -4,21 +4,20 @@
 //! while sending means that the connection is broken or out of sync. The failure then marks the session as
 //! dead, and the framework drops the connection. Cancelling a future during a COPY has the same effect.
 
-use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 
-use oncesink_engine::{Class, Failure, SinkError};
-use oncesink_sql::plan::{RecordPosition, Table as _};
+use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
+use oncesink_sql::plan::Table as _;
+use oncesink_sql::sink::{MissingRow, Operation};
 use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
 use sqlx::postgres::types::Oid;
 use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgTypeInfo, Postgres};
 use sqlx::{Encode, Executor, Row, Type};
 
-use crate::block::Block;
-use crate::catalog::{self, FINGERPRINTS, Table, TableFingerprint};
-use crate::encode::{EncodedBatch, Operation};
-use crate::findings::Findings;
+use crate::catalog::{self, Table, TableFingerprint};
+use crate::encode::{EncodedBatch, Request};
+use crate::parsing;
 use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, WriteStatement};
 use crate::store::Tx;
 
@@ -33,142 +32,115 @@ const BINARY_MISMATCH: [&str; 4] = ["22P03", "22P04", "08P01", "XX000"];
 /// The SQLSTATE feature_not_supported.
 const NOT_SUPPORTED: &str = "0A000";
 
-/// Locks the tables of a batch, and checks that its rows were encoded for their current definitions.
-pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
-    for table in plan.distinct.iter().filter(|table| table.may_lock) {
-        plain(tx, table, &format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql())).await?;
-    }
-    check_unaltered(plan, &catalog::fingerprints(tx, &oids(plan)).await?)
-}
-
-/// Sends a batch's statements. The transaction must not be committed if there are findings.
+/// Writes a batch.
 ///
 /// # Errors
-/// Returns the classified database error, or `StaleCatalog` if a table was altered after the batch was
-/// encoded.
-pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch) -> Result<Findings, SinkError> {
+/// Returns the bad records, the classified database error, or `StaleCatalog` if a table was altered after the
+/// batch was encoded.
+pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Result<Written, SinkError> {
+    if batch.is_suspected() {
+        // Rows that are rejected now become bad records, so they must be encoded for the current definitions.
+        lock_unaltered(tx, plan).await?;
+    }
+    // Only an attempt shows whether a table rejects row locks, and opening the sink again would forget that.
+    let can_retry = batch.is_suspected() && plan.locks_rows;
+    if can_retry {
+        tx.sql().execute("SAVEPOINT oncesink_rows").await?;
+    }
+    let lockable = || plan.tables.values().filter(|table| !table.row_lock().is_empty()).count();
+    loop {
+        let lockable_before = lockable();
+        let mut missing = Vec::new();
+        let sent = send(tx, plan, &mut missing).await;
+        if !can_retry || lockable() == lockable_before {
+            return plan.summary.result(batch, sent, &missing);
+        }
+        tx.sql().execute("ROLLBACK TO SAVEPOINT oncesink_rows").await?;
+    }
+}
+
+/// Locks the tables of a batch, and checks that its rows were encoded for their current definitions.
+async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
+    for table in plan.tables.values().filter(|table| table.may_lock) {
+        let lock = format!("LOCK TABLE {} IN ROW EXCLUSIVE MODE", table.sql());
+        tx.sql().execute(&*lock).await.map_err(|error| failed("LOCK TABLE", table, error))?;
+    }
+    check_unaltered(tx, plan).await.map(drop)
+}
+
+/// Sends a batch's requests, and collects the rows that are missing.
+pub(crate) async fn send(
+    tx: &mut Tx,
+    plan: &EncodedBatch,
+    missing: &mut Vec<MissingRow>,
+) -> Result<(), SinkError> {
     // A block may contain custom SQL.
     let needs_guard =
-        tx.needs_guard || plan.operations.iter().any(|step| matches!(step, Operation::Block(_)));
-    let (mut now, mut findings) = (None, Findings::default());
-    for (nth, operation) in plan.operations.iter().enumerate() {
-        match operation {
-            Operation::Block(block) => block.run(tx, &mut findings).await?,
-            Operation::Statement(table, WriteStatement::Staged { create, copy, bytes, merge }) => {
-                plain(tx, table, create).await?;
-                self::copy(tx, table, copy, bytes).await?;
-                if nth + 1 == plan.operations.len() {
-                    now = Some(merge_and_fingerprint(tx, table, merge, plan).await?);
-                } else {
-                    plain(tx, table, merge).await?;
-                }
+        tx.needs_guard || plan.requests.iter().any(|request| matches!(request, Request::Block(_)));
+    for request in &plan.requests {
+        let sent = match request {
+            Request::Block(block) => block.run(tx, missing).await,
+            Request::Statement(table, operation, statement) => {
+                run(tx, table, *operation, statement, missing).await
             }
-            Operation::Statement(table, WriteStatement::Copy { sql, bytes }) => {
-                copy(tx, table, sql, bytes).await?
-            }
-            Operation::Statement(table, WriteStatement::Bound(bound)) => {
-                let done = query(bound, tx.is_pooled()).execute(tx.sql()).await;
-                done.map_err(|error| failed(leading_keywords(&bound.sql), table, error))?;
-            }
-            Operation::Statement(table, WriteStatement::Probe { ask, sources }) => {
-                probe(tx, table, ask, sources, &mut findings).await?;
-            }
-        }
+        };
+        sent.map_err(|error| if plan.may_fail_to_parse { parsing::suspect(error) } else { error })?;
     }
-    let now = match now {
-        Some(now) => now,
-        None if plan.distinct.is_empty() => return Ok(findings),
-        None => catalog::fingerprints(tx, &oids(plan)).await?,
-    };
-    check_unaltered(plan, &now)?;
+    if plan.tables.is_empty() {
+        return Ok(());
+    }
+    let now = check_unaltered(tx, plan).await?;
     check_omissions(tx, plan).await?;
     tx.needs_guard = needs_guard || now.iter().any(|table| table.may_defer);
-    Ok(findings)
-}
-
-fn oids(plan: &EncodedBatch) -> Vec<Oid> {
-    plan.distinct.iter().map(|table| table.oid).collect()
-}
-
-/// Runs a statement without parameters.
-async fn plain(tx: &mut Tx, table: &Table, sql: &str) -> Result<(), SinkError> {
-    tx.sql().execute(sql).await.map_err(|error| failed(leading_keywords(sql), table, error))?;
     Ok(())
 }
 
-/// Returns the leading keywords of a statement, for an error message.
-fn leading_keywords(sql: &str) -> &str {
-    let end = sql.match_indices(' ').nth(1).map_or(sql.len(), |(at, _)| at);
-    if sql.starts_with("UPDATE") { "UPDATE" } else { sql.get(..end).unwrap_or(sql) }
+async fn run(
+    tx: &mut Tx,
+    table: &Table,
+    operation: Operation,
+    statement: &WriteStatement,
+    missing: &mut Vec<MissingRow>,
+) -> Result<(), SinkError> {
+    match statement {
+        WriteStatement::Copy { sql, bytes } => copy(tx, table, sql, bytes).await?,
+        WriteStatement::Bound(bound) => {
+            let done = query(&bound.sql, bound, tx.is_pooled()).execute(tx.sql()).await;
+            done.map_err(|error| failed(operation.keywords(), table, error))?;
+        }
+        WriteStatement::Parse { column, query: bound } => {
+            let done = query(&bound.sql, bound, tx.is_pooled()).execute(tx.sql()).await;
+            done.map_err(|error| parsing::failed(table, *column, error))?;
+        }
+        WriteStatement::Probe { query: bound, sources } => {
+            let locking = format!("{}{}", bound.sql, table.row_lock());
+            let rows = query(&locking, bound, tx.is_pooled()).fetch_all(tx.sql()).await.map_err(|error| {
+                note_rejected_lock(table, &error);
+                failed(Operation::Find.keywords(), table, error)
+            })?;
+            let found = rows.iter().map(|row| row.try_get(0)).collect::<Result<Vec<i32>, _>>()?;
+            let absent = sources.iter().filter(|(position, _)| found.binary_search(position).is_err());
+            missing.extend(absent.map(|(_, source)| source));
+        }
+    }
+    Ok(())
 }
 
-pub(crate) fn query(
-    bound: &BoundStatement,
-    is_pooled: bool,
-) -> sqlx::query::Query<'_, Postgres, sqlx::postgres::PgArguments> {
-    query_with_text(&bound.sql, bound, is_pooled)
-}
-
-/// Binds the parameters of `bound` to another statement.
-fn query_with_text<'q>(
+/// Binds the parameters of `bound` to this SQL.
+pub(crate) fn query<'q>(
     sql: &'q str,
     bound: &'q BoundStatement,
     is_pooled: bool,
 ) -> sqlx::query::Query<'q, Postgres, sqlx::postgres::PgArguments> {
-    let BoundStatement { parameters, bytes, prepared, .. } = bound;
-    let mut query = sqlx::query(sql).persistent(*prepared == StatementReuse::Named && !is_pooled);
-    for BinaryParameter { oid, value } in parameters {
-        let bytes = value.clone().and_then(|range| bytes.get(range));
-        query = query.bind(EncodedParameter { oid: *oid, bytes });
-    }
-    query
+    let query = sqlx::query(sql).persistent(bound.prepared == StatementReuse::Named && !is_pooled);
+    bound.parameters.iter().fold(query, |query, parameter| query.bind(parameter))
 }
 
-/// Runs the last statement of a batch and the fingerprint query in one round trip. That is possible because
-/// neither has parameters.
-async fn merge_and_fingerprint(
-    tx: &mut Tx,
-    table: &Table,
-    merge: &str,
-    plan: &EncodedBatch,
-) -> Result<Vec<TableFingerprint>, SinkError> {
-    let oids: Vec<String> = oids(plan).iter().map(|oid| oid.0.to_string()).collect();
-    let look = FINGERPRINTS.replace("$1", &format!("'{{{}}}'", oids.join(",")));
-    let both = format!("{merge}; {look}");
-    let rows =
-        tx.sql().fetch_all(both.as_str()).await.map_err(|error| failed("INSERT INTO", table, error))?;
-    Ok(rows.iter().map(TableFingerprint::from_row).collect::<Result<_, _>>()?)
-}
-
-/// Looks up the keys of rows to update, and reports the records whose key has no row as bad.
-async fn probe(
-    tx: &mut Tx,
-    table: &Table,
-    ask: &BoundStatement,
-    sources: &[Vec<RecordPosition>],
-    findings: &mut Findings,
-) -> Result<(), SinkError> {
-    let locking = format!("{}{}", ask.sql, table.row_lock());
-    let rows = query_with_text(&locking, ask, tx.is_pooled()).fetch_all(tx.sql()).await;
-    let rows = rows.map_err(|error| probe_failed(table, error))?;
-    let mut found = vec![false; sources.len()];
-    for row in rows {
-        let place: i64 = row.try_get(0)?;
-        if let Some(found) = usize::try_from(place - 1).ok().and_then(|nth| found.get_mut(nth)) {
-            *found = true;
-        }
-    }
-    let missing = found.iter().zip(sources).filter(|(found, _)| !**found).flat_map(|(_, records)| records);
-    missing.for_each(|record| findings.add_missing(table, *record));
-    Ok(())
-}
-
-/// Converts the error of a probe, and notes if the table rejects `FOR UPDATE`, as in TimescaleDB and Citus.
-pub(crate) fn probe_failed(table: &Table, error: sqlx::Error) -> SinkError {
+/// Notes if the error of a lookup says that the table rejects row locks, as in TimescaleDB and Citus.
+pub(crate) fn note_rejected_lock(table: &Table, error: &sqlx::Error) {
     if error.as_database_error().and_then(DatabaseError::code).as_deref() == Some(NOT_SUPPORTED) {
         table.rejects_row_locks.store(true, Ordering::Relaxed);
     }
-    failed("SELECT FROM", table, error)
 }
 
 /// Runs a complete COPY.
@@ -217,11 +189,14 @@ pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkErro
     let answered = error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
     let concerned = answered.map(|error| concerned(error.table(), error.column(), error.constraint()));
     let advice = answered.and_then(advice);
+    // A parameter has a type that was dropped. The server does not translate this message.
+    let lacks_type =
+        answered.is_some_and(|error| error.message().starts_with("cache lookup failed for type"));
     match SinkError::from(error) {
         SinkError::Failed(failure) => {
             let doing = format!("{doing} {}{}", table.display(), concerned.unwrap_or_default());
             let mut failure = failure.context(&doing);
-            if failure.sql_state.as_deref() == Some(NOT_READY) {
+            if lacks_type || failure.sql_state.as_deref() == Some(NOT_READY) {
                 failure.class = Class::StaleCatalog;
             }
             failure.message.extend(advice);
@@ -239,7 +214,7 @@ fn advice(error: &PgDatabaseError) -> Option<String> {
 }
 
 /// Lists the objects that an error names, in parentheses.
-pub(crate) fn concerned(table: Option<&str>, column: Option<&str>, constraint: Option<&str>) -> String {
+fn concerned(table: Option<&str>, column: Option<&str>, constraint: Option<&str>) -> String {
     let parts = [("table", table), ("column", column), ("constraint", constraint)];
     let named: Vec<_> =
         parts.iter().filter_map(|(what, name)| name.map(|name| format!("{what} {name}"))).collect();
@@ -248,21 +223,22 @@ pub(crate) fn concerned(table: Option<&str>, column: Option<&str>, constraint: O
 
 /// Fails if any table has a different fingerprint now. We hold locks that block ALTER by this point, so these
 /// are the definitions by which the server has read our bytes.
-fn check_unaltered(plan: &EncodedBatch, now: &[TableFingerprint]) -> Result<(), SinkError> {
-    match plan.distinct.iter().find(|table| !now.iter().any(|present| present.is(table))) {
-        None => Ok(()),
+async fn check_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<Vec<TableFingerprint>, SinkError> {
+    let oids: Vec<Oid> = plan.tables.keys().copied().map(Oid).collect();
+    let now = catalog::fingerprints(tx, &oids).await?;
+    match plan.tables.values().find(|table| !now.iter().any(|present| present.is(table))) {
+        None => Ok(now),
         Some(table) => Err(altered(table)),
     }
 }
 
-/// Fails if the defaults, triggers or privileges that a block has relied on are different now.
+/// Fails if the defaults, triggers or privileges that a request has relied on are different now.
 async fn check_omissions(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
-    let tables: HashMap<Oid, &Table> =
-        plan.blocks().flat_map(Block::tables_with_omissions).map(|table| (table.oid, table)).collect();
+    let tables = &plan.with_omissions;
     if tables.is_empty() {
         return Ok(());
     }
-    let oids: Vec<Oid> = tables.keys().copied().collect();
+    let oids: Vec<Oid> = tables.keys().copied().map(Oid).collect();
     let now = catalog::omissions(tx, &oids).await?;
     match tables.values().find(|table| now.get(&table.oid) != Some(&table.omissions)) {
         None => Ok(()),
@@ -276,27 +252,16 @@ fn altered(table: &Table) -> SinkError {
     Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display())).into()
 }
 
-/// A parameter that is already in binary form.
-struct EncodedParameter<'p> {
-    oid: u32,
-    bytes: Option<&'p [u8]>,
-}
-
-impl Type<Postgres> for EncodedParameter<'_> {
+impl Type<Postgres> for BinaryParameter {
     fn type_info() -> PgTypeInfo {
         PgTypeInfo::with_oid(Oid(0))
     }
 }
 
-impl<'q> Encode<'q, Postgres> for EncodedParameter<'_> {
+impl<'q> Encode<'q, Postgres> for BinaryParameter {
     fn encode_by_ref(&self, buffer: &mut PgArgumentBuffer) -> Result<IsNull, BoxDynError> {
-        match self.bytes {
-            Some(bytes) => {
-                buffer.extend_from_slice(bytes);
-                Ok(IsNull::No)
-            }
-            None => Ok(IsNull::Yes),
-        }
+        buffer.extend_from_slice(&self.bytes);
+        Ok(IsNull::No)
     }
 
     fn produces(&self) -> Option<PgTypeInfo> {

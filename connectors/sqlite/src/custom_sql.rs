@@ -1,16 +1,14 @@
-//! Prepares a custom statement once, and runs it for each row.
+//! Prepares a custom statement.
 
-use oncesink_engine::{Batch, Failure, SinkError};
+use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::plan::capability::Class;
-use oncesink_sql::plan::{self, Changes};
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
 use crate::catalog::{ColumnType, Table};
 use crate::store::Tx;
-use crate::value::EncodedParameter;
 
-fn text(statement: &Statement) -> String {
+pub(crate) fn text(statement: &Statement) -> String {
     statement.text(|index| format!("?{}", index + 1))
 }
 
@@ -33,27 +31,4 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         table.kinds.push(Some(kind));
     }
     Ok(Table { statement: Some(statement), ..table })
-}
-
-pub(crate) async fn run(
-    tx: &mut Tx,
-    batch: &Batch,
-    statement: &Statement,
-    changes: &Changes,
-) -> Result<(), SinkError> {
-    let (text, mut unmatched) = (text(statement), Vec::new());
-    for chosen in changes.groups() {
-        for (row, sources) in chosen.sources.iter().enumerate() {
-            let query =
-                chosen.cells(row).fold(sqlx::query(&text), |query, cell| query.bind(EncodedParameter(cell)));
-            let done = query
-                .execute(tx.sql())
-                .await
-                .map_err(|error| Failure::from(error).context("the statement in sql"))?;
-            if statement.needs_row && done.rows_affected() == 0 {
-                unmatched.extend(sources);
-            }
-        }
-    }
-    plan::none_unmatched(batch, unmatched.into_iter())
 }

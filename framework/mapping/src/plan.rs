@@ -12,8 +12,6 @@ pub use oncesink_engine::{Account, FieldPathMatch, MappingSummary, Origin, Previ
 pub use oncesink_engine::{Met, Outlook};
 
 pub use crate::batch::changes::{Changes, RecordPosition, SelectedRows};
-#[doc(hidden)]
-pub use crate::batch::encode::rejected_records;
 pub use crate::batch::encode::{EncodedBatch, TopicMappings, WriteTarget, missing_rows, none_unmatched};
 pub use crate::batch::equal_keys::EqualKeys;
 pub use crate::batch::merge::MergeRules;

@@ -49,7 +49,7 @@ async fn dead_letters<P: TestDatabase>(pipeline: &TestPipeline<P>) -> Vec<String
 }
 
 async fn every_write_mode_stores_the_result_and_not_the_field<P: TestDatabase>() {
-    // This is more than Postgres would otherwise send with COPY or through a staging table.
+    // This is more than Postgres would otherwise send with COPY.
     const ROWS: i64 = 1100;
     let sql = if P::KIND == "sqlite" { "hex(lower(:email))" } else { "md5(lower(:email))" };
     let tables = ["inserted", "upserted", "ignored", "updated"]

@@ -19,7 +19,8 @@ const FIRST_BATCH: usize = 2000;
 const FULL_BATCH: usize = 10_000;
 /// The most round trips for 1,000 records.
 const LIMIT: u64 = 20;
-const LIMIT_WITH_REJECTIONS: u64 = 60;
+/// The most round trips that the search for one rejected record adds.
+const LIMIT_PER_REJECTION: u64 = 200;
 
 async fn count(name: &str, database: &str, url: &str, is_pooled: bool) {
     let workload = workloads::ALL.iter().find(|workload| workload.name == name).unwrap();
@@ -50,7 +51,7 @@ async fn count(name: &str, database: &str, url: &str, is_pooled: bool) {
         proxy.round_trips() - before
     };
     let thousands = FULL_BATCH as u64 / 1000;
-    let limit = thousands * if backlog.dead_letters == 0 { LIMIT } else { LIMIT_WITH_REJECTIONS };
+    let limit = thousands * LIMIT + backlog.dead_letters as u64 * LIMIT_PER_REJECTION;
     write(&messages[..FIRST_BATCH], 2 * limit).await;
     let taken = write(&messages[FIRST_BATCH..], limit).await;
     println!("{name} on {database}: {:.1} round trips per 1,000 records", taken as f64 / thousands as f64);

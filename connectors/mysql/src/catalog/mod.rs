@@ -5,7 +5,7 @@
 //! Without it, a column that lost digits would silently round our values. A table that was changed to a
 //! non-transactional engine would keep rows after a rollback.
 
-mod before_triggers;
+mod behaviour;
 mod charset;
 pub(crate) mod declared;
 mod kind;
@@ -19,9 +19,11 @@ use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
 use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
+use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
+pub(crate) use behaviour::TriggerKinds;
 pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
@@ -69,6 +71,9 @@ pub struct Table {
     pub(crate) unique: Vec<UniqueIndex>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    /// This is `None` if our account cannot see the table's triggers.
+    pub(crate) triggers: Option<TriggerKinds>,
+    pub(crate) behaviour: TableBehaviour,
     /// The objects that can make a copy wrong. They are read only if the table is a copy.
     pub(crate) objects: Vec<TableObject>,
     /// The default time zone of the server's sessions, unless it is UTC.
@@ -213,6 +218,10 @@ impl plan::Table for Table {
 
     fn objects(&self) -> &[TableObject] {
         &self.objects
+    }
+
+    fn behaviour(&self) -> &TableBehaviour {
+        &self.behaviour
     }
 
     fn deletes_reach_other_rows(&self) -> bool {

@@ -63,7 +63,7 @@ fn unique_index(table: &Table, index: &UniqueIndex) -> TableObject {
 
 /// Returns whether our account has the TRIGGER privilege, without which the server lists no triggers. Unlike
 /// `information_schema`, SHOW GRANTS includes the privileges of active roles.
-async fn sees_triggers(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
+pub(super) async fn sees_triggers(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
     for row in tx.sql().fetch_all("SHOW GRANTS").await? {
         if grants_trigger(row.try_get_unchecked(0)?, table) {
             return Ok(true);

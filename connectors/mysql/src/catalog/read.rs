@@ -9,7 +9,7 @@ use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSect
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 
-use super::before_triggers::BeforeTriggers;
+use super::behaviour::{self, TriggerKinds};
 use super::kind::CatalogColumnType;
 use super::omissions::Omissions;
 use super::triggers::{self, SqlOperation};
@@ -147,12 +147,13 @@ pub(crate) async fn read(
     table.definition =
         definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
-    let before = BeforeTriggers::read(tx, &table).await?;
+    table.triggers = TriggerKinds::read(tx, &table).await?;
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     for row in &rows {
-        add_column(&mut table, row, &before, &session)?;
+        add_column(&mut table, row, &session)?;
     }
     table.omissions = Omissions::of(&table);
+    table.behaviour = behaviour::of(&table, tx.is_replica());
     read_unique(tx, &mut table).await?;
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
     refuse_forbidden(tx, &mut table, &rows, needs, &session.account).await?;
@@ -454,12 +455,7 @@ async fn cascades(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
     Ok(false)
 }
 
-fn add_column(
-    table: &mut Table,
-    row: &MySqlRow,
-    triggers: &BeforeTriggers,
-    session: &SessionFacts,
-) -> Result<(), sqlx::Error> {
+fn add_column(table: &mut Table, row: &MySqlRow, session: &SessionFacts) -> Result<(), sqlx::Error> {
     let name = text(row, "name")?.unwrap_or_default();
     let (sort, declared) =
         (text(row, "type")?.unwrap_or_default(), text(row, "declared")?.unwrap_or_default());
@@ -489,7 +485,8 @@ fn add_column(
         table.auto_increment = Some(table.columns.len());
     }
     let not_null = text(row, "nullable")?.as_deref() == Some("NO");
-    let is_filled = generated || auto_increment || flag("filled")? || triggers.may_fill(&name);
+    let triggers = table.triggers.unwrap_or_default();
+    let is_filled = generated || auto_increment || flag("filled")? || triggers.before_insert;
     let may = |word: &str| granted.split(',').any(|granted| granted == word);
     table.columns.push(Column {
         name,
@@ -499,7 +496,7 @@ fn add_column(
             Some(kind) => kind.takes(),
             None => AcceptedValueKind::Unsupported,
         },
-        not_null: not_null && !triggers.exist(),
+        not_null: not_null && !triggers.before,
         required: not_null && !is_filled,
         insert_only: false,
         insertable: may("insert"),

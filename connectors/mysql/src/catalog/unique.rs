@@ -21,7 +21,7 @@ pub(crate) struct UniqueIndex {
 
 impl UniqueIndex {
     /// Returns whether the index has no expressions or prefixes.
-    fn is_whole(&self) -> bool {
+    pub(crate) fn is_whole(&self) -> bool {
         !self.has_prefix && self.columns.iter().all(Option::is_some)
     }
 
@@ -122,7 +122,7 @@ pub(super) fn check_accepted(
     }
     // The statement can tell which index has matched only by comparing whole columns.
     match table.unique.iter().find(|index| accepted.contains(&index.name) && !index.is_whole()) {
-        Some(index) if has_other(table, key, accepted) => Err(format!(
+        Some(index) if !others(table, key, accepted).is_empty() => Err(format!(
             "accept_unique_indexes: index {} of table {display} has a prefix or an expression, so a match on it \
              cannot be told from a conflict on another index. Remove it from the list, or list all unique \
              indexes ({})",
@@ -133,11 +133,11 @@ pub(super) fn check_accepted(
     }
 }
 
-/// Returns whether an index that is not accepted can match a row with a different key.
-pub(crate) fn has_other(table: &Table, key: &[usize], accepted: &[String]) -> bool {
+/// Returns the indexes that are not accepted, and that can match a row with a different key.
+pub(crate) fn others<'t>(table: &'t Table, key: &[usize], accepted: &[String]) -> Vec<&'t UniqueIndex> {
     let names: Vec<&str> = table.names(key).collect();
     // A conflict on an index that contains the whole key can only be with the row that has this key.
-    table.unique.iter().any(|index| !index.covers(&names) && !accepted.contains(&index.name))
+    table.unique.iter().filter(|index| !index.covers(&names) && !accepted.contains(&index.name)).collect()
 }
 
 /// Returns the columns of each accepted index.

@@ -56,7 +56,7 @@ pub(super) async fn check_warnings(connection: &mut MySqlConnection) -> Result<(
 }
 
 /// Returns the number and the text of each warning. It leaves out notes, which are never errors.
-pub(crate) fn parse_warnings(rows: &[MySqlRow]) -> Result<Vec<(u16, &str)>, sqlx::Error> {
+fn parse_warnings(rows: &[MySqlRow]) -> Result<Vec<(u16, &str)>, sqlx::Error> {
     let mut warnings = Vec::new();
     for row in rows {
         if row.try_get_unchecked::<&str, _>(0)? != "Note" {

@@ -37,7 +37,6 @@ mod sql;
 pub use sql::SqlExecutor;
 mod tx;
 pub use tx::Tx;
-pub(crate) use tx::checkpoint::Checkpoint;
 
 mod advance;
 mod claim;

@@ -84,14 +84,6 @@ impl SqlExecutor {
         self.tracker.note(error);
     }
 
-    pub(super) fn has_failed(&self) -> bool {
-        self.tracker.failed.is_some()
-    }
-
-    pub(super) fn forget_error(&mut self) {
-        self.tracker.failed = None;
-    }
-
     /// Returns a failure if the connector ignored an error or left a result unread.
     pub(super) fn flaw(&mut self) -> Option<Failure> {
         if let Some(failure) = self.tracker.failed.take() {

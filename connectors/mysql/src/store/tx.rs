@@ -8,10 +8,7 @@
 //! transaction, and any statement after a deadlock. We also compare the server's count of rolled-back
 //! statements, which reveals an error that a procedure has ignored.
 //!
-//! Invariant: COMMIT is sent once, only by [`commit`], and never after a statement has failed, unless the
-//! transaction has returned to an earlier checkpoint.
-
-pub(super) mod checkpoint;
+//! Invariant: COMMIT is sent once, only by [`commit`], and never after a statement has failed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

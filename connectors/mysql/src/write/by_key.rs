@@ -2,15 +2,16 @@
 //!
 //! Invariant: the rows of one statement have distinct keys.
 
-use super::script::Form;
+use oncesink_sql::sink::{Operation, StepRow};
+
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
-use super::steps::{Operation, Row, all_columns};
 use crate::sink::TableChanges;
 
 /// Returns the maximum number of keys in one statement.
 pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
     let merge = work.changes.merge();
     match operation {
+        Operation::Lock if work.key.len() == 1 => 500,
         Operation::Delete if merge.version.is_none() && work.key.len() == 1 => 500,
         // CASE would convert the results of an expression to a common type.
         Operation::Update if merge.has_expressions() => 1,
@@ -21,7 +22,7 @@ pub(super) fn keys_max(work: &TableChanges, operation: Operation) -> usize {
 
 impl<'p> SqlBuilder<'p> {
     /// Appends a query that locks the rows, and returns the position of each one that exists.
-    pub(super) fn find(&mut self, rows: &[Row<'p>]) {
+    pub(super) fn find(&mut self, rows: &[StepRow<'p>]) {
         let table = self.work.table.sql();
         self.push("SELECT ");
         self.position(rows);
@@ -30,28 +31,28 @@ impl<'p> SqlBuilder<'p> {
         self.push(" FOR UPDATE");
     }
 
-    /// Appends a statement that locks a row, and stores in `@oncesink_count` whether it exists.
-    pub(super) fn count(&mut self, row: Row<'p>) {
+    /// Appends a statement that locks rows, and stores in `@oncesink_count` how many of them exist.
+    pub(super) fn count(&mut self, rows: &[StepRow<'p>]) {
         let table = self.work.table.sql();
         write!(self, "SET @oncesink_count = (SELECT COUNT(*) FROM {table}");
-        self.filter(&[row], None);
+        self.filter(rows, None);
         self.push(" FOR UPDATE)");
     }
 
     /// Appends a DELETE. A key without a row is not an error.
-    pub(super) fn delete(&mut self, rows: &[Row<'p>], form: Form) {
+    pub(super) fn delete(&mut self, rows: &[StepRow<'p>]) {
         let work = self.work;
-        write!(self, "DELETE {}FROM {}", form.modifier(), work.table.sql());
+        write!(self, "DELETE FROM {}", work.table.sql());
         self.filter(rows, work.changes.merge().version);
     }
 
     /// Appends an UPDATE. Each row must set some column besides its key.
-    pub(super) fn update(&mut self, rows: &[Row<'p>], form: Form) {
+    pub(super) fn update(&mut self, rows: &[StepRow<'p>]) {
         let work = self.work;
         let (table, merge) = (&*work.table, work.changes.merge());
-        let mut changed = all_columns(work, rows);
+        let mut changed = work.all_columns(rows);
         changed.retain(|column| !work.key.contains(column));
-        write!(self, "UPDATE {}{} SET ", form.modifier(), table.sql());
+        write!(self, "UPDATE {} SET ", table.sql());
         self.list(", ", changed.iter().copied(), |sql, column| {
             let (name, is_sum) = (name(table, column), merge.sums.contains(&column));
             let new_value = |sql: &mut Self, row| {
@@ -74,7 +75,7 @@ impl<'p> SqlBuilder<'p> {
     }
 
     /// Appends a WHERE clause that selects the rows with these keys, unless they have a newer version.
-    pub(super) fn filter(&mut self, rows: &[Row<'p>], version: Option<usize>) {
+    pub(super) fn filter(&mut self, rows: &[StepRow<'p>], version: Option<usize>) {
         let TableChanges { table, key, .. } = self.work;
         let text_version = version.filter(|version| is_text(table, *version));
         self.push(" WHERE (");
@@ -112,8 +113,16 @@ impl<'p> SqlBuilder<'p> {
         }
     }
 
+    /// Makes an UPDATE or DELETE change these rows in the order in which they are listed.
+    pub(super) fn order_by(&mut self, rows: &[StepRow<'p>]) {
+        if rows.len() > 1 {
+            self.push(" ORDER BY ");
+            self.position(rows);
+        }
+    }
+
     /// Appends an expression for the position of a stored row's key among these rows.
-    fn position(&mut self, rows: &[Row<'p>]) {
+    fn position(&mut self, rows: &[StepRow<'p>]) {
         if rows.len() == 1 {
             return self.push("0");
         }
@@ -126,7 +135,11 @@ impl<'p> SqlBuilder<'p> {
     }
 
     /// Appends a CASE, without its END, that has one branch for the key of each row.
-    fn case(&mut self, rows: impl Iterator<Item = Row<'p>>, mut result: impl FnMut(&mut Self, Row<'p>)) {
+    fn case(
+        &mut self,
+        rows: impl Iterator<Item = StepRow<'p>>,
+        mut result: impl FnMut(&mut Self, StepRow<'p>),
+    ) {
         let TableChanges { table, key, .. } = self.work;
         self.push("CASE");
         if let [column] = key[..] {
@@ -143,7 +156,7 @@ impl<'p> SqlBuilder<'p> {
         }
     }
 
-    fn has_key(&mut self, row: Row<'p>) {
+    fn has_key(&mut self, row: StepRow<'p>) {
         let TableChanges { table, key, .. } = self.work;
         self.list(" AND ", key, |sql, column| {
             write!(sql, "{} = ", name(table, *column));

@@ -7,17 +7,16 @@
 //! MariaDB, so it uses `VALUES(column)` and neither row aliases nor RETURNING.
 
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
+use oncesink_sql::sink::StepRow;
 
-use super::script::Form;
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
-use super::steps::{Row, all_columns};
-use crate::catalog::unique;
+use crate::catalog::{UniqueIndex, unique};
 use crate::quote;
 use crate::sink::TableChanges;
 
-/// SQL has no function that raises an error, so an upsert that meets another key's row overflows this number.
-/// The server's message quotes it.
-pub(super) const OTHER_ROW_MARK: &str = "18446744073709551062";
+/// SQL has no function that raises an error, so an upsert that meets another key's row overflows a number that
+/// begins with these digits. Two more digits say which index has matched, and the server's message quotes them.
+const OTHER_ROW_MARK: &str = "184467440737095510";
 
 /// Returns whether a statement can name a column that some of its rows omit.
 pub(super) fn may_omit(work: &TableChanges, column: usize) -> bool {
@@ -26,59 +25,56 @@ pub(super) fn may_omit(work: &TableChanges, column: usize) -> bool {
         && work.changes.merge().version != Some(column)
 }
 
-/// Returns whether ON DUPLICATE KEY UPDATE can meet a row that it must not treat as the record's own.
-pub(super) fn may_meet_other_row(work: &TableChanges) -> bool {
-    let accepted = &work.changes.merge().accepted_indexes;
-    work.mode != Mode::Insert && !work.key.is_empty() && unique::has_other(&work.table, &work.key, accepted)
+/// Returns the indexes through which ON DUPLICATE KEY UPDATE can meet a row that is not the record's own. Those
+/// with a prefix or an expression come last.
+fn other_indexes(work: &TableChanges) -> Vec<&UniqueIndex> {
+    let mut indexes = unique::others(&work.table, &work.key, &work.changes.merge().accepted_indexes);
+    indexes.retain(|_| !work.key.is_empty());
+    indexes.sort_by_key(|index| !index.is_whole());
+    indexes
+}
+
+/// If an error comes from [`own_row_guard`], returns the message with which the server reports a duplicate.
+pub(super) fn describe_conflict(work: &TableChanges, message: &str) -> Option<String> {
+    let nth: usize = message.split_once(OTHER_ROW_MARK)?.1.get(..2)?.parse().ok()?;
+    let indexes = other_indexes(work);
+    let index = indexes.get(nth)?;
+    // The guard cannot tell two indexes with prefixes or expressions apart.
+    let is_known = index.is_whole() || nth + 1 == indexes.len();
+    Some(if is_known { format!("Duplicate entry '' for key '{}'", index.name) } else { String::new() })
 }
 
 impl<'p> SqlBuilder<'p> {
     /// Appends an INSERT. The mode decides what happens if a key already exists.
-    pub(super) fn insert(&mut self, rows: &[Row<'p>], form: Form) {
+    pub(super) fn insert(&mut self, rows: &[StepRow<'p>]) {
+        self.insert_from(rows, |sql, columns| sql.values(rows, columns));
+    }
+
+    /// Like [`Self::insert`], but proposes the row only if [`SqlBuilder::count`] has found none.
+    pub(super) fn insert_if_absent(&mut self, row: StepRow<'p>) {
+        self.insert_from(&[row], |sql, columns| {
+            sql.push("SELECT ");
+            sql.list(",", columns, |sql, column| sql.value(row, *column));
+            sql.push(" FROM DUAL WHERE @oncesink_count = 0");
+        });
+    }
+
+    fn insert_from(&mut self, rows: &[StepRow<'p>], source: impl FnOnce(&mut Self, &[usize])) {
         let work = self.work;
-        let columns = all_columns(work, rows);
-        self.insert_into(&columns, form);
-        match rows {
-            // Despite IGNORE, MariaDB fails on a check constraint if VALUES has a single row.
-            [row] if form.is_trial && !columns.is_empty() => self.select(*row, &columns),
-            _ => self.values(rows, &columns),
-        }
+        let columns = work.all_columns(rows);
+        write!(self, "INSERT INTO {} ({}) ", work.table.sql(), quote::list(work.table.names(&columns)));
+        source(self, &columns);
         if work.mode != Mode::Insert {
-            write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(work, rows, &columns, form));
+            write!(self, " ON DUPLICATE KEY UPDATE {}", assignments(work, rows, &columns));
         }
-    }
-
-    /// Appends a plain INSERT that runs only if [`SqlBuilder::count`] has found no row.
-    pub(super) fn insert_if_absent(&mut self, row: Row<'p>, form: Form) {
-        let columns = row.columns(self.work);
-        self.insert_into(&columns, form);
-        self.select(row, &columns);
-        self.push(" WHERE @oncesink_count = 0");
-    }
-
-    fn insert_into(&mut self, columns: &[usize], form: Form) {
-        let table = &self.work.table;
-        write!(
-            self,
-            "INSERT {}INTO {} ({}) ",
-            form.modifier(),
-            table.sql(),
-            quote::list(table.names(columns))
-        );
-    }
-
-    fn select(&mut self, row: Row<'p>, columns: &[usize]) {
-        self.push("SELECT ");
-        self.list(",", columns, |sql, column| sql.value(row, *column));
-        self.push(" FROM DUAL");
     }
 
     /// Appends the list of rows. The server evaluates a row and then writes it, before it turns to the next.
     /// If the rows of an upsert differ in their columns, each one therefore stores its number in a variable,
     /// which tells the assignments what it sets.
-    fn values(&mut self, rows: &[Row<'p>], columns: &[usize]) {
+    fn values(&mut self, rows: &[StepRow<'p>], columns: &[usize]) {
         let work = self.work;
-        let is_mixed = rows.chunk_by(Row::has_same_columns).nth(1).is_some();
+        let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
         let numbered = work.key.first().filter(|_| is_mixed && work.mode == Mode::Upsert);
         self.push("VALUES ");
         self.list(",", rows.iter().zip(1..), |sql, (row, number): (_, usize)| {
@@ -100,7 +96,7 @@ impl<'p> SqlBuilder<'p> {
 }
 
 /// Returns the assignments of ON DUPLICATE KEY UPDATE.
-fn assignments(work: &TableChanges, rows: &[Row<'_>], columns: &[usize], form: Form) -> String {
+fn assignments(work: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> String {
     let (table, merge) = (&*work.table, work.changes.merge());
     let assign = |column: usize, new: &str, conditions: Vec<String>| {
         let name = name(table, column);
@@ -110,7 +106,7 @@ fn assignments(work: &TableChanges, rows: &[Row<'_>], columns: &[usize], form: F
         let [new, old] = [new, &name].map(|value| branch(table, column, value));
         format!("{name} = IF({}, {new}, {old})", conditions.join(" AND "))
     };
-    let guard = may_meet_other_row(work).then(|| own_row_guard(work, form));
+    let guard = own_row_guard(work);
     let is_changed = |column: &usize| work.mode == Mode::Upsert && !work.key.contains(column);
     let mut changed: Vec<usize> = columns.iter().copied().filter(is_changed).collect();
     if changed.is_empty() {
@@ -122,10 +118,9 @@ fn assignments(work: &TableChanges, rows: &[Row<'_>], columns: &[usize], form: F
     }
     let version = merge.version_among(columns);
     changed.sort_by_key(|column| Some(*column) != version.filter(|version| is_text(table, *version)));
-    let is_mixed = rows.chunk_by(Row::has_same_columns).nth(1).is_some();
+    let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
     let all = changed.iter().enumerate().map(|(nth, column)| {
-        // In a trial, the guard does not end the statement, so it has to protect every column.
-        let mut conditions = Vec::from_iter(guard.clone().filter(|_| nth == 0 || form.is_trial));
+        let mut conditions = Vec::from_iter(guard.clone().filter(|_| nth == 0));
         if is_mixed && !rows.iter().all(|row| row.sets(work, *column)) {
             let flags: String =
                 rows.iter().map(|row| if row.sets(work, *column) { '1' } else { '0' }).collect();
@@ -155,18 +150,24 @@ fn version_condition(work: &TableChanges, version: usize, column: usize) -> Stri
 }
 
 /// Returns a condition that is true for the record's own row and fails for any other. The server evaluates it
-/// while the row is locked. IGNORE does not suppress an overflow, so a trial divides by zero instead.
-fn own_row_guard(work: &TableChanges, form: Form) -> String {
-    let accepted = unique::accepted_columns(&work.table, &work.changes.merge().accepted_indexes);
-    let indexes = std::iter::once(work.table.names(&work.key).collect()).chain(accepted);
-    let matches = indexes.map(|names: Vec<&str>| {
+/// while the row is locked. Returns `None` if the statement cannot meet another row.
+fn own_row_guard(work: &TableChanges) -> Option<String> {
+    let others = other_indexes(work);
+    let last = others.len().checked_sub(1)?;
+    let matches = |names: Vec<&str>| {
         let equal = names.into_iter().map(quote::identifier).map(|name| format!("{name} = VALUES({name})"));
         equal.collect::<Vec<_>>().join(" AND ")
-    });
-    let is_own = matches.collect::<Vec<_>>().join(" OR ");
-    if form.is_trial {
-        format!("1 / IF({is_own}, 1, 0)")
-    } else {
-        format!("{OTHER_ROW_MARK} + IF({is_own}, 0, 1000)")
+    };
+    let accepted = unique::accepted_columns(&work.table, &work.changes.merge().accepted_indexes);
+    let own_indexes = std::iter::once(work.table.names(&work.key).collect()).chain(accepted);
+    let is_own = own_indexes.map(matches).collect::<Vec<_>>().join(" OR ");
+    // The sum must depend on the row, or the server could compute it in advance.
+    let overflow = |nth: usize| format!("{OTHER_ROW_MARK}{nth:02} + IF({is_own}, 0, 1000)");
+    let compared = others[..last].iter().take_while(|index| index.is_whole());
+    let mut guard = format!("CASE WHEN {is_own} THEN 1");
+    for (nth, index) in compared.clone().enumerate() {
+        let names = index.columns.iter().flatten().map(String::as_str).collect();
+        guard += &format!(" WHEN {} THEN {}", matches(names), overflow(nth));
     }
+    Some(format!("{guard} ELSE {} END", overflow(compared.count())))
 }

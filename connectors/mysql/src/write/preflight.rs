@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::plan::Table as _;
+use oncesink_sql::sink::Operation;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Column as _, Row as _};
 
 use super::by_key;
-use super::script::Form;
 use super::sql_builder::{SqlBuilder, name};
-use super::steps::{Operation, Step, all_columns};
-use crate::catalog::{self, Table};
+use crate::catalog::{self, Table, TriggerKinds};
+use crate::sink::Step;
 use crate::store::Tx;
 use crate::store::script::Command;
 
@@ -35,7 +35,13 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
     tables.sort_by_key(|table| (&table.schema, &table.name));
     tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
     let mut commands: Vec<_> = tables.iter().flat_map(|table| catalog::definition_commands(table)).collect();
-    let (first_plan, mut explained) = (commands.len(), Vec::new());
+    // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts.
+    let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.work.key.is_empty());
+    let watched = Vec::from_iter(tables.iter().filter(|table| triggers_matter && table.triggers.is_some()));
+    let first_triggers = commands.len();
+    commands.extend(watched.iter().map(|table| Command::query(TriggerKinds::query(table))));
+    let first_plan = commands.len();
+    let mut explained = Vec::new();
     for ((target, operation), step) in longest_key_lists(steps) {
         if let Some(command) = explain(step, operation).filter(|it| it.fits(tx.server().max_allowed_packet)) {
             commands.push(command);
@@ -46,8 +52,12 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
     let replies = tx.run(&commands).await;
     for (table, replies) in tables.iter().zip(replies.succeeded.chunks_exact(2)) {
         if catalog::definition_in(replies)? != table.definition {
-            let message = format!("table {} was altered", table.display());
-            return Err(Failure { session_alive: true, ..Failure::new(Class::StaleCatalog, message) });
+            return Err(altered(table));
+        }
+    }
+    for (table, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
+        if Some(TriggerKinds::from_rows(&reply.rows)?) != table.triggers {
+            return Err(altered(table));
         }
     }
     let mut indexed = IndexedOperations::new();
@@ -57,6 +67,11 @@ pub(super) async fn check(tx: &mut Tx, steps: &[Step<'_>]) -> Result<IndexedOper
         }
     }
     Ok(indexed)
+}
+
+fn altered(table: &Table) -> Failure {
+    let message = format!("table {} was altered", table.display());
+    Failure { session_alive: true, ..Failure::new(Class::StaleCatalog, message) }
 }
 
 /// Returns the step with the most keys for each target and operation, because it is the likeliest to scan.
@@ -82,16 +97,18 @@ fn explain<'p>(step: &Step<'p>, operation: Operation) -> Option<Command<'p>> {
     // The session or the server may have another default format.
     sql.push("EXPLAIN FORMAT=TRADITIONAL ");
     match operation {
-        Operation::Find => sql.find(rows),
-        Operation::Delete => sql.delete(rows, Form::default()),
+        Operation::Lock | Operation::Find => sql.find(rows),
+        Operation::Delete => sql.delete(rows),
         Operation::Update => {
             // The plan does not depend on the new values, which can be large.
             let column =
-                all_columns(work, &step.rows).into_iter().find(|column| !work.key.contains(column))?;
+                work.all_columns(&step.rows).into_iter().find(|column| !work.key.contains(column))?;
             write!(sql, "UPDATE {} SET {} = NULL", work.table.sql(), name(&work.table, column));
             sql.filter(rows, None);
         }
-        Operation::Truncate | Operation::Insert | Operation::Custom => return None,
+        Operation::Truncate | Operation::UpdateOrInsert | Operation::Insert | Operation::Custom => {
+            return None;
+        }
     }
     Some(sql.command)
 }

@@ -7,8 +7,8 @@ use std::fmt::{self, Write};
 
 use oncesink_sql::plan::dialect::MYSQL_TEXT_FUNCTIONS;
 use oncesink_sql::plan::text_version;
+use oncesink_sql::sink::StepRow;
 
-use super::steps::Row;
 use crate::catalog::{ColumnType, Table};
 use crate::sink::TableChanges;
 use crate::store::script::Command;
@@ -63,7 +63,7 @@ impl<'p> SqlBuilder<'p> {
     }
 
     /// Appends what a row stores in a column, which is its value or the column's expression.
-    pub(super) fn value(&mut self, row: Row<'p>, column: usize) {
+    pub(super) fn value(&mut self, row: StepRow<'p>, column: usize) {
         let Some(expression) = self.work.changes.merge().expression(column) else {
             return self.cell(column, row.cell(column));
         };
@@ -77,7 +77,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a parameter of an expression or a custom statement. MySQL does not report the types of
     /// parameters, so each one is cast to the type that its value has.
-    pub(super) fn parameter(&mut self, row: Row<'p>, column: usize) {
+    pub(super) fn parameter(&mut self, row: StepRow<'p>, column: usize) {
         let cell = row.cell(column);
         let (type_name, bytes) = custom_sql::typed(&self.work.table, column, cell);
         self.push(" CAST(");
@@ -87,7 +87,7 @@ impl<'p> SqlBuilder<'p> {
 
     /// Appends a value to compare or combine with its column. Decimals and documents are sent as text and
     /// must be cast. The server would otherwise convert the column's value to a double or a text.
-    pub(super) fn operand(&mut self, row: Row<'_>, column: usize) {
+    pub(super) fn operand(&mut self, row: StepRow<'_>, column: usize) {
         let table = &self.work.table;
         let cast = match table.kind(column) {
             Some(ColumnType::Decimal { bounds, .. }) => {

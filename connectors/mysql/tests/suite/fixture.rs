@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
 use oncesink::plan::{Config, ConfiguredTableMappings};
-use oncesink::sqlx::{Executor, Row};
+use oncesink::sqlx::Row;
 use oncesink::store::Store;
 use oncesink::{BadRecord, Batch, Class, Failure, Part, SinkError, SliceBuilder, TopicPartition, Written};
 use oncesink_mysql::{TableSink, Tables};
@@ -115,37 +115,31 @@ impl Fixture {
         self.write(&sink, &mut batch(values)).await
     }
 
-    /// Writes a batch of topic `t` as a suspected one in an XA transaction, and commits unless a record is
-    /// bad. `table` can have all options of a configuration file. Returns the bad records, and the number of
-    /// statements that failed on the server.
-    pub(crate) async fn search(&self, table: &str, mut batch: Batch) -> (Vec<BadRecord>, u64) {
+    /// Writes a batch of topic `t` in an XA transaction. `table` can have all options of a configuration file.
+    async fn put_with(&self, table: &str, batch: Batch) -> Result<Written, SinkError> {
         let config: ConfiguredTableMappings =
             serde_json::from_str(&format!(r#"{{"table":{table}}}"#)).unwrap();
         let session = self.store.connect().await.unwrap();
         let mut tx = self.store.begin(session, oncesink::Statements::Foreign).await.unwrap();
         let sink = TableSink::open(&config, &["t".to_owned()], &mut tx).await.unwrap();
-        batch.suspect();
-        let before = failed_statements(&mut tx).await;
         let written = sink.write(&mut tx, &batch).await;
-        let failed = failed_statements(&mut tx).await - before;
-        match written {
-            Ok(_) => {
-                self.store.guard(&mut tx).await.unwrap();
-                self.store.commit(tx).await.unwrap();
-                (Vec::new(), failed)
-            }
-            Err(SinkError::Bad(bad)) => {
-                self.store.rollback(tx).await;
-                (bad, failed)
-            }
-            Err(error) => panic!("{table}: {error}"),
+        if written.is_ok() {
+            self.store.guard(&mut tx).await.unwrap();
+            self.store.commit(tx).await.unwrap();
+        } else {
+            self.store.rollback(tx).await;
         }
+        written
     }
 
-    /// Like [`Self::search`], but expects every statement to succeed.
+    /// Writes the good records of a batch, and returns the bad ones.
+    pub(crate) async fn search(&self, table: &str, batch: Batch) -> Vec<BadRecord> {
+        crate::search::split_until_written(batch, async |batch| self.put_with(table, batch).await).await
+    }
+
+    /// Writes a batch that must succeed at the first attempt.
     pub(crate) async fn apply(&self, table: &str, batch: Batch) {
-        let (bad, failed) = self.search(table, batch).await;
-        assert!(bad.is_empty() && failed == 0, "{table}: {failed} statements failed, {bad:?}");
+        self.put_with(table, batch).await.expect(table);
     }
 
     /// Expects the values to be rejected, and returns the bad records.
@@ -155,11 +149,6 @@ impl Fixture {
             other => panic!("not bad: {other:?}"),
         }
     }
-}
-
-async fn failed_statements(tx: &mut Tx) -> u64 {
-    let row = tx.sql().fetch_one("SHOW SESSION STATUS LIKE 'Handler_rollback'").await.unwrap();
-    row.get_unchecked::<String, _>(1).parse().unwrap()
 }
 
 async fn begin(store: &Mysql) -> Tx {

@@ -5,6 +5,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod fixture;
+#[path = "../../../sql/tests/shared/search.rs"]
+mod search;
 
 mod conformance;
 mod mysql;

@@ -15,13 +15,13 @@ mod values;
 
 use std::sync::Arc;
 
-use oncesink_sql::plan::RecordPosition;
+use oncesink_sql::sink::{MissingRow, Operation};
 
 pub(crate) use build::BlockBuilder;
-pub(crate) use run::may_come_from_parsing;
 
 use crate::catalog::Table;
-use crate::statement::{Action, BoundStatement};
+use crate::statement::BoundStatement;
+use crate::statement::single_row::RowCommands;
 
 /// Steps that are sent together and run in order.
 #[derive(Debug)]
@@ -31,21 +31,20 @@ pub(crate) struct Block {
     /// The element type of each array of values.
     pools: Vec<String>,
     statements: Vec<StepStatement>,
-    /// The steps that can make a record bad, in the order of the program. A step has one entry for each
-    /// record.
-    sources: Vec<StepSource>,
-    /// Whether a rejected record is rolled back and reported, instead of failing the block.
-    is_by_record: bool,
+    /// The records that need their rows, each with the subscript at which its step begins in the program.
+    sources: Vec<(i32, MissingRow)>,
 }
 
 /// The statement for one kind of step.
 #[derive(Debug)]
 struct StepStatement {
     table: Arc<Table>,
-    action: Action,
+    operation: Operation,
+    /// Whether the first command is a lookup that locks its row.
+    locks_row: bool,
     /// The columns whose values follow the number of the statement in the program.
     inputs: Vec<Input>,
-    sql: String,
+    commands: RowCommands,
 }
 
 /// A column that a statement reads from the program.
@@ -57,18 +56,10 @@ struct Input {
     is_optional: bool,
 }
 
-#[derive(Debug)]
-struct StepSource {
-    /// The subscript at which the step begins in the program.
-    at: usize,
-    statement: usize,
-    record: RecordPosition,
-}
-
 impl Block {
     /// Returns the tables for which the block relies on [`Table::omissions`].
-    pub(crate) fn tables_with_omissions(&self) -> impl Iterator<Item = &Table> {
+    pub(crate) fn tables_with_omissions(&self) -> impl Iterator<Item = &Arc<Table>> {
         let omits = |statement: &&StepStatement| statement.inputs.iter().any(|input| input.is_optional);
-        self.statements.iter().filter(omits).map(|statement| &*statement.table)
+        self.statements.iter().filter(omits).map(|statement| &statement.table)
     }
 }

@@ -1,11 +1,11 @@
 //! Collects the values of a block, and binds them to cursors.
 //!
-//! The cursor `oncesink_values` has one row: the program, the subscripts at which its records end, and a
-//! *pool* for each type, which is an array of all values of that type. An array cannot be an element of
-//! another, so each array is a row of the cursor `oncesink_arrays`, which has a column for each type.
+//! The cursor `oncesink_values` has one row: the program, and a *pool* for each type, which is an array of all
+//! values of that type. An array cannot be an element of another, so each array is a row of the cursor
+//! `oncesink_arrays`, which has a column for each type.
 
 use crate::catalog::{ColumnType, ScalarType};
-use crate::statement::{self, BinaryParameter, BoundStatement, StatementReuse};
+use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, append_cell};
 
 /// The place of a column that the row omits. Like [`NULL`], it is outside every pool, and so reads as NULL.
 pub(super) const OMITTED: i32 = 0;
@@ -80,38 +80,37 @@ impl<'c> Values<'c> {
     }
 
     /// Returns the statements that declare the cursors. The second is left out if there are no arrays.
-    pub(super) fn cursors(&self, program: &[i32], ends: &[i32]) -> Vec<BoundStatement> {
-        let mut cursor =
-            BoundStatement::plain("DECLARE oncesink_values NO SCROLL CURSOR FOR SELECT ".to_owned());
-        for numbers in [program, ends] {
-            let numbers: Vec<[u8; 4]> = numbers.iter().map(|number| number.to_be_bytes()).collect();
-            select_array(&mut cursor, INTEGER, &numbers);
-        }
+    pub(super) fn cursors(&self, program: &[i32]) -> Vec<BoundStatement> {
+        let sql = "DECLARE oncesink_values NO SCROLL CURSOR FOR SELECT ".to_owned();
+        let mut cursor = BoundStatement { sql, parameters: Vec::new(), prepared: StatementReuse::Named };
+        select_array(
+            &mut cursor,
+            INTEGER,
+            &Vec::from_iter(program.iter().map(|number| number.to_be_bytes())),
+        );
         self.pools.iter().for_each(|(pool, values)| select_array(&mut cursor, *pool, values));
         [cursor].into_iter().chain((!self.arrays.is_empty()).then(|| self.array_cursor())).collect()
     }
 
     fn array_cursor(&self) -> BoundStatement {
-        let (mut rows, mut parameters, mut bytes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut parameters = Vec::new();
         for (column, value) in &self.arrays {
-            let start = bytes.len();
-            bytes.extend_from_slice(value);
-            parameters
-                .push(BinaryParameter { oid: self.array_types[*column], value: Some(start..bytes.len()) });
+            parameters.push(BinaryParameter { oid: self.array_types[*column], bytes: value.to_vec() });
             let (before, after) =
                 ("NULL, ".repeat(*column), ", NULL".repeat(self.array_types.len() - column - 1));
             rows.push(format!("({before}${}{after})", parameters.len()));
         }
         let sql = format!("DECLARE oncesink_arrays NO SCROLL CURSOR FOR VALUES {}", rows.join(", "));
-        BoundStatement { sql, parameters, bytes, prepared: StatementReuse::Once }
+        BoundStatement { sql, parameters, prepared: StatementReuse::Once }
     }
 }
 
 /// Appends an array parameter to a select list.
 fn select_array(select: &mut BoundStatement, pool: PoolType<'_>, values: &[impl AsRef<[u8]>]) {
-    let start = select.bytes.len();
-    statement::array(pool.oid, values.iter().map(|value| Some(value.as_ref())), &mut select.bytes);
+    let mut array = BinaryParameter::array(pool.array_oid, pool.oid, values.len());
+    values.iter().for_each(|value| append_cell(Some(value.as_ref()), &mut array.bytes));
     let separator = if select.parameters.is_empty() { "" } else { ", " };
-    select.parameters.push(BinaryParameter { oid: pool.array_oid, value: Some(start..select.bytes.len()) });
+    select.parameters.push(array);
     select.sql += &format!("{separator}${}::{}[]", select.parameters.len(), pool.sql);
 }

@@ -4,6 +4,7 @@
 //! runs after the rows were sent, while our lock on the table blocks any ALTER. A binary COPY declares no
 //! types, so without the check an altered column could misinterpret our bytes.
 
+mod behaviour;
 pub(crate) mod declared;
 mod identity;
 mod kind;
@@ -20,6 +21,7 @@ use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
 use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
+use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
@@ -73,20 +75,14 @@ pub struct Table {
     pub(crate) cascades: bool,
     /// The objects that can make a copy wrong. They are read only if the table is a copy.
     pub(crate) objects: Vec<TableObject>,
-    /// Whether a constraint between rows of this table is checked at the end of a statement, as a foreign key
-    /// to the table itself is. Rows can then be valid together, but not one at a time.
-    pub(crate) checks_rows_together: bool,
+    pub(crate) behaviour: TableBehaviour,
+    pub(crate) triggers: behaviour::TriggerTypes,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.
     pub(crate) may_lock: bool,
-    /// Whether our role may create temporary tables.
-    pub(crate) may_stage: bool,
     /// Whether other tables inherit from this one, as the chunks of a TimescaleDB hypertable do.
     pub(crate) has_children: bool,
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
-    /// Whether a new row may need columns that are not marked as required. Only the server knows which columns
-    /// a trigger fills, and whether a domain over another domain accepts NULL.
-    pub(crate) may_require_more: bool,
     /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
     pub(crate) overriding: bool,
     /// The columns of each unique index that is not partial, deferrable or on an expression.
@@ -112,7 +108,12 @@ impl Table {
     /// Without the lock, another transaction can delete a row between the probe and our UPDATE, which leaves
     /// the table as if the UPDATE had come first.
     pub(crate) fn row_lock(&self) -> &'static str {
-        if self.rejects_row_locks.load(Ordering::Relaxed) { "" } else { " FOR UPDATE OF t" }
+        if self.rejects_row_locks.load(Ordering::Relaxed) { "" } else { " FOR NO KEY UPDATE OF t" }
+    }
+
+    /// Returns whether NULL in a new row is the same as omitting the column.
+    pub(crate) fn defaults_to_null(&self, column: usize) -> bool {
+        self.omissions.get(column).is_some_and(|omission| omission.default.as_deref() == Some("NULL"))
     }
 
     /// Returns the type of a column.
@@ -247,6 +248,10 @@ impl plan::Table for Table {
 
     fn objects(&self) -> &[TableObject] {
         &self.objects
+    }
+
+    fn behaviour(&self) -> &TableBehaviour {
+        &self.behaviour
     }
 
     fn deletes_reach_other_rows(&self) -> bool {

@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 
+use oncesink_sql::plan::dialect::POSTGRES;
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
@@ -41,7 +42,8 @@ const SELECT_LIST: &str = "
 /// What has the same effect as omitting a column from a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Omission {
-    /// The SQL expression of the value that a new row gets, or `None` if only the server can compute it.
+    /// The constant that a new row gets, or `None` if the default is left to the server. In our statement, the
+    /// names in an expression would be resolved again, which needs privileges that a stored default does not.
     pub(crate) default: Option<String>,
     /// Whether an update may assign the stored value. It may not if that would fire an `UPDATE OF` trigger,
     /// need another privilege, or check a domain constraint that old values can violate.
@@ -50,7 +52,26 @@ pub(crate) struct Omission {
 
 impl Omission {
     pub(super) fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
-        Ok(Self { default: row.try_get("default_sql")?, may_reassign: row.try_get("may_reassign")? })
+        let default: Option<String> = row.try_get("default_sql")?;
+        Ok(Self {
+            default: default.filter(|sql| is_constant(sql)),
+            may_reassign: row.try_get("may_reassign")?,
+        })
+    }
+}
+
+/// Returns whether a default, as the server prints it, is a literal whose type is on our search path. The
+/// literal of a type such as `regclass` is a name itself.
+fn is_constant(sql: &str) -> bool {
+    let Some(literal) = POSTGRES.first_token(sql) else { return false };
+    let is_keyword = ["NULL", "true", "false"].contains(&literal.text);
+    match sql[literal.text.len()..].strip_prefix("::") {
+        Some(name) => {
+            (is_keyword || sql.starts_with('\''))
+                && !name.starts_with("reg")
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || "_ []".contains(c))
+        }
+        None => (is_keyword && literal.text == sql) || sql.chars().all(|c| c.is_ascii_digit() || c == '.'),
     }
 }
 

@@ -23,7 +23,7 @@ const RELATION: &str = "
            has_schema_privilege(n.oid, 'USAGE') AS reachable,
            has_any_column_privilege(c.oid, 'SELECT') AS may_select, has_any_column_privilege(c.oid, 'INSERT') AS may_insert,
            has_any_column_privilege(c.oid, 'UPDATE') AS may_update, has_table_privilege(c.oid, 'DELETE') AS may_delete,
-           has_database_privilege(current_database(), 'TEMPORARY') AS may_stage, has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
+           has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
            row_security_active(c.oid) AS row_security, c.relkind = 'r' AND c.relhassubclass AS has_children,
            (WITH RECURSIVE reached (oid) AS (
                 SELECT k.confrelid FROM pg_catalog.pg_constraint k WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = c.oid
@@ -31,8 +31,6 @@ const RELATION: &str = "
                 SELECT UNNEST(ARRAY(SELECT k.confrelid FROM pg_catalog.pg_constraint k
                                      WHERE k.contype = 'f' AND k.confdeltype IN ('c', 'n', 'd') AND k.conrelid = r.oid)) FROM reached r)
             SELECT EXISTS (SELECT FROM reached WHERE reached.oid = c.oid)) AS cascades,
-           EXISTS (SELECT FROM pg_catalog.pg_constraint k WHERE k.conrelid = c.oid
-                      AND (k.confrelid = c.oid OR (k.contype IN ('p', 'u', 'x') AND k.condeferrable))) AS checks_rows_together,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
            EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = c.oid AND t.tgtype & 7 = 7 AND NOT t.tgisinternal
                       AND (NOT $3 OR t.tgenabled IN ('A', 'R'))) AS filled,
@@ -50,7 +48,7 @@ const COLUMNS: &str = "
     SELECT a.attname::text AS name, a.atttypid AS type_oid, a.atttypmod AS modifier, a.attnotnull AS not_null,
            a.attgenerated::text AS generated, a.attidentity::text AS identity, format_type(a.atttypid, a.atttypmod) AS type_name,
            a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS filled,
-           t.typtype = 'd' AS is_domain, a.attnotnull OR t.typnotnull AS needs_value,
+           a.attnotnull OR t.typnotnull AS needs_value,
            has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS insertable, has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS updatable,
            EXISTS (SELECT FROM pg_catalog.pg_collation c WHERE c.oid = a.attcollation AND NOT c.collisdeterministic) AS loose,
            @omission
@@ -83,9 +81,9 @@ const SIMILAR: &str = "
              WHERE lower(c.relname::text) = lower($1) AND c.relkind IN ('r', 'p') ORDER BY 1, 2 LIMIT 3) s";
 
 /// Computes a fingerprint for each table. It covers everything that the bytes of a COPY depend on. It also
-/// covers whatever could silently lose rows: being unlogged, rules, row-level security, and foreign or
-/// unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too, because
-/// another table may have taken it.
+/// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, row-level security, and
+/// foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too,
+/// because another table may have taken it.
 ///
 /// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
 /// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL
@@ -98,6 +96,10 @@ pub(crate) const FINGERPRINTS: &str = "
                || CASE WHEN c.relhasrules THEN
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
                   ELSE '' END
+               || CASE WHEN c.relhastriggers THEN
+                      (SELECT COALESCE(string_agg(format(' %s%s', g.tgtype, g.tgenabled), '' ORDER BY g.tgname), '')
+                         FROM pg_catalog.pg_trigger g WHERE g.tgrelid = c.oid AND NOT g.tgisinternal)
+                  ELSE '' END
                || CASE WHEN c.relkind = 'p' THEN
                       (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
                         WHERE l.oid = ANY (ARRAY(SELECT p.relid::oid FROM pg_catalog.pg_partition_tree(c.oid) p))
@@ -109,7 +111,7 @@ pub(crate) const FINGERPRINTS: &str = "
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relkind, n.nspname, may_defer) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, n.nspname, may_defer) f";
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
@@ -183,10 +185,8 @@ pub(crate) async fn read(
         name: relation.try_get("name")?,
         row_security: relation.try_get("row_security")?,
         cascades: relation.try_get("cascades")? && !tx.is_replica(),
-        checks_rows_together: relation.try_get("checks_rows_together")?,
         has_children: relation.try_get("has_children")?,
         may_lock: relation.try_get("may_lock")?,
-        may_stage: relation.try_get("may_stage")? && !tx.is_pooled(),
         ..Table::default()
     };
     refuse_unfit(&table, &relation, needs)?;
@@ -198,6 +198,7 @@ pub(crate) async fn read(
     for row in columns {
         add_column(&mut table, &row, &types, filled_by_trigger)?;
     }
+    super::behaviour::read(tx, &mut table).await?;
     for row in sqlx::query(UNIQUE).persistent(false).bind(table.oid).fetch_all(tx.sql()).await? {
         if row.try_get("is_primary")? {
             table.primary = row.try_get("columns")?;
@@ -235,7 +236,7 @@ pub(crate) struct TableFingerprint {
 
 impl TableFingerprint {
     /// Reads a row of [`FINGERPRINTS`].
-    pub(crate) fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
+    fn from_row(row: &PgRow) -> Result<Self, sqlx::Error> {
         Ok(Self {
             schema: row.try_get("schema")?,
             name: row.try_get("name")?,
@@ -379,7 +380,6 @@ fn add_column(
     if row.try_get("loose")? {
         table.nondeterministic.push(name.clone());
     }
-    table.may_require_more |= filled_by_trigger || row.try_get("is_domain")?;
     table.overriding |= identity == "a";
     table.omissions.push(Omission::from_row(row)?);
     table.types.push(column_type);

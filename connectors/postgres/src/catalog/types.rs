@@ -37,8 +37,7 @@ const TYPES: &str = "
      WHERE t.oid = ANY (ARRAY(SELECT oid FROM needed))";
 
 /// The Postgres type in which a column's values are sent. For a domain, this is the base type. The domain's
-/// constraints then apply when the row is written, and our temporary tables do not block changes to the
-/// domain.
+/// constraints then apply when the row is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ColumnType {
     /// The type of the value, or of its elements if it is an array.

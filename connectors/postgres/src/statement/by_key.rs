@@ -1,51 +1,68 @@
-//! Builds the statements that upsert, update and delete rows by key.
+//! Builds the statements that find, update and delete rows by key, and the clauses that they share.
 //!
 //! Upserts use ON CONFLICT, which always probes the index. MERGE can choose another plan for a source without
 //! statistics, and is not safe against concurrent inserts.
 
 use oncesink_sql::plan::dialect::POSTGRES_TEXT_FUNCTIONS;
 use oncesink_sql::plan::text_version;
-use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode, SelectedRows, WriteTarget};
+use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 
-use super::{WriteStatement, array, expression, single_row, stage};
+use super::{ARRAY_ROWS_MAX, RowSource, WriteStatement, expression, single_row};
 use crate::catalog::Table;
 use crate::quote;
-use crate::statement::insert::into;
+use crate::sink::{Run, TableChanges};
 
-/// Above this many rows a staging table costs less than arrays.
-const UNNEST_ROWS_MAX: usize = 1000;
 /// The number of index searches that a [`key_filter`] may cost one statement.
 const FILTER_STEPS_MAX: usize = 250_000;
 
 /// Returns the statements that delete the rows with these keys. A key without a row is not an error.
-pub(super) fn deletes(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
-    chosen: SelectedRows<'_>,
-) -> Vec<WriteStatement> {
-    let table = &*target.table;
-    let columns = &chosen.group.columns;
-    let delete = |source: array::RowSource| {
-        let sql = match (columns.as_slice(), columns.first().and_then(|column| table.column_type(*column))) {
-            ([column], Some(column_type)) if column_type.cast.is_none() => {
-                let name = quote::list(table.names(&[*column]));
-                format!("DELETE FROM {} WHERE {name} = ANY ($1::{}[])", table.sql(), column_type.sql)
-            }
-            _ => format!(
-                "DELETE FROM {} AS t USING {} AS k ({}) WHERE {}{}{}",
-                table.sql(),
-                source.from,
-                quote::list(table.names(columns)),
-                same_key(table, &target.key, column_of(table, "k")),
-                key_filter(target, columns, &source),
-                unless_older(table, merge, columns, "AND", column_of(table, "k"))
-            ),
-        };
-        source.statement(sql)
+pub(super) fn deletes(run: &Run<'_>) -> Vec<WriteStatement> {
+    let table = &*run.step.work.table;
+    if let [column] = run.columns[..]
+        && let Some(is_listed) = is_listed(run, column)
+    {
+        let sql = format!("DELETE FROM {} AS t WHERE {is_listed}", table.sql());
+        return vec![WriteStatement::Bound(RowSource::new(table, run.rows, &run.columns).bound(sql))];
+    }
+    joined(run, &format!("DELETE FROM {} AS t USING", table.sql()))
+}
+
+/// Returns the statements that update the given columns of existing rows.
+pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
+    let TableChanges { table, key, changes, .. } = run.step.work;
+    let merge = changes.merge();
+    let stored = merge.stored_columns(&run.columns);
+    let set = assignments(table, key, merge, &stored, &[], |column| expression::value(table, merge, column));
+    if set.is_empty() {
+        return Vec::new();
+    }
+    joined(run, &format!("UPDATE {} AS t SET {} FROM", table.sql(), set.join(", ")))
+}
+
+/// Completes a statement that joins the table `t` with the rows `k` of a run.
+fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
+    let TableChanges { table, key, changes, .. } = run.step.work;
+    let statement = |rows| {
+        let source = RowSource::new(table, rows, &run.columns);
+        let sql = format!(
+            "{beginning} {} AS k ({}) WHERE {}{}{}",
+            source.from(),
+            expression::aliases(table, changes.merge(), &run.columns),
+            same_key(table, key, column_of(table, "k")),
+            key_filter(run),
+            unless_older(table, changes.merge(), &run.columns, "AND", column_of(table, "k"))
+        );
+        WriteStatement::Bound(source.bound(sql))
     };
-    // Key columns are narrow, so one statement can hold any number of keys unless it needs a filter.
-    let rows = if columns.len() == 1 { usize::MAX } else { joined_rows_max(target) };
-    array::arrays(table, chosen, columns, rows).map(delete).collect()
+    run.rows.chunks(joined_rows_max(run.step.work)).map(statement).collect()
+}
+
+/// Returns the condition that a column of `t` has one of the values in its array, unless the server parses them.
+fn is_listed(run: &Run<'_>, column: usize) -> Option<String> {
+    let table = &*run.step.work.table;
+    let column_type = table.column_type(column).filter(|column_type| column_type.cast.is_none())?;
+    let parameter = run.columns.iter().position(|other| *other == column)? + 1;
+    Some(format!("{} = ANY (${parameter}::{}[])", column_of(table, "t")(column), column_type.sql))
 }
 
 /// Repeats the keys of a join as conditions on the table alone.
@@ -53,77 +70,37 @@ pub(super) fn deletes(
 /// TimescaleDB uses only such conditions to choose the rows that an UPDATE or DELETE must decompress. For a
 /// plain join it decompresses the whole table. The filter slows an index scan down, so other tables get it
 /// only for a single row. That way a batch that is split far enough always has it.
-fn key_filter(target: &WriteTarget<Table>, columns: &[usize], source: &array::RowSource) -> String {
-    let table = &*target.table;
-    if !table.has_children && source.rows.len() > 1 {
+fn key_filter(run: &Run<'_>) -> String {
+    let work = run.step.work;
+    if !work.table.has_children && run.rows.len() > 1 {
         return String::new();
     }
-    let condition = |column: &usize| {
-        let name = quote::identifier(&table.columns.get(*column)?.name);
-        Some(format!(" AND t.{name} {}", source.values_of(table, columns, *column)?))
-    };
-    target.key.iter().filter_map(condition).collect()
+    work.key.iter().filter_map(|column| Some(format!(" AND {}", is_listed(run, *column)?))).collect()
 }
 
 /// Returns how many rows one statement may join with the table. With a [`key_filter`], an index scan may try
 /// every combination of the listed values for each row.
-fn joined_rows_max(target: &WriteTarget<Table>) -> usize {
-    if !target.table.has_children {
-        return usize::MAX;
+fn joined_rows_max(work: &TableChanges) -> usize {
+    if !work.table.has_children {
+        return ARRAY_ROWS_MAX;
     }
-    let exponent = u32::try_from(target.key.len() + 1).unwrap_or(u32::MAX);
+    let exponent = u32::try_from(work.key.len() + 1).unwrap_or(u32::MAX);
     let fits = |rows: &usize| rows.checked_pow(exponent).is_some_and(|steps| steps <= FILTER_STEPS_MAX);
-    (1..=UNNEST_ROWS_MAX).take_while(fits).count()
+    (1..=ARRAY_ROWS_MAX).take_while(fits).count()
 }
 
-/// Adds the statements that insert new rows and update the given columns of existing ones. For
-/// `insert-ignore`, existing rows stay unchanged.
-pub(super) fn upsert(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
-    chosen: SelectedRows<'_>,
-    nth: usize,
-    statements: &mut Vec<WriteStatement>,
-) {
-    let table = &*target.table;
-    let columns = &chosen.group.columns;
-    let stored = &*merge.stored_columns(columns);
-    let conflict = on_conflict(target, merge, stored, &[]);
-    if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) {
-        let merge = |staged: &str| {
-            let names = quote::list(table.names(columns));
-            format!("INSERT INTO {} SELECT {names} FROM {staged} AS k{conflict}", into(table, columns))
-        };
-        statements.push(stage::statement(table, chosen, nth, merge));
-        return;
-    }
-    let into = into(table, stored);
-    statements.extend(array::default_chunks(table, chosen, columns).map(|source| {
-        let select = expression::select(table, merge, columns, &source.from);
-        source.statement(format!("INSERT INTO {into} {select}{conflict}"))
-    }));
-}
-
-/// The parameters of expressions are never staged, so that no table holds their values.
-fn may_stage(table: &Table, merge: &MergeRules) -> bool {
-    table.may_stage && !merge.has_expressions()
-}
-
-/// Returns the ON CONFLICT clause. See [`assignments`] for `optional`.
-pub(super) fn on_conflict(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
-    columns: &[usize],
-    optional: &[usize],
-) -> String {
-    let table = &*target.table;
-    let key = match target.key.as_slice() {
+/// Returns the ON CONFLICT clause, if the mode has one. See [`assignments`] for `optional`.
+pub(super) fn on_conflict(work: &TableChanges, columns: &[usize], optional: &[usize]) -> String {
+    let merge = work.changes.merge();
+    let table = &*work.table;
+    let key = match work.key.as_slice() {
         [] => String::new(),
         key => format!(" ({})", quote::list(table.names(key))),
     };
-    let set = match target.mode {
+    let set = match work.mode {
+        Mode::Insert => return String::new(),
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &target.key, merge, columns, optional, column_of(table, "EXCLUDED")),
+        _ => assignments(table, &work.key, merge, columns, optional, column_of(table, "EXCLUDED")),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
@@ -135,52 +112,22 @@ pub(super) fn on_conflict(
     )
 }
 
-/// Selects the positions of the keys that have a row in the table `t`. Returns `None` if there are no keys.
-pub(super) fn probe(table: &Table, key: &[usize], chosen: SelectedRows<'_>) -> Option<WriteStatement> {
-    let source = array::arrays(table, chosen, key, usize::MAX).next()?;
+/// Selects the positions of the keys that have a row in the table `t`.
+pub(super) fn probe(run: &Run<'_>) -> WriteStatement {
+    let TableChanges { table, key, .. } = run.step.work;
+    let source = RowSource::new(table, run.rows, key);
     let sql = format!(
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
-        source.numbered(table, key),
+        source.numbered(),
         quote::list(table.names(key)),
         table.sql(),
         same_key(table, key, column_of(table, "k"))
     );
-    Some(WriteStatement::Probe { ask: source.bound(sql), sources: chosen.sources.to_vec() })
-}
-
-/// Adds the statements that update the given columns of existing rows.
-pub(super) fn update(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
-    chosen: SelectedRows<'_>,
-    nth: usize,
-    statements: &mut Vec<WriteStatement>,
-) {
-    let columns = &chosen.group.columns;
-    let (table, key) = (&*target.table, &target.key);
-    let stored = merge.stored_columns(columns);
-    let set = assignments(table, key, merge, &stored, &[], |column| expression::value(table, merge, column));
-    if set.is_empty() {
-        return;
+    let mut sources = Vec::new();
+    for (row, position) in run.rows.iter().zip(1..) {
+        sources.extend(row.sources.iter().map(|record| (position, (run.step.work_index, *record))));
     }
-    let update = |from: &str, filter: &str| {
-        format!(
-            "UPDATE {} AS t SET {} FROM {from} WHERE {}{filter}{}",
-            table.sql(),
-            set.join(", "),
-            same_key(table, key, column_of(table, "k")),
-            unless_older(table, merge, columns, "AND", column_of(table, "k"))
-        )
-    };
-    if chosen.len() > UNNEST_ROWS_MAX && may_stage(table, merge) && !table.has_children {
-        statements.push(stage::statement(table, chosen, nth, |staged| update(&format!("{staged} AS k"), "")));
-        return;
-    }
-    let names = expression::aliases(table, merge, columns);
-    statements.extend(array::at_most(table, chosen, columns, joined_rows_max(target)).map(|source| {
-        let sql = update(&format!("{} AS k ({names})", source.from), &key_filter(target, columns, &source));
-        source.statement(sql)
-    }));
+    WriteStatement::Probe { query: source.bound(sql), sources }
 }
 
 /// Returns the SET assignments for the given columns, except for key and identity columns. An `optional`

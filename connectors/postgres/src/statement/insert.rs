@@ -1,59 +1,64 @@
-//! Builds the statements for plain inserts. It uses COPY for many rows and UNNEST for few.
+//! Builds the statements that insert or upsert a run of rows. Both write the rows in the order of the run.
 
-use oncesink_sql::plan::{MergeRules, SelectedRows};
+use oncesink_sql::plan::Mode;
 
-use super::{WriteStatement, array, expression};
+use super::{ARRAY_ROWS_MAX, RowSource, WriteStatement, append_cell, by_key, expression};
 use crate::catalog::Table;
-use crate::quote;
+use crate::sink::Run;
+use crate::{parsing, quote};
 
 /// The header of a binary COPY: the signature, no flags and no extension. See "Binary Format" in the Postgres
 /// documentation of COPY.
 const COPY_HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
 /// The trailer of a binary COPY, which is a field count of -1.
 const COPY_TRAILER: [u8; 2] = (-1_i16).to_be_bytes();
-/// A group with more rows than this uses COPY. For fewer rows, its extra round trips cost more than it saves.
+/// A run with more rows than this uses COPY. For fewer rows, its extra round trips cost more than it saves.
 const UNNEST_ROWS_MAX: usize = 200;
 
-/// Returns the statements that insert the chosen rows.
-pub(super) fn insert(table: &Table, merge: &MergeRules, chosen: SelectedRows<'_>) -> Vec<WriteStatement> {
-    let columns = &chosen.group.columns;
-    let may_copy = !table.row_security && !merge.has_expressions() && !has_cast(table, columns);
-    if chosen.len() > UNNEST_ROWS_MAX && may_copy {
-        let sql = format!(
-            "COPY {} ({}) FROM STDIN (FORMAT binary)",
-            table.sql(),
-            quote::list(table.names(columns))
-        );
-        return vec![WriteStatement::Copy { sql, bytes: copy_bytes(chosen) }];
-    }
-    let into = into(table, &merge.stored_columns(columns));
-    let insert = |source: array::RowSource| {
-        let select = expression::select(table, merge, columns, &source.from);
-        source.statement(format!("INSERT INTO {into} {select}"))
-    };
-    array::default_chunks(table, chosen, columns).map(insert).collect()
+/// A binary COPY cannot handle conflicts, apply policies, evaluate expressions or parse text.
+pub(super) fn is_worth_a_copy(run: &Run<'_>) -> bool {
+    let work = run.step.work;
+    run.rows.len() > UNNEST_ROWS_MAX
+        && work.mode == Mode::Insert
+        && !work.table.row_security
+        && !work.changes.merge().has_expressions()
+        && !parsing::has_parsed_values(run)
 }
 
-/// Whether the server parses some of these columns, which a binary COPY cannot ask it to do.
-fn has_cast(table: &Table, columns: &[usize]) -> bool {
-    columns.iter().any(|column| table.cast(*column).is_some())
+pub(super) fn copy(run: &Run<'_>) -> WriteStatement {
+    let table = &run.step.work.table;
+    let size: usize = run.rows.iter().map(|row| row.group.row(row.index).len()).sum();
+    let mut bytes = Vec::with_capacity(COPY_HEADER.len() + size + COPY_TRAILER.len());
+    bytes.extend_from_slice(COPY_HEADER);
+    for row in run.rows {
+        if row.group.columns.len() == run.columns.len() {
+            bytes.extend_from_slice(row.group.row(row.index));
+        } else {
+            bytes.extend_from_slice(&(run.columns.len() as i16).to_be_bytes());
+            row.cells(&run.columns).for_each(|cell| append_cell(cell, &mut bytes));
+        }
+    }
+    bytes.extend_from_slice(&COPY_TRAILER);
+    let names = quote::list(table.names(&run.columns));
+    WriteStatement::Copy { sql: format!("COPY {} ({names}) FROM STDIN (FORMAT binary)", table.sql()), bytes }
+}
+
+/// Returns the statements that insert the rows, and handle conflicts as the mode says.
+pub(super) fn from_arrays(run: &Run<'_>) -> Vec<WriteStatement> {
+    let work = run.step.work;
+    let stored = work.changes.merge().stored_columns(&run.columns);
+    let into = into(&work.table, &stored);
+    let conflict = by_key::on_conflict(work, &stored, &[]);
+    let insert = |rows| {
+        let source = RowSource::new(&work.table, rows, &run.columns);
+        let select = expression::select(&work.table, work.changes.merge(), &run.columns, &source.from());
+        WriteStatement::Bound(source.bound(format!("INSERT INTO {into} {select}{conflict}")))
+    };
+    run.rows.chunks(ARRAY_ROWS_MAX).map(insert).collect()
 }
 
 /// Returns the target of an INSERT: the table, the columns and, if needed, `OVERRIDING SYSTEM VALUE`.
 pub(super) fn into(table: &Table, columns: &[usize]) -> String {
     let overriding = if table.overriding { " OVERRIDING SYSTEM VALUE" } else { "" };
     format!("{} AS t ({}){overriding}", table.sql(), quote::list(table.names(columns)))
-}
-
-/// Returns the complete binary COPY stream for the chosen rows.
-pub(super) fn copy_bytes(chosen: SelectedRows<'_>) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(COPY_HEADER.len() + chosen.group.bytes().len() + COPY_TRAILER.len());
-    bytes.extend_from_slice(COPY_HEADER);
-    if chosen.len() == chosen.group.len() && chosen.rows.is_sorted() {
-        bytes.extend_from_slice(chosen.group.bytes());
-    } else {
-        chosen.rows.iter().for_each(|row| bytes.extend_from_slice(chosen.group.row(*row)));
-    }
-    bytes.extend_from_slice(&COPY_TRAILER);
-    bytes
 }

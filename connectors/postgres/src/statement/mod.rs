@@ -1,5 +1,5 @@
-//! Turns encoded rows into statements. It uses binary COPY for many rows, UNNEST for few, and a staging table
-//! for many rows that are written by key. [`single_row`] has the statements for the steps of a block.
+//! Turns a run of rows into statements. Many plain inserts use binary COPY, and all other rows are passed as
+//! arrays. [`single_row`] has the statements for the steps of a block.
 //!
 //! Invariants: SQL text contains only quoted table, column and type names, parameter numbers, OIDs and the
 //! expressions from the configuration and the catalog. Existing rows are updated in place and never deleted
@@ -10,22 +10,16 @@ mod by_key;
 mod expression;
 mod insert;
 pub(crate) mod single_row;
-mod stage;
 
-pub(crate) use array::array;
+pub(crate) use array::{RowSource, append_cell};
 
-use std::ops::Range;
+use oncesink_sql::plan::Mode;
+use oncesink_sql::sink::{MissingRow, Operation};
 
-use oncesink_sql::plan::{MergeRules, Mode, RecordPosition, SelectedRows, WriteTarget};
+use crate::sink::{Run, Step};
 
-use crate::catalog::Table;
-
-/// The maximum number of rows in one UNNEST. Longer arrays were measured to be slower.
-const UNNEST_CHUNK: usize = 1000;
-/// The maximum number of rows in one VALUES list.
-const VALUES_ROWS_MAX: usize = 500;
-/// The maximum number of parameters in one VALUES list. The protocol counts them in 16 bits.
-pub(crate) const VALUES_PARAMETERS_MAX: usize = 32_000;
+/// The maximum number of rows whose values are in the arrays of one statement.
+const ARRAY_ROWS_MAX: usize = 10_000;
 
 /// One write operation on a table, ready to be sent.
 #[derive(Debug)]
@@ -34,10 +28,10 @@ pub(crate) enum WriteStatement {
     Copy { sql: String, bytes: Vec<u8> },
     /// A statement with parameters in binary form.
     Bound(BoundStatement),
-    /// A COPY into the session's temporary staging table, followed by a statement that reads from it.
-    Staged { create: String, copy: String, bytes: Vec<u8>, merge: String },
-    /// A query for the keys that have a row. The records of the other keys are bad.
-    Probe { ask: BoundStatement, sources: Vec<Vec<RecordPosition>> },
+    /// A query for the positions of the keys that have a row. `sources` has the records that need each position.
+    Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)> },
+    /// A query that only parses the values of a column.
+    Parse { column: usize, query: BoundStatement },
 }
 
 /// A statement with parameters in binary form.
@@ -45,15 +39,7 @@ pub(crate) enum WriteStatement {
 pub(crate) struct BoundStatement {
     pub(crate) sql: String,
     pub(crate) parameters: Vec<BinaryParameter>,
-    pub(crate) bytes: Vec<u8>,
     pub(crate) prepared: StatementReuse,
-}
-
-impl BoundStatement {
-    /// Creates a statement without parameters.
-    pub(crate) fn plain(sql: String) -> Self {
-        Self { sql, parameters: Vec::new(), bytes: Vec::new(), prepared: StatementReuse::Named }
-    }
 }
 
 /// Whether a statement is prepared under a name for reuse, or its text is used only once.
@@ -63,66 +49,43 @@ pub(crate) enum StatementReuse {
     Once,
 }
 
-/// The type of a bind parameter and the range of its bytes. `None` means NULL.
-#[derive(Clone, Debug)]
+/// The type of a bind parameter, and its value in binary form.
+#[derive(Debug)]
 pub(crate) struct BinaryParameter {
     pub(crate) oid: u32,
-    pub(crate) value: Option<Range<usize>>,
+    pub(crate) bytes: Vec<u8>,
 }
 
-/// What a statement does with its rows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Action {
-    /// Deletes all rows of the table.
-    Truncate,
-    /// Locks the rows, and reports those that do not exist.
-    Probe,
-    Delete,
-    /// Inserts the rows, and handles conflicts as the write mode says.
-    Insert,
-    Update,
-    /// Runs the custom statement.
-    Custom,
+/// Returns whether a step locks the rows that it looks up. `insert-ignore` lacks the privilege for that.
+pub(crate) fn locks_rows(step: &Step<'_>) -> bool {
+    use Operation::{Find, Lock, Update, UpdateOrInsert};
+    step.work.mode.folds() && matches!(step.operation, Lock | Find | Update | UpdateOrInsert)
 }
 
-impl Action {
-    /// Returns whether a record is bad if this action finds no row for it.
-    pub(crate) fn needs_row(self, table: &Table) -> bool {
-        self == Self::Probe || table.statement.as_ref().is_some_and(|custom| custom.needs_row)
-    }
-
-    /// Returns the words that precede the name of the table in an error message.
-    pub(crate) fn keywords(self) -> &'static str {
-        match self {
-            Self::Truncate | Self::Delete => "DELETE FROM",
-            Self::Probe => "SELECT FROM",
-            Self::Insert => "INSERT INTO",
-            Self::Update => "UPDATE",
-            Self::Custom => "the statement in",
+/// Returns the statements for a whole run, or `None` if it can only be written row by row.
+pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+    let Step { work, operation, is_ordered, .. } = *run.step;
+    let table = &*work.table;
+    let fits_arrays =
+        run.columns.iter().all(|column| table.column_type(*column).is_some_and(|of| of.array_oid != 0));
+    // Rows that refer to each other may be valid only in one statement.
+    let needs_single_rows = is_ordered
+        && table.triggers.need_single_rows(work.mode == Mode::Upsert)
+        && !table.behaviour.refers_to_itself;
+    match operation {
+        Operation::Truncate | Operation::UpdateOrInsert | Operation::Custom => None,
+        Operation::Insert
+            if needs_single_rows || work.changes.merge().stored_columns(&run.columns).is_empty() =>
+        {
+            None
         }
+        Operation::Insert if insert::is_worth_a_copy(run) => Some(vec![insert::copy(run)]),
+        _ if !fits_arrays => None,
+        Operation::Insert => Some(insert::from_arrays(run)),
+        Operation::Lock | Operation::Find => Some(vec![by_key::probe(run)]),
+        // The planner chooses the order in which a join changes its rows.
+        Operation::Delete | Operation::Update if is_ordered => None,
+        Operation::Delete => Some(by_key::deletes(run)),
+        Operation::Update => Some([by_key::probe(run)].into_iter().chain(by_key::updates(run)).collect()),
     }
-}
-
-/// Returns the statements that apply an action to a whole group of rows, or `None` if it can only be applied
-/// row by row. `nth` distinguishes several writes to one table in the same transaction, so that none reads
-/// the rows that another has staged.
-pub(crate) fn for_group(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
-    action: Action,
-    chosen: SelectedRows<'_>,
-    nth: usize,
-) -> Option<Vec<WriteStatement>> {
-    let (table, columns) = (&*target.table, &chosen.group.columns);
-    let mut statements = Vec::new();
-    match action {
-        Action::Truncate | Action::Custom => return None,
-        Action::Insert if columns.is_empty() || merge.stored_columns(columns).is_empty() => return None,
-        Action::Probe => statements.extend(by_key::probe(table, &target.key, chosen)),
-        Action::Delete => statements = by_key::deletes(target, merge, chosen),
-        Action::Insert if target.mode == Mode::Insert => statements = insert::insert(table, merge, chosen),
-        Action::Insert => by_key::upsert(target, merge, chosen, nth, &mut statements),
-        Action::Update => by_key::update(target, merge, chosen, nth, &mut statements),
-    }
-    Some(statements)
 }

@@ -3,10 +3,12 @@
 //! Invariant: rows with different columns share a statement only if it has the same effect for each of them
 //! as a statement that names just its own columns.
 
-use oncesink_sql::plan::{MergeRules, Mode, WriteTarget};
+use oncesink_sql::plan::Mode;
+use oncesink_sql::sink::Operation;
 
-use super::{Action, by_key, insert};
+use super::{by_key, insert};
 use crate::catalog::Table;
+use crate::sink::{Step, TableChanges};
 
 /// Returns the variable that holds the value of a column. A value of an unsupported type can only be NULL.
 pub(crate) fn value(table: &Table, column: usize) -> String {
@@ -24,29 +26,26 @@ pub(crate) fn is_present(column: usize) -> String {
 /// What the rows of a target must have in common to share a statement.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Shape {
-    pub(crate) action: Action,
+    operation: Operation,
     version: Option<usize>,
     /// The columns of the row that cannot be optional.
     fixed: Vec<usize>,
     /// Whether an existing row is updated. A row that has only its key must not fire update triggers.
-    pub(crate) updates: bool,
+    updates: bool,
 }
 
 impl Shape {
     /// Returns the shape of a row that has these columns.
-    pub(crate) fn new(
-        target: &WriteTarget<Table>,
-        merge: &MergeRules,
-        action: Action,
-        columns: &[usize],
-    ) -> Self {
-        let table = &*target.table;
-        let inserts = action == Action::Insert;
-        let updates = (action == Action::Update || (inserts && target.mode == Mode::Upsert))
+    pub(crate) fn new(step: &Step<'_>, columns: &[usize]) -> Self {
+        let Step { work, operation, .. } = *step;
+        let table = &*work.table;
+        let merge = work.changes.merge();
+        let inserts = matches!(operation, Operation::Insert | Operation::UpdateOrInsert);
+        let updates = (operation == Operation::Update || (inserts && work.mode == Mode::Upsert))
             && merge
                 .stored_columns(columns)
                 .iter()
-                .any(|column| by_key::is_assigned(table, &target.key, *column));
+                .any(|column| by_key::is_assigned(table, &work.key, *column));
         let may_be_optional = |column: usize| {
             let omission = table.omissions.get(column).filter(|_| !merge.is_parameter(column));
             table.column_type(column).is_some()
@@ -55,70 +54,74 @@ impl Shape {
                 })
         };
         let fixed = columns.iter().copied().filter(|column| !may_be_optional(*column)).collect();
-        Self { action, version: merge.version_among(columns), fixed, updates }
+        Self { operation, version: merge.version_among(columns), fixed, updates }
     }
 }
 
-/// Returns the statement for rows that have these columns, of which each may omit the `optional` ones.
-pub(crate) fn sql(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
-    action: Action,
-    columns: &[usize],
-    optional: &[usize],
-) -> String {
-    let (table, name) = (&*target.table, target.table.sql());
-    let stored = merge.stored_columns(columns);
-    let new = |column| merge.value_sql(column, |column| value(table, column));
-    let same_key = by_key::same_key(table, &target.key, new);
-    let unless_older = by_key::unless_older(table, merge, columns, "AND", new);
-    match action {
-        Action::Custom => table.statement.as_ref().map(|custom| custom.sql.clone()).unwrap_or_default(),
-        // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
-        Action::Truncate => format!("DELETE FROM {name}"),
-        Action::Probe => format!("PERFORM 1 FROM {name} AS t WHERE {same_key}"),
-        Action::Delete => format!("DELETE FROM {name} AS t WHERE {same_key}{unless_older}"),
-        Action::Update => {
-            let set = by_key::assignments(table, &target.key, merge, &stored, optional, new);
-            format!("UPDATE {name} AS t SET {} WHERE {same_key}{unless_older}", set.join(", "))
-        }
-        Action::Insert => {
-            let conflict = match target.mode {
-                Mode::Insert => String::new(),
-                _ => by_key::on_conflict(target, merge, &stored, optional),
-            };
-            if stored.is_empty() {
-                return format!("INSERT INTO {name} DEFAULT VALUES{conflict}");
-            }
-            let inserted =
-                |column: &usize| match default(table, *column).filter(|_| optional.contains(column)) {
-                    Some(default) => {
-                        format!("CASE WHEN {} THEN {} ELSE {default} END", is_present(*column), new(*column))
-                    }
-                    None => new(*column),
-                };
-            let values: Vec<String> = stored.iter().map(inserted).collect();
-            format!("INSERT INTO {} VALUES ({}){conflict}", insert::into(table, &stored), values.join(", "))
-        }
-    }
+/// The commands that write one row.
+#[derive(Debug)]
+pub(crate) struct RowCommands {
+    pub(crate) first: String,
+    /// The command that follows if the first one has found a row.
+    pub(crate) if_found: Option<String>,
+    /// The command that follows if it has not.
+    pub(crate) if_missing: Option<String>,
 }
 
-/// Returns an upsert that updates the existing row if the new row lacks a value. `ON CONFLICT` alone fails
-/// then, because the server checks the new row before it looks for a conflict.
-pub(crate) fn upsert_or_update(
-    target: &WriteTarget<Table>,
-    merge: &MergeRules,
+/// The command with which a block reports that the row of its current step is missing.
+const REPORT_MISSING: &str = "oncesink_missing := array_append(oncesink_missing, oncesink_at)";
+
+/// Returns the commands for rows that have these columns, of which each may omit the `optional` ones.
+///
+/// A row is looked up before it is updated. An UPDATE alone would not find it if its version is newer, or if a
+/// trigger suppresses the change.
+pub(crate) fn commands(
+    work: &TableChanges,
     shape: &Shape,
     columns: &[usize],
     optional: &[usize],
-) -> String {
-    let [upsert, probe, update] = [Action::Insert, Action::Probe, Action::Update]
-        .map(|action| sql(target, merge, action, columns, optional));
-    let update = if shape.updates { &update } else { "NULL" };
-    format!(
-        "BEGIN {upsert}; EXCEPTION WHEN not_null_violation THEN {probe}; IF NOT FOUND THEN RAISE; END IF; \
-         {update}; END"
-    )
+) -> RowCommands {
+    let table = &*work.table;
+    let merge = work.changes.merge();
+    let name = table.sql();
+    let stored = merge.stored_columns(columns);
+    let new = |column| merge.value_sql(column, |column| value(table, column));
+    let same_key = by_key::same_key(table, &work.key, new);
+    let unless_older = by_key::unless_older(table, merge, columns, "AND", new);
+    let lookup = format!("PERFORM 1 FROM {name} AS t WHERE {same_key}");
+    let update = (shape.updates && shape.operation != Operation::Insert).then(|| {
+        let set = by_key::assignments(table, &work.key, merge, &stored, optional, new);
+        format!("UPDATE {name} AS t SET {} WHERE {same_key}{unless_older}", set.join(", "))
+    });
+    let report = Some(REPORT_MISSING.to_owned());
+    let (first, if_missing) = match (shape.operation, &table.statement) {
+        (_, Some(custom)) => (custom.sql.clone(), report.filter(|_| custom.needs_row)),
+        // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
+        (Operation::Truncate, _) => (format!("DELETE FROM {name}"), None),
+        (Operation::Delete, _) => (format!("DELETE FROM {name} AS t WHERE {same_key}{unless_older}"), None),
+        (Operation::Lock, _) => (lookup, None),
+        (Operation::Find | Operation::Update, _) => (lookup, report),
+        (Operation::UpdateOrInsert, _) => (lookup, Some(insert_row(work, &stored, optional))),
+        (Operation::Insert | Operation::Custom, _) => (insert_row(work, &stored, optional), None),
+    };
+    RowCommands { first, if_found: update, if_missing }
+}
+
+fn insert_row(work: &TableChanges, stored: &[usize], optional: &[usize]) -> String {
+    let table = &*work.table;
+    let conflict = by_key::on_conflict(work, stored, optional);
+    if stored.is_empty() {
+        return format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
+    }
+    let inserted = |column: &usize| {
+        let new = work.changes.merge().value_sql(*column, |column| value(table, column));
+        match default(table, *column).filter(|_| optional.contains(column)) {
+            Some(default) => format!("CASE WHEN {} THEN {new} ELSE {default} END", is_present(*column)),
+            None => new,
+        }
+    };
+    let values: Vec<String> = stored.iter().map(inserted).collect();
+    format!("INSERT INTO {} VALUES ({}){conflict}", insert::into(table, stored), values.join(", "))
 }
 
 /// Returns the default of a column, unless it is NULL like the variable of an omitted column. It is cast to

@@ -29,34 +29,6 @@ struct ServerError<'e> {
     session_alive: bool,
 }
 
-/// An error that a PL/pgSQL block has caught. The message may quote a value.
-#[derive(serde::Deserialize)]
-pub(crate) struct CaughtError {
-    pub(crate) state: String,
-    message: String,
-    is_raised: bool,
-    schema: Option<String>,
-    pub(crate) table: Option<String>,
-    pub(crate) column: Option<String>,
-    pub(crate) constraint: Option<String>,
-}
-
-impl CaughtError {
-    /// Classifies the error as if the server had sent it.
-    pub(crate) fn classify(&self) -> Failure {
-        let table = qualified(self.schema.as_deref(), self.table.as_deref());
-        classify(ServerError {
-            state: &self.state,
-            message: &self.message,
-            routine: self.is_raised.then_some(RAISE_ROUTINE),
-            constraint: self.constraint.as_deref(),
-            location: ErrorLocation { table, column: self.column.clone() },
-            context: ErrorContext::Nested,
-            session_alive: true,
-        })
-    }
-}
-
 fn qualified(schema: Option<&str>, table: Option<&str>) -> Option<String> {
     table.map(|table| schema.map_or_else(|| table.to_owned(), |schema| format!("{schema}.{table}")))
 }

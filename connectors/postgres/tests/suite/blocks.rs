@@ -1,6 +1,8 @@
 //! Rows with different columns share the statements of a block, with the same result as if each had its own.
 
-use oncesink::Class;
+use std::time::Duration;
+
+use oncesink::{Class, sqlx};
 
 use crate::fixture::{Fixture, batch, failure};
 
@@ -95,7 +97,7 @@ async fn a_default_that_changes_under_an_open_sink_is_noticed() {
 
 #[tokio::test]
 async fn an_error_names_the_table_of_its_step() {
-    let sql = "CREATE TABLE t (id int CHECK (id <> 5), a int, b int, c int); CREATE TABLE u (LIKE t); CREATE TABLE v (LIKE t)";
+    let sql = "CREATE TABLE t (id int CHECK (id <> 5), a int DEFAULT 0, b int, c int); CREATE TABLE u (LIKE t); CREATE TABLE v (LIKE t)";
     let fixture = Fixture::new("step_error", sql).await;
     let tables = r#"[{"table":"u"},{"table":"t"},{"table":"v"}]"#;
     let failure = failure(fixture.put_with(tables, batch(&subsets(&THREE_FIELDS))).await.unwrap_err());
@@ -109,4 +111,49 @@ async fn partial_rows_with_versions_are_applied_in_the_order_of_their_records() 
     let table = r#"{"mode":"upsert","key_from":"value","delete":"none","newer":"v"}"#;
     fixture.put_with(table, batch(&records)).await.unwrap();
     assert_eq!(fixture.rows("TABLE t").await, [r#"{"id":1,"v":3,"a":3,"b":2}"#]);
+}
+
+#[tokio::test]
+async fn a_first_default_is_noticed_by_a_statement_that_sends_null_for_omitted_columns() {
+    let fixture = Fixture::new("first_default", "CREATE TABLE t (id int, a int, b int, c int)").await;
+    let sink = fixture.open("{}", &["t"]).await.unwrap();
+    fixture.schema.execute("ALTER TABLE t ALTER a SET DEFAULT 3").await;
+    let error = fixture.write(&sink, &mut batch(&subsets(&THREE_FIELDS))).await.unwrap_err();
+    assert_eq!(failure(error).class, Class::StaleCatalog);
+}
+
+#[tokio::test]
+async fn a_new_after_trigger_is_noticed_and_sees_no_row_of_a_later_record() {
+    let fixture = Fixture::new("after", "CREATE TABLE t (id int); CREATE TABLE seen (id int, n int)").await;
+    let sink = fixture.open("{}", &["t"]).await.unwrap();
+    let trigger = "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS
+            'BEGIN INSERT INTO seen SELECT NEW.id, count(*) FROM t; RETURN NULL; END';
+        CREATE TRIGGER note AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION note()";
+    fixture.schema.execute(trigger).await;
+    let records = Vec::from_iter((1..=600).map(|id| format!(r#"{{"id":{id}}}"#)));
+    let error = fixture.write(&sink, &mut batch(&records)).await.unwrap_err();
+    assert_eq!(failure(error).class, Class::StaleCatalog);
+    fixture.put_with("{}", batch(&records)).await.unwrap();
+    assert_eq!(fixture.schema.count("seen WHERE n = id").await, 600);
+}
+
+#[tokio::test]
+async fn rows_that_are_written_in_record_order_are_locked_in_key_order() {
+    let sql = "CREATE TABLE t (id int PRIMARY KEY, code int UNIQUE); INSERT INTO t VALUES (1), (2)";
+    let fixture = Fixture::new("lock_order", sql).await;
+    let mut other = fixture.begin().await;
+    let hold = "SELECT pg_backend_pid() FROM t WHERE id = 1 FOR UPDATE";
+    let holder: i32 = sqlx::query_scalar(hold).fetch_one(other.sql()).await.unwrap();
+    let lock_second_row = async {
+        let waiting = format!("pg_stat_activity WHERE {holder} = ANY (pg_blocking_pids(pid))");
+        while fixture.schema.count(&waiting).await == 0 {}
+        sqlx::query("SELECT FROM t WHERE id = 2 FOR UPDATE NOWAIT").execute(other.sql()).await.unwrap();
+        drop(other);
+    };
+    let table = by_key("upsert");
+    let write = fixture.put_with(&table, batch(&[r#"{"id":2,"code":2}"#, r#"{"id":1,"code":1}"#]));
+    let (written, locked) =
+        tokio::join!(write, tokio::time::timeout(Duration::from_secs(30), lock_second_row));
+    locked.unwrap();
+    assert_eq!(written.unwrap().total().records, 2);
 }

@@ -78,7 +78,7 @@ impl Fixture {
         let mut tx = self.begin().await;
         match sink.write(&mut tx, batch).await {
             Ok(written) => {
-                self.store.guard(&mut tx).await.unwrap();
+                self.store.guard(&mut tx).await?;
                 self.store.commit(tx).await.unwrap();
                 Ok(written)
             }
@@ -132,6 +132,11 @@ impl Fixture {
         let opened = TableSink::open(&keys, &["t".to_owned()], &mut tx).await;
         self.store.rollback(tx).await;
         self.write(&opened?, &mut batch).await
+    }
+
+    /// Writes the good records of a batch, and returns the bad ones.
+    pub(crate) async fn search(&self, table: &str, batch: Batch) -> Vec<BadRecord> {
+        crate::search::split_until_written(batch, async |batch| self.put_with(table, batch).await).await
     }
 
     /// Expects the values to be rejected, and returns the bad records.

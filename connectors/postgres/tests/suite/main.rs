@@ -16,5 +16,7 @@ mod properties;
 mod refusals;
 mod rejections;
 mod reports;
+#[path = "../../../sql/tests/shared/search.rs"]
+mod search;
 mod values;
 mod volume;

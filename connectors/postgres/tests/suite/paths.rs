@@ -119,6 +119,6 @@ async fn rows_under_row_level_security_go_without_copy() {
     assert_eq!(fixture.schema.count("t").await, 2500);
     assert_eq!(
         fixture.rows("SELECT path, count(*) AS n FROM paths GROUP BY path").await,
-        [r#"{"path":"unnest","n":3}"#]
+        [r#"{"path":"unnest","n":1}"#]
     );
 }

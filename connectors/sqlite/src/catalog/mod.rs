@@ -4,6 +4,7 @@
 //! while the write lock blocks any ALTER. SQLite stores any value, so without the check a column could get
 //! values that its new declaration does not allow.
 
+mod behaviour;
 mod clauses;
 pub(crate) mod declared;
 mod kind;
@@ -14,6 +15,7 @@ use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
 use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, TypedValue, quote};
+use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
@@ -36,7 +38,7 @@ pub struct Table {
     pub(crate) kinds: Vec<Option<ColumnType>>,
     /// For each column, the SQL expression of its default.
     pub(crate) defaults: Vec<Option<String>>,
-    /// The SQL definitions of the table and its indexes.
+    /// The SQL definitions of the table, its indexes and its triggers.
     pub(crate) fingerprint: String,
     /// The file's schema version when the table was read. If it is unchanged, so are all definitions.
     pub(crate) schema_version: i64,
@@ -44,6 +46,7 @@ pub struct Table {
     pub(crate) unique: Vec<UniqueIndex>,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
+    pub(crate) behaviour: TableBehaviour,
     /// The objects that can make a copy wrong. They are read only if the table is a copy.
     pub(crate) objects: Vec<TableObject>,
     /// The columns of the primary key.
@@ -184,6 +187,10 @@ impl plan::Table for Table {
 
     fn objects(&self) -> &[TableObject] {
         &self.objects
+    }
+
+    fn behaviour(&self) -> &TableBehaviour {
+        &self.behaviour
     }
 
     fn deletes_reach_other_rows(&self) -> bool {

@@ -48,11 +48,11 @@ const CASCADES: &str = "
              SELECT l.child FROM links AS l JOIN reached AS r ON l.parent = r.name COLLATE NOCASE)
     SELECT EXISTS (SELECT 1 FROM reached WHERE name = ?1 COLLATE NOCASE)";
 
-/// Lists the definitions of a table and its indexes, on which our values and statements depend.
+/// Lists the definitions of a table with its indexes and triggers, on which our values and statements depend.
 const FINGERPRINT: &str = "
     SELECT type || ' ' || name || ' ' || COALESCE(sql, '')
       FROM main.sqlite_schema
-     WHERE tbl_name = ?1 AND type IN ('table', 'index')
+     WHERE tbl_name = ?1 COLLATE NOCASE AND type IN ('table', 'index', 'trigger')
      ORDER BY 1";
 
 /// The only usable schema. No other files are attached, and the temporary schema ends with its connection.
@@ -93,6 +93,7 @@ pub(crate) async fn read(tx: &mut Tx, name: &TableName, section: &str) -> Result
         add_column(&mut table, row, rowid.is_some(), without_rowid || strict, strict)?;
     }
     table.unique.extend(rowid);
+    table.behaviour = super::behaviour::read(tx, &table, relation.try_get("definition")?).await?;
     Ok(table)
 }
 
@@ -101,7 +102,7 @@ pub(crate) async fn schema_version(tx: &mut Tx) -> Result<i64, sqlx::Error> {
     sqlx::query_scalar("SELECT schema_version FROM pragma_schema_version").fetch_one(tx.sql()).await
 }
 
-/// Returns the definitions of a table and its indexes, or an empty string if it was dropped.
+/// Returns the definitions of a table with its indexes and triggers, or an empty string if it was dropped.
 pub(crate) async fn fingerprint(tx: &mut Tx, table: &str) -> Result<String, sqlx::Error> {
     let definitions: Vec<String> = sqlx::query_scalar(FINGERPRINT).bind(table).fetch_all(tx.sql()).await?;
     Ok(definitions.join("\n"))

@@ -93,7 +93,7 @@ async fn c079_a_table_that_was_altered_is_noticed_before_a_row_is_written_on_sql
         ("CREATE UNIQUE INDEX l ON t (n)", true),
         ("DROP TABLE t", true),
         ("CREATE TABLE other (id INTEGER)", false),
-        ("CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END", false),
+        ("CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END", true),
         ("VACUUM", false),
     ] {
         let fixture =

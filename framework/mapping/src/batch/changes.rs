@@ -1,7 +1,8 @@
 //! The changes that a batch makes to one target table, in the form that connectors read.
 
 use super::merge::MergeRules;
-use super::rows::{RowGroup, RowGroups, RowPosition};
+use super::order::{BatchPlace, WriteOrder};
+use super::rows::{RowGroup, RowGroups};
 
 /// The position of a record in its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,13 +19,35 @@ pub struct RecordPosition {
 pub(crate) struct RowSelection {
     pub(crate) rows: Vec<usize>,
     pub(crate) sources: Vec<Vec<RecordPosition>>,
-    /// The place of each row among the rows of all groups. It may be empty if there is only one group.
-    pub(crate) ranks: Vec<usize>,
 }
 
 impl RowSelection {
     fn in_group<'c>(&'c self, group: &'c RowGroup) -> SelectedRows<'c> {
         SelectedRows { group, rows: &self.rows, sources: &self.sources }
+    }
+}
+
+/// One of the sets of rows that [`Changes`] has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RowSet {
+    ChangedBeforeDeletes,
+    Deletes,
+    Updates,
+    Groups,
+}
+
+/// The `nth` row that a set has selected from a group, with its place in the batch.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlacedRow {
+    pub(crate) set: RowSet,
+    pub(crate) group: usize,
+    pub(crate) nth: usize,
+    pub(crate) place: BatchPlace,
+}
+
+impl PlacedRow {
+    pub(crate) const fn new(set: RowSet, group: usize, nth: usize, place: BatchPlace) -> Self {
+        Self { set, group, nth, place }
     }
 }
 
@@ -41,12 +64,23 @@ pub struct Changes {
     pub(crate) deletes: (RowGroup, RowSelection),
     /// The deleted rows that earlier records of the batch updated, with those records.
     pub(crate) before: RowSelection,
-    pub(crate) order: Vec<RowPosition>,
-    pub(crate) truncate: Option<RecordPosition>,
+    /// The rows of all sets. They are in the order of their keys if they are folded, and otherwise in the order
+    /// of their records.
+    pub(crate) order: Vec<PlacedRow>,
+    pub(crate) write_order: WriteOrder,
+    /// Whether these are the rows of `insert-ignore` without a key.
+    pub(crate) first_row_wins: bool,
+    pub(crate) truncate: Option<(RecordPosition, BatchPlace)>,
     pub(crate) merge: MergeRules,
     pub(crate) is_one_each: bool,
+    /// Whether the rows are the parameters of a custom statement.
+    pub(crate) is_statement: bool,
+    /// Whether some record of the batch has several steps.
     pub(crate) has_multi_step_record: bool,
-    pub(crate) record: Option<RecordPosition>,
+    /// A number that the changes of one stage share.
+    pub(crate) stage: usize,
+    /// Whether these changes are the first of their keys in the stage.
+    pub(crate) is_first_pass: bool,
 }
 
 /// The rows of a group that are to be written.
@@ -84,46 +118,64 @@ impl Changes {
             rows: vec![RowSelection::default(); groups.groups().len()],
             updates: vec![RowSelection::default(); groups.groups().len()],
             groups,
-            deletes: (RowGroup::new(Vec::new(), 0), RowSelection::default()),
+            deletes: (RowGroup::EMPTY, RowSelection::default()),
             before: RowSelection::default(),
             order: Vec::new(),
             truncate: None,
             merge: MergeRules::default(),
             is_one_each: false,
             has_multi_step_record: false,
-            record: None,
+            write_order: WriteOrder::ByKey,
+            first_row_wins: false,
+            is_statement: false,
+            stage: 0,
+            is_first_pass: true,
         }
     }
 
-    /// Returns changes that write every row of every group in record order. `order` is the order across all
-    /// groups, and may leave out the rows before the second group began. `sources` belongs to the rows of the
-    /// first group, and may be empty.
+    /// Returns changes that write every row of every group in the given order. `sources` belongs to the rows of
+    /// the first group, and may be empty.
     pub(crate) fn from_all_rows(
         groups: RowGroups,
-        order: &[RowPosition],
+        order: Vec<PlacedRow>,
         mut sources: Vec<Vec<RecordPosition>>,
     ) -> Self {
         let rows = groups.groups().iter().map(|group| RowSelection {
             rows: (0..group.len()).collect(),
             sources: std::mem::take(&mut sources),
-            ranks: vec![0; if order.is_empty() { 0 } else { group.len() }],
         });
-        let mut rows: Vec<RowSelection> = rows.collect();
-        order.iter().zip(1..).for_each(|(at, rank)| rows[at.group].ranks[at.row] = rank);
-        Self { rows, is_one_each: true, ..Self::empty(groups) }
+        Self { rows: rows.collect(), order, is_one_each: true, ..Self::empty(groups) }
     }
 
-    /// Returns the record that makes these changes, if the batch was encoded record by record.
-    #[doc(hidden)]
-    pub fn record(&self) -> Option<RecordPosition> {
-        self.record
+    /// Adds a row of a group to a set. The sets of deletes have only one group. Returns the set's selection
+    /// from that group.
+    pub(crate) fn select(
+        &mut self,
+        set: RowSet,
+        group: usize,
+        row: usize,
+        place: BatchPlace,
+    ) -> &mut RowSelection {
+        let selection = match set {
+            RowSet::ChangedBeforeDeletes => &mut self.before,
+            RowSet::Deletes => &mut self.deletes.1,
+            RowSet::Updates => &mut self.updates[group],
+            RowSet::Groups => &mut self.rows[group],
+        };
+        self.order.push(PlacedRow::new(set, group, selection.rows.len(), place));
+        selection.rows.push(row);
+        selection
     }
 
-    /// Returns whether some record of the batch has several steps. If one step of such a record is rejected,
-    /// its other steps may have affected later records.
-    #[doc(hidden)]
-    pub fn has_multi_step_record(&self) -> bool {
-        self.has_multi_step_record
+    /// Returns the rows that a set has selected from a group.
+    #[inline]
+    pub(crate) fn selected(&self, set: RowSet, group: usize) -> SelectedRows<'_> {
+        match set {
+            RowSet::ChangedBeforeDeletes => self.changed_before_deletes(),
+            RowSet::Deletes => self.deletes(),
+            RowSet::Updates => self.updates[group].in_group(&self.groups.groups()[group]),
+            RowSet::Groups => self.rows[group].in_group(&self.groups.groups()[group]),
+        }
     }
 
     pub(crate) fn has_deletes(&self) -> bool {
@@ -132,7 +184,12 @@ impl Changes {
 
     /// Removes the truncate and the deletes, and returns them as separate changes.
     pub(crate) fn take_deletes(&mut self) -> Self {
+        let is_delete =
+            |row: &mut PlacedRow| matches!(row.set, RowSet::ChangedBeforeDeletes | RowSet::Deletes);
         let mut taken = Self {
+            order: self.order.extract_if(.., is_delete).collect(),
+            write_order: self.write_order,
+            stage: self.stage,
             truncate: self.truncate.take(),
             before: std::mem::take(&mut self.before),
             merge: self.merge.clone(),
@@ -145,7 +202,7 @@ impl Changes {
     /// Returns the record that truncates the table, if there is one. The truncate must run before all other
     /// changes.
     pub fn truncate(&self) -> Option<RecordPosition> {
-        self.truncate
+        self.truncate.map(|(record, _)| record)
     }
 
     /// Returns how the rows and deletes are combined with existing rows.
@@ -170,7 +227,10 @@ impl Changes {
     /// This order is needed for `insert-ignore` without a key, where the first of two conflicting rows wins.
     /// The iterator is empty in all other modes.
     pub fn in_order(&self) -> impl Iterator<Item = (&RowGroup, usize)> {
-        self.order.iter().filter_map(|at| Some((self.groups.groups().get(at.group)?, at.row)))
+        self.order
+            .iter()
+            .take_while(|_| self.first_row_wins)
+            .map(|row| (&self.groups.groups()[row.group], row.nth))
     }
 
     /// Returns the keys of the rows to delete, before any row is written. The group has the key columns and
@@ -189,30 +249,6 @@ impl Changes {
     /// records. A soft delete has no source records, so its row may be missing.
     pub fn updates(&self) -> impl Iterator<Item = SelectedRows<'_>> {
         self.chosen(&self.updates)
-    }
-
-    /// Returns each row of [`Changes::groups`] with its index in its group, for a connector that writes them
-    /// one at a time. Folded rows are in the order of their keys, and others in the order of their records.
-    #[doc(hidden)]
-    pub fn each_row(&self) -> Vec<(SelectedRows<'_>, usize)> {
-        self.ranked(&self.rows)
-    }
-
-    /// Like [`Changes::each_row`], for the rows of [`Changes::updates`].
-    #[doc(hidden)]
-    pub fn each_update(&self) -> Vec<(SelectedRows<'_>, usize)> {
-        self.ranked(&self.updates)
-    }
-
-    fn ranked<'c>(&'c self, picked: &'c [RowSelection]) -> Vec<(SelectedRows<'c>, usize)> {
-        let mut rows = Vec::new();
-        for (picked, group) in picked.iter().zip(self.groups.groups()) {
-            rows.extend(
-                (0..picked.rows.len()).map(|nth| (picked.ranks.get(nth), picked.in_group(group), nth)),
-            );
-        }
-        rows.sort_by_key(|(rank, ..)| *rank);
-        rows.into_iter().map(|(_, chosen, nth)| (chosen, nth)).collect()
     }
 
     fn chosen<'c>(&'c self, picked: &'c [RowSelection]) -> impl Iterator<Item = SelectedRows<'c>> {

@@ -4,7 +4,7 @@
 //! the batch is counted, or all of its bad records are reported. Records are folded by key here, after the
 //! parts of the batch have been chosen, so a batch is folded again whenever a part is removed.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
@@ -119,24 +119,7 @@ impl<T: Table> TopicMappings<T> {
     /// # Errors
     /// Returns the same errors as [`TopicMappings::encode`].
     pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
-        self.encode_stages(batch, StageBuilder::new(self.targets.len(), batch, same))
-    }
-
-    /// Encodes each record as if it were alone in its batch, so that a connector can find the records that
-    /// the database rejects. The changes are in record order, and [`Changes::record`] tells them apart.
-    ///
-    /// # Errors
-    /// Returns the same errors as [`TopicMappings::encode`].
-    #[doc(hidden)]
-    pub fn encode_by_record(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
-        self.encode_stages(batch, StageBuilder::new(self.targets.len(), batch, same).by_record())
-    }
-
-    fn encode_stages<'m>(
-        &'m self,
-        batch: &Batch,
-        mut stages: StageBuilder<'m, T>,
-    ) -> Result<EncodedBatch, SinkError> {
+        let mut stages = StageBuilder::new(self.targets.len(), batch, same);
         stages.deletes_may_fail = self.deletes_may_fail;
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
@@ -187,26 +170,6 @@ fn missing_row_errors<'r>(
             let mut bad = record.bad_record(Reason::MissingRow, message.clone());
             bad.table = Some(table.to_owned());
             bad
-        })
-        .collect()
-}
-
-/// Returns a bad record for each record that the database rejected with a data error, in batch order.
-#[doc(hidden)]
-pub fn rejected_records(
-    batch: &Batch,
-    rejections: impl IntoIterator<Item = (RecordPosition, Failure)>,
-) -> Vec<BadRecord> {
-    let mut failures: HashMap<(usize, i64), Failure> =
-        rejections.into_iter().map(|(at, failure)| ((at.part, at.offset), failure)).collect();
-    let parts = batch.parts().iter().enumerate();
-    let records = parts.flat_map(|(nth, part)| part.records().map(move |record| (nth, record)));
-    records
-        .filter_map(|(nth, record)| {
-            let Failure { data, message, sql_state, .. } = failures.remove(&(nth, record.offset()))?;
-            let (reason, table, column) =
-                data.map_or((Reason::ServerData, None, None), |data| (data.reason, data.table, data.column));
-            Some(BadRecord { sql_state, table, column, ..record.bad_record(reason, message) })
         })
         .collect()
 }

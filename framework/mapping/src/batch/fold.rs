@@ -4,12 +4,16 @@
 //! records one by one. A row that was deleted and recreated is deleted and recreated, a column that no record
 //! sets is not touched, and no key occurs twice. Every record is counted once: as written, as deleted, or as
 //! collapsed into another record with the same key.
+//!
+//! A net change has one place in the batch. If triggers can see it, that is the place of its last record, and
+//! otherwise that of its first. Rows are not folded if moving either of them could affect other keys.
 
 use oncesink_engine::Counts;
 
 use super::by_key::BytesMap;
-use super::changes::{Changes, RecordPosition};
+use super::changes::{Changes, RecordPosition, RowSet};
 use super::merge::RowVersion;
+use super::order::{BatchPlace, OrderRules, WriteOrder};
 use super::rows::{RowGroup, RowGroups, RowPosition};
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
@@ -44,6 +48,10 @@ pub(crate) struct FoldInput<'e, 'b, T> {
     pub(crate) counted: Option<CountedRecord>,
     pub(crate) mapping: &'e Mapping<T>,
     pub(crate) row: &'e RowBuilder<'b>,
+    pub(crate) place: BatchPlace,
+    pub(crate) rules: &'e OrderRules,
+    /// Whether the row can be postponed, if it is the first of its key in this fold.
+    pub(crate) can_move: bool,
 }
 
 /// The result of folding one step.
@@ -53,6 +61,8 @@ pub(crate) enum FoldOutcome {
     /// The combined effect of this step and earlier ones depends on the table's content, so the step needs a
     /// later pass. The fold is unchanged.
     NeedsNextPass,
+    /// The earlier row cannot be postponed, so the step needs a later pass, where it can. The fold is unchanged.
+    EarlierRowStays,
     /// The step updates a row that an earlier step deleted.
     RowDeleted,
 }
@@ -60,10 +70,14 @@ pub(crate) enum FoldOutcome {
 /// The net change that the records with one key make.
 #[derive(Debug, Default)]
 struct NetChange {
-    /// The delete that runs first: its index in the group of deletes, and whether it has a version.
-    deleted: Option<(usize, bool)>,
+    /// The delete that runs first: its index in the group of deletes, whether it has a version, and its place.
+    deleted: Option<(usize, bool, BatchPlace)>,
     /// The row that is written after the delete, with the count of the last record that contributed to it.
     put: Option<(RowPosition, MissingRowAction, Option<CountedRecord>)>,
+    /// The place of `put`.
+    place: BatchPlace,
+    /// Whether `put` can be postponed to the place of a later record.
+    can_move: bool,
     /// Whether an earlier record has created the row, so that later updates are sure to find it.
     is_created: bool,
     /// The remaining state. It is boxed because plain upserts do not need it.
@@ -83,7 +97,7 @@ struct NetChangeExtras {
     /// large value would otherwise be copied for each small change after it.
     earlier_rows: Vec<RowPosition>,
     /// The rows to write under [`FoldRule::All`], which does not use `put`.
-    rows: Vec<RowPosition>,
+    rows: Vec<(RowPosition, BatchPlace)>,
 }
 
 /// How several rows with the same key are combined.
@@ -97,6 +111,22 @@ enum FoldRule {
     All,
 }
 
+impl<T: Table> Mapping<T> {
+    fn fold_rule(&self) -> Option<FoldRule> {
+        match self.mode {
+            Mode::Upsert | Mode::Update => Some(FoldRule::Last),
+            Mode::InsertIgnore if !self.key.is_empty() => Some(FoldRule::First),
+            Mode::Insert if self.replaces() => Some(FoldRule::All),
+            Mode::InsertIgnore | Mode::Insert => None,
+        }
+    }
+
+    /// Returns whether the mapping writes by key.
+    pub(super) fn is_folded(&self) -> bool {
+        self.fold_rule().is_some()
+    }
+}
+
 /// Folds the writes and deletes of one target by key, in the order in which they arrive.
 #[derive(Debug)]
 pub(crate) struct KeyFolder {
@@ -108,12 +138,7 @@ pub(crate) struct KeyFolder {
 impl KeyFolder {
     /// Returns `None` if the mapping does not write by key.
     pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
-        let rule = match mapping.mode {
-            Mode::Upsert | Mode::Update => FoldRule::Last,
-            Mode::InsertIgnore if !mapping.key.is_empty() => FoldRule::First,
-            Mode::Insert if mapping.replaces() => FoldRule::All,
-            Mode::InsertIgnore | Mode::Insert => return None,
-        };
+        let rule = mapping.fold_rule()?;
         let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
         // Every group has its columns in table order, regardless of their order in the configuration.
         columns.sort_unstable();
@@ -141,12 +166,14 @@ impl KeyFolder {
         let net = self.by_key.entry(entry.key);
         let (mapping, version) = (entry.mapping, &entry.row.version);
         match (self.rule, net.put) {
-            (FoldRule::All, _) => net.more().rows.push(row),
-            (_, None) if op == MissingRowAction::Update && matches!(net.deleted, Some((_, false))) => {
+            (FoldRule::All, _) => net.more().rows.push((row, entry.place)),
+            (_, None) if op == MissingRowAction::Update && matches!(net.deleted, Some((_, false, _))) => {
                 return FoldOutcome::RowDeleted;
             }
             (_, None) => {
                 net.add(entry);
+                net.place = entry.place;
+                net.can_move = entry.can_move;
                 net.set((row, op, entry.counted), version);
             }
             (FoldRule::First, Some(_)) => collapse(counts, entry.counted),
@@ -159,11 +186,25 @@ impl KeyFolder {
                     (Some(new), Some(old)) if op == earlier_op && (new < old || covers) => new < old,
                     _ => return FoldOutcome::NeedsNextPass,
                 };
+                let affects_other_keys = entry.rules.order != WriteOrder::ByKey
+                    && net.changes_related_columns(entry.rules, row, op, groups);
+                if !is_older && !net.is_directly_before(entry) {
+                    if affects_other_keys {
+                        return FoldOutcome::NeedsNextPass;
+                    }
+                    if net.must_stay(entry) {
+                        return FoldOutcome::EarlierRowStays;
+                    }
+                }
                 if (earlier_op == MissingRowAction::UpdateIfExists && !covers) || !net.add(entry) {
                     return FoldOutcome::NeedsNextPass;
                 }
                 collapse(counts, if is_older { entry.counted } else { counted });
                 if !is_older {
+                    if entry.rules.order == WriteOrder::AllByRecord || net.is_directly_before(entry) {
+                        net.place = entry.place;
+                        net.can_move &= !affects_other_keys;
+                    }
                     // The earlier row is also kept if its key is spelled differently, because a row keeps the
                     // spelling with which it was inserted.
                     if !covers
@@ -199,7 +240,10 @@ impl KeyFolder {
     ) -> FoldOutcome {
         let net = self.by_key.entry(entry.key);
         let has_version = entry.row.version.is_some();
-        if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true))) {
+        if (has_version && net.put.is_some()) || matches!(net.deleted, Some((_, true, _))) {
+            return FoldOutcome::NeedsNextPass;
+        }
+        if net.put.is_some() && net.must_stay(entry) && !net.is_directly_before(entry) {
             return FoldOutcome::NeedsNextPass;
         }
         if let Some((_, _, counted)) = net.put.take() {
@@ -218,7 +262,7 @@ impl KeyFolder {
         } else {
             self.deletes.begin_row();
             cells.iter().for_each(|cell| self.deletes.cell(cell.as_deref()));
-            net.deleted = Some((self.deletes.len() - 1, has_version));
+            net.deleted = Some((self.deletes.len() - 1, has_version, entry.place));
         }
         FoldOutcome::Merged
     }
@@ -228,19 +272,19 @@ impl KeyFolder {
     pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: RowGroups) -> Changes {
         let mut changes = Changes::empty(groups);
         changes.deletes.0 = self.deletes;
-        let mut ranks = (changes.groups.groups().len() > 1).then_some(0..).into_iter().flatten();
         for net in self.by_key.into_sorted() {
             let mut more = net.more.map(|more| *more).unwrap_or_default();
-            if let Some((row, _)) = net.deleted {
-                changes.deletes.1.rows.push(row);
+            if let Some((row, _, place)) = net.deleted {
                 if !more.sources_before.is_empty() {
-                    changes.before.rows.push(row);
-                    changes.before.sources.push(more.sources_before);
+                    changes
+                        .select(RowSet::ChangedBeforeDeletes, 0, row, place)
+                        .sources
+                        .push(more.sources_before);
                 }
+                changes.select(RowSet::Deletes, 0, row, place);
             }
-            for at in &more.rows {
-                changes.rows[at.group].rows.push(at.row);
-                changes.rows[at.group].ranks.extend(ranks.next());
+            for (at, place) in &more.rows {
+                changes.select(RowSet::Groups, at.group, at.row, *place);
             }
             let Some((mut at, op, _)) = net.put else { continue };
             if !more.earlier_rows.is_empty() {
@@ -255,15 +299,14 @@ impl KeyFolder {
                     Some(&more.sums[mapping.merge.sums.iter().position(|sum| *sum == column)?].1)
                 });
             }
-            let picked = if op == MissingRowAction::Upsert || mapping.mode == Mode::Update {
-                &mut changes.rows
+            let set = if op == MissingRowAction::Upsert || mapping.mode == Mode::Update {
+                RowSet::Groups
             } else {
-                &mut changes.updates
+                RowSet::Updates
             };
-            picked[at.group].rows.push(at.row);
-            picked[at.group].ranks.extend(ranks.next());
+            let selection = changes.select(set, at.group, at.row, net.place);
             if op != MissingRowAction::Upsert {
-                picked[at.group].sources.push(more.sources);
+                selection.sources.push(more.sources);
             }
         }
         changes
@@ -273,6 +316,38 @@ impl KeyFolder {
 impl NetChange {
     fn more(&mut self) -> &mut NetChangeExtras {
         self.more.get_or_insert_default()
+    }
+
+    /// Returns whether no other change lies between `put` and this step.
+    fn is_directly_before<T>(&self, entry: &FoldInput<'_, '_, T>) -> bool {
+        self.place.change + 1 == entry.place.change
+    }
+
+    /// Returns whether folding would postpone `put` although the records after it may depend on it.
+    fn must_stay<T>(&self, entry: &FoldInput<'_, '_, T>) -> bool {
+        entry.rules.order == WriteOrder::AllByRecord && !self.can_move
+    }
+
+    /// Returns whether a later row may leave other values in the related columns than `put` does.
+    fn changes_related_columns(
+        &self,
+        rules: &OrderRules,
+        row: RowPosition,
+        op: MissingRowAction,
+        groups: &RowGroups,
+    ) -> bool {
+        let Some((put, earlier_op, _)) = &self.put else { return true };
+        let may_create_row =
+            op == MissingRowAction::Upsert && *earlier_op == MissingRowAction::UpdateIfExists;
+        let keeps_value = |column: usize| {
+            let mut earlier = self.more.iter().flat_map(|more| &more.earlier_rows).chain([put]);
+            let latest = earlier.rfind(|earlier| groups.has(**earlier, column));
+            latest.is_some_and(|latest| !groups.differ(*latest, row, &[column]))
+        };
+        rules
+            .related_columns
+            .iter()
+            .any(|column| may_create_row || (groups.has(row, *column) && !keeps_value(*column)))
     }
 
     fn set(

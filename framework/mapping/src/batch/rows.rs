@@ -17,6 +17,8 @@ pub struct RowGroup {
 }
 
 impl RowGroup {
+    pub(crate) const EMPTY: Self = Self { columns: Vec::new(), bytes: Vec::new(), starts: Vec::new() };
+
     pub(crate) fn new(columns: Vec<usize>, capacity: usize) -> Self {
         Self { columns, bytes: Vec::with_capacity(capacity), starts: Vec::new() }
     }
@@ -199,6 +201,11 @@ impl RowGroups {
     /// Returns whether two rows differ in any of these columns.
     pub(crate) fn differ(&self, one: RowPosition, other: RowPosition, columns: &[usize]) -> bool {
         columns.iter().any(|column| self.cell(one, *column) != self.cell(other, *column))
+    }
+
+    /// Returns whether a row has a cell for a column, which may be NULL.
+    pub(crate) fn has(&self, at: RowPosition, column: usize) -> bool {
+        self.groups[at.group].columns.binary_search(&column).is_ok()
     }
 
     /// Returns the cell that a row has in a column.

@@ -7,16 +7,20 @@
 //!
 //! A step that cannot be folded with the earlier steps of its key only moves that key to the target's next
 //! pass. The first pass has every key of the stage, so the later passes lock no further rows.
+//!
+//! Every change remembers its place in the batch. If a table can observe the [order](super::order), the changes
+//! of a stage are sorted by that place before they are written.
 
 use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
 use super::by_key::BytesMap;
-use super::changes::{Changes, RecordPosition};
+use super::changes::{Changes, PlacedRow, RecordPosition, RowSet};
 use super::encode::{EncodedBatch, append_key};
 use super::equal_keys::EqualKeys;
 use super::fold::{CountedRecord, FoldInput, FoldOutcome, KeyFolder, MissingRowAction};
+use super::order::{BatchPlace, OrderRules, WriteOrder};
 use super::rows::{RowGroups, RowPosition};
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
@@ -36,6 +40,7 @@ struct TargetStage<'m, T> {
     passes: Vec<Pass<'m, T>>,
     /// The current pass of each key that has left the first.
     moved: BytesMap<usize>,
+    rules: OrderRules,
     has_rows: bool,
     has_deletes: bool,
 }
@@ -46,12 +51,11 @@ struct Pass<'m, T> {
     groups: RowGroups,
     /// `None` if the rows are not folded by key.
     fold: Option<KeyFolder>,
-    /// The order of the rows across groups, if they are not folded. It is complete for `insert-ignore`, and
-    /// otherwise begins with the second group.
-    order: Vec<RowPosition>,
+    /// The order of the rows across groups, if they are not folded.
+    order: Vec<PlacedRow>,
     /// The source record of each row. It is kept only for a custom statement.
     sources: Vec<Vec<RecordPosition>>,
-    truncate: Option<RecordPosition>,
+    truncate: Option<(RecordPosition, BatchPlace)>,
     /// Whether the rows are snapshot events, for which the version column is written like any other.
     clears_versions: bool,
 }
@@ -71,14 +75,15 @@ impl<'m, T: Table> Pass<'m, T> {
     }
 
     fn finish(self) -> Changes {
+        let first_row_wins = self.mapping.mode == Mode::InsertIgnore && self.fold.is_none();
         let changes = match self.fold {
             Some(fold) => fold.finish(self.mapping, self.groups),
-            None => Changes::from_all_rows(self.groups, &self.order, self.sources),
+            None => Changes::from_all_rows(self.groups, self.order, self.sources),
         };
         let mut merge = self.mapping.merge.clone();
         merge.version = merge.version.filter(|_| !self.clears_versions);
-        let order = if self.mapping.mode == Mode::InsertIgnore { self.order } else { Vec::new() };
-        Changes { truncate: self.truncate, merge, order, ..changes }
+        let is_statement = self.mapping.is_statement();
+        Changes { truncate: self.truncate, merge, first_row_wins, is_statement, ..changes }
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
@@ -98,8 +103,8 @@ pub(crate) struct StageBuilder<'m, T> {
     open: Vec<Option<TargetStage<'m, T>>>,
     /// The targets that have changes in the current stage.
     used: Vec<usize>,
-    /// Whether each record gets stages of its own.
-    is_by_record: bool,
+    /// The place of the current step.
+    place: BatchPlace,
     /// Whether an update of a deleted row is left for the database to reject.
     pub(crate) deletes_may_fail: bool,
     /// The topic of the current stage, if it has several table mappings, whose order then matters.
@@ -127,7 +132,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         Self {
             open: (0..targets).map(|_| None).collect(),
             used: Vec::new(),
-            is_by_record: false,
+            place: BatchPlace::default(),
             deletes_may_fail: false,
             ordered: None,
             done: Vec::new(),
@@ -140,11 +145,6 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             bad: Vec::new(),
             key: Vec::new(),
         }
-    }
-
-    /// Keeps the changes of different records apart.
-    pub(crate) fn by_record(self) -> Self {
-        Self { is_by_record: true, capacity: 0, ..self }
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
@@ -171,7 +171,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         while !arena.is_full() {
             let Some(record) = part.next() else { return false };
             let from = RecordPosition { part: index, offset: record.offset() };
-            let (mut steps, first) = (0, self.done.len());
+            let mut steps = 0;
+            let mut current_value = None;
             let outcome = records.read(&record, |step, row| {
                 match step.action {
                     _ if steps > 0 => self.has_multi_step_record = true,
@@ -179,6 +180,10 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     _ => self.counts[index].records += 1,
                 }
                 self.rows[index] += usize::from(step.action == RowAction::Write);
+                if current_value.replace(step.input.nth) != Some(step.input.nth) {
+                    self.place.value += 1;
+                }
+                self.place.change += 1;
                 self.add_step(topic, step, row, from)?;
                 steps += 1;
                 Ok(())
@@ -189,10 +194,6 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                     self.has_partial_record |= steps > 0;
                     self.bad.push(*bad);
                 }
-            }
-            if self.is_by_record {
-                self.end_stage();
-                self.done[first..].iter_mut().for_each(|(_, changes)| changes.record = Some(from));
             }
         }
         true
@@ -219,8 +220,16 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         self.used.sort_unstable();
         let mut stage: Vec<(usize, Changes)> = Vec::with_capacity(self.used.len());
         for target in self.used.drain(..) {
-            let passes = self.open[target].take().into_iter().flat_map(|work| work.passes);
-            stage.extend(passes.map(|pass| (target, pass.finish())));
+            let Some(TargetStage { passes, rules, .. }) = self.open[target].take() else { continue };
+            for (nth, pass) in passes.into_iter().enumerate() {
+                let changes = Changes {
+                    write_order: rules.order,
+                    stage: self.done.len(),
+                    is_first_pass: nth == 0,
+                    ..pass.finish()
+                };
+                stage.push((target, changes));
+            }
         }
         if self.ordered.is_some() {
             // Parent tables come before their children, so the deletes run in reverse order.
@@ -255,6 +264,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             self.end_stage();
         }
         let mut pass = self.current_pass(target, step, row);
+        let mut can_move = false;
         // The loop runs at most twice, because a pass accepts any step whose key it does not have.
         loop {
             // With several table mappings, all deletes of a stage run before its first pass.
@@ -265,7 +275,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             let stage = self.open[target].get_or_insert_with(|| {
                 self.used.push(target);
                 let passes = Vec::with_capacity(1);
-                TargetStage { passes, moved: BytesMap::default(), has_rows: false, has_deletes: false }
+                let rules = OrderRules::new(topic, mapping);
+                TargetStage { passes, moved: BytesMap::default(), rules, has_rows: false, has_deletes: false }
             });
             if pass == stage.passes.len() {
                 let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
@@ -276,14 +287,12 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             *(if deletes { &mut stage.has_deletes } else { &mut stage.has_rows }) = true;
             let work = &mut stage.passes[pass];
             if step.action == RowAction::Truncate {
-                work.truncate = Some(from);
+                work.truncate = Some((from, self.place));
                 return Ok(());
             }
             let at = if deletes { None } else { Some(row.encode(step, &mut work.groups)?) };
             let Some(fold) = &mut work.fold else {
-                if mapping.mode == Mode::InsertIgnore || work.groups.groups().len() > 1 {
-                    work.order.extend(at);
-                }
+                work.order.extend(at.map(|at| PlacedRow::new(RowSet::Groups, at.group, at.row, self.place)));
                 if mapping.is_statement() {
                     work.sources.push(vec![from]);
                 }
@@ -298,7 +307,17 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             let counted = step
                 .is_sole()
                 .then_some(CountedRecord { part: from.part, deletes: step.action == RowAction::Delete });
-            let entry = FoldInput { key, from, counted, mapping, row };
+            can_move |= stage.rules.first_row_can_move;
+            let entry = FoldInput {
+                key,
+                from,
+                counted,
+                mapping,
+                row,
+                place: self.place,
+                rules: &stage.rules,
+                can_move,
+            };
             let folded = match at {
                 Some(at) => fold.put(&entry, at, row_op(step, row), &work.groups, &mut self.counts),
                 None => {
@@ -309,6 +328,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             };
             match folded {
                 FoldOutcome::NeedsNextPass => {}
+                FoldOutcome::EarlierRowStays => can_move = true,
                 FoldOutcome::RowDeleted if self.deletes_may_fail => {}
                 FoldOutcome::RowDeleted if !self.has_partial_record => {
                     let message = format!(
@@ -358,7 +378,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             let Some(Some(stage)) = self.open.get(*other) else { continue };
             let work = &stage.passes[0];
             let matters = if Arc::ptr_eq(work.mapping.real_table(), mapping.real_table()) {
-                truncates || !work.leaves_row_alone(mapping, &row.key(step)?)
+                truncates
+                    || stage.rules.order != WriteOrder::ByKey
+                    || !work.leaves_row_alone(mapping, &row.key(step)?)
             } else {
                 // A custom statement may touch any row. A delete may touch the children of its row, unless
                 // the same record also clears those children.

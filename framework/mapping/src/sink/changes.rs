@@ -5,18 +5,20 @@ use std::sync::Arc;
 use oncesink_engine::{Batch, SinkError, Written};
 
 use crate::batch::changes::{Changes, RecordPosition};
-use crate::batch::encode::{EncodedBatch, TopicMappings};
+use crate::batch::encode::TopicMappings;
 use crate::batch::equal_keys::EqualKeys;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
-/// The changes of a batch, grouped by table, for databases that build their statements while writing.
+/// The changes of a batch, grouped by table. [`BatchChanges::steps`] puts them in order.
 #[derive(Debug)]
 pub struct BatchChanges<T> {
     /// One entry for each table that changes.
     pub work: Vec<TableChanges<T>>,
     /// The counts of what happened to the records.
     pub written: Written,
+    /// Whether the batch is a single record that becomes a bad record if the server rejects it.
+    pub is_last_attempt: bool,
 }
 
 /// The changes that a batch makes to one table.
@@ -45,19 +47,14 @@ impl<T: Table> BatchChanges<T> {
     /// # Errors
     /// Returns all bad records of the batch.
     pub fn new(mappings: &TopicMappings<T>, batch: &Batch, same: &EqualKeys) -> Result<Self, SinkError> {
-        Ok(Self::from_encoded(mappings, mappings.encode_same(batch, same)?))
-    }
-
-    /// Encodes a batch with [`TopicMappings::encode_by_record`].
-    ///
-    /// # Errors
-    /// Returns all bad records of the batch.
-    pub fn by_record(
-        mappings: &TopicMappings<T>,
-        batch: &Batch,
-        same: &EqualKeys,
-    ) -> Result<Self, SinkError> {
-        Ok(Self::from_encoded(mappings, mappings.encode_by_record(batch, same)?))
+        let encoded = mappings.encode_same(batch, same)?;
+        let work = encoded.targets.into_iter().map(|(index, changes)| {
+            let target = &mappings.targets()[index];
+            let table = Arc::clone(&target.table);
+            TableChanges { table, mode: target.mode, key: target.key.clone(), changes, target: index }
+        });
+        let is_last_attempt = batch.is_suspected() && batch.len() == 1;
+        Ok(Self { work: work.collect(), written: encoded.written, is_last_attempt })
     }
 
     /// Returns changes that only insert rows into one table.
@@ -70,21 +67,6 @@ impl<T: Table> BatchChanges<T> {
             changes,
             target: 0,
         };
-        Self { work: vec![work], written: Written::default() }
-    }
-
-    /// Returns each record with its changes, in record order. The batch must come from [`Self::by_record`].
-    pub fn records(&self) -> impl Iterator<Item = (RecordPosition, &[TableChanges<T>])> {
-        let records = self.work.chunk_by(|one, next| one.changes.record() == next.changes.record());
-        records.filter_map(|work| Some((work.first()?.changes.record()?, work)))
-    }
-
-    fn from_encoded(mappings: &TopicMappings<T>, planned: EncodedBatch) -> Self {
-        let work = planned.targets.into_iter().filter_map(|(index, changes)| {
-            let target = mappings.targets().get(index)?;
-            let (table, key) = (Arc::clone(&target.table), target.key.clone());
-            Some(TableChanges { table, mode: target.mode, key, changes, target: index })
-        });
-        Self { work: work.collect(), written: planned.written }
+        Self { work: vec![work], written: Written::default(), is_last_attempt: false }
     }
 }

@@ -9,6 +9,9 @@ mod database;
 mod guards;
 mod missing_rows;
 mod open;
+mod outcome;
+mod runs;
+mod steps;
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -23,11 +26,15 @@ use oncesink_engine::{
 
 pub use self::changes::{BatchChanges, TableChanges};
 pub use self::database::{Database, StoredOffsetRow};
+pub use self::outcome::{BatchSummary, MissingRow};
+pub use self::runs::Run;
+pub use self::steps::{Operation, Step, StepRow};
 use crate::batch::encode::TopicMappings;
 use crate::config::TableSinkConfig;
 use crate::config::table_config::Config;
 use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 use crate::read_tables::TableCache;
+pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is

@@ -5,6 +5,7 @@ use std::fmt;
 
 use oncesink_engine::Reason;
 
+use super::behaviour::{TableBehaviour, UNOBSERVED};
 use super::mode::Mode;
 use super::object::TableObject;
 use super::quote;
@@ -276,6 +277,12 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// self-referencing foreign key. If so, writes are never reordered across a delete.
     fn deletes_reach_other_rows(&self) -> bool {
         false
+    }
+
+    /// Returns what the table can observe of the statements that write it.
+    #[doc(hidden)]
+    fn behaviour(&self) -> &TableBehaviour {
+        &UNOBSERVED
     }
 
     /// Returns the objects that can make the table a wrong copy of its source, if it is a copy.

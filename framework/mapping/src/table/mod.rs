@@ -1,6 +1,7 @@
 //! How a connector describes a table and receives its values. These types are released, so they cannot gain
 //! fields or variants.
 
+pub(crate) mod behaviour;
 pub(crate) mod column;
 pub(crate) mod index_advice;
 pub(crate) mod mode;

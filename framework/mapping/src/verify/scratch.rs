@@ -1,7 +1,8 @@
 //! Describes a scratch table, and builds the inserts that fill it.
 
 use super::row_change::{EncodedCell, EncodedRow};
-use crate::batch::changes::Changes;
+use crate::batch::changes::{Changes, PlacedRow, RowSet};
+use crate::batch::order::BatchPlace;
 use crate::batch::rows::RowGroups;
 use crate::config::template::TableName;
 use crate::declared::{DeclaredColumn, DeclaredTable, TableFactory};
@@ -25,12 +26,14 @@ impl<T: Table> TableFactory<T> {
 /// Returns the changes that insert these rows into a table with this many columns, in any order.
 pub fn inserts(rows: &[EncodedRow], columns: usize) -> Changes {
     let mut groups = RowGroups::with_capacity(rows.iter().map(|row| row.bytes() + 2).sum());
+    let mut order = Vec::with_capacity(rows.len());
     for row in rows {
         let cells = row.cells().enumerate().filter(|(_, cell)| *cell != EncodedCell::Omitted);
         let index = groups.index_for(columns, cells.clone().map(|(column, _)| column));
         let group = groups.group_mut(index);
+        order.push(PlacedRow::new(RowSet::Groups, index, group.len(), BatchPlace::default()));
         group.begin_row();
         cells.for_each(|(_, cell)| group.cell(cell.value()));
     }
-    Changes::from_all_rows(groups, &[], Vec::new())
+    Changes::from_all_rows(groups, order, Vec::new())
 }

@@ -13,7 +13,7 @@ use oncesink::{
 use super::case::{Books, Case, Rec};
 use super::world::World;
 
-/// Above this many rows the Postgres sink stages them.
+/// With this many rows, every connector uses its statements for large batches.
 const LARGE: usize = 1001;
 /// Where a case's records end and the fillers' partition begins.
 const FILLERS_PARTITION: i32 = 99;

@@ -79,19 +79,16 @@ async fn c165_round_trips_do_not_depend_on_the_size_of_a_batch_on_postgres() {
     let fence = claimed(&store).await;
     let (sink, mut session) = open::<_, oncesink_postgres::Tables>(&store).await;
     let mut from = 0;
-    // Arrays up to 1,000 rows, above that a staged table, which is looked for in each transaction.
-    for (sizes, looks) in [([10, 500, 1000], 0), ([1500, 3000, 9000], 1)] {
-        let mut taken = Vec::new();
-        // The first one prepares statements and makes the table that rows are staged in.
-        for rows in [sizes[0]].into_iter().chain(sizes) {
-            let before = proxy.seen().trips;
-            session = transaction(&store, session, &sink, fence, (from, rows)).await;
-            from += rows;
-            taken.push(proxy.seen().trips - before - looks);
-        }
-        taken.remove(0);
-        assert!(taken.iter().all(|trips| *trips <= MOST && *trips == taken[0]), "{sizes:?}: {taken:?}");
+    let mut taken = Vec::new();
+    // The first transaction prepares the statements.
+    for rows in [10, 10, 500, 1000, 1500, 3000, 9000] {
+        let before = proxy.seen().trips;
+        session = transaction(&store, session, &sink, fence, (from, rows)).await;
+        from += rows;
+        taken.push(proxy.seen().trips - before);
     }
+    taken.remove(0);
+    assert!(taken.iter().all(|trips| *trips <= MOST && *trips == taken[0]), "{taken:?}");
     assert_eq!(schema.count("t").await, from);
 }
 

@@ -1,8 +1,8 @@
 //! Rows that share a statement have the same effect as if each had its own.
 
-use oncesink::Reason;
+use oncesink::{Class, Reason};
 
-use crate::fixture::{Fixture, batch, keyed};
+use crate::fixture::{Fixture, batch, failure, keyed};
 
 fn by_id(mode: &str, more: &str) -> String {
     format!(r#"{{"mode":"{mode}","key":["id"],"key_from":"value","delete":"none"{more}}}"#)
@@ -72,7 +72,7 @@ async fn each_update_of_a_statement_has_its_own_version_on_mysql() {
         let fixture = Fixture::new("versions", &sql).await;
         let table = by_id("update", r#","newer":"v""#);
         let row = |id: usize| format!(r#"{{"id":{id},"v":{},"{}":{id}}}"#, 9 + id % 3, ["a", "b"][id % 2]);
-        let (bad, _) = fixture.search(&table, batch(&Vec::from_iter((1..=150).chain([3000]).map(row)))).await;
+        let bad = fixture.search(&table, batch(&Vec::from_iter((1..=150).chain([3000]).map(row)))).await;
         assert_eq!(
             Vec::from_iter(bad.iter().map(|bad| (bad.offset, bad.reason))),
             [(150, Reason::MissingRow)]
@@ -128,9 +128,29 @@ async fn an_invalid_stored_value_in_an_omitted_column_does_not_make_a_record_bad
     )
     .await;
     let records = batch(&[r#"{"id":1,"a":1}"#, r#"{"id":2,"day":"2026-01-01"}"#]);
-    assert!(fixture.search(&by_id("upsert", ""), records).await.0.is_empty());
+    assert!(fixture.search(&by_id("upsert", ""), records).await.is_empty());
     assert_eq!(
         fixture.rows("SELECT concat(a, ' ', day) FROM t ORDER BY id").await,
         ["1 0000-00-00", "0 2026-01-01"]
     );
+}
+
+#[tokio::test]
+async fn a_new_trigger_is_noticed_and_fires_in_the_order_of_the_records_on_mysql() {
+    let sql = format!(
+        "CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t SELECT n, 0 FROM {};
+         CREATE TABLE fired (nth int AUTO_INCREMENT PRIMARY KEY, id int)",
+        series(2000)
+    );
+    let fixture = Fixture::new("new_trigger", &sql).await;
+    let table = by_id("update", "");
+    let sink = fixture.open(&format!(r#"{{"table":{table}}}"#), &["t"]).await.unwrap();
+    let trigger = "CREATE TRIGGER note AFTER UPDATE ON t FOR EACH ROW INSERT INTO fired (id) VALUES (NEW.id)";
+    fixture.database.execute(trigger).await;
+    let ids = ["9", "3", "7", "1", "8"];
+    let records = ids.map(|id| format!(r#"{{"id":{id},"a":1}}"#));
+    let error = fixture.write(&sink, &mut batch(&records)).await.unwrap_err();
+    assert_eq!(failure(error).class, Class::StaleCatalog);
+    fixture.apply(&table, batch(&records)).await;
+    assert_eq!(fixture.rows("SELECT id FROM fired ORDER BY nth").await, ids);
 }

@@ -38,7 +38,7 @@ async fn a_conflict_on_another_index_is_a_bad_record_on_mysql() {
         (by_id("insert-ignore", ""), vec![1], "1a5"),
     ] {
         for fixture in fixtures().await {
-            let (bad, _) = fixture.search(&table, batch(&values)).await;
+            let bad = fixture.search(&table, batch(&values)).await;
             assert_eq!(Vec::from_iter(bad.iter().map(|bad| bad.offset)), rejected, "{table}");
             for bad in bad {
                 assert_eq!(
@@ -47,7 +47,6 @@ async fn a_conflict_on_another_index_is_a_bad_record_on_mysql() {
                     "{table}"
                 );
             }
-            fixture.apply(&table, batch(&[values[0], values[2]])).await;
             assert_eq!(fixture.rows(ROWS).await, [first, "2b5", "4d6"], "{table}");
         }
     }
@@ -58,7 +57,7 @@ async fn a_record_that_leaves_its_row_unchanged_conflicts_with_no_other_on_mysql
     for table in [by_id("upsert", r#","newer":"n""#), by_id("insert-ignore", "")] {
         for fixture in fixtures().await {
             let records = batch(&[r#"{"id":3,"email":"c","n":1}"#, r#"{"id":2,"email":"a","n":4}"#]);
-            assert!(fixture.search(&table, records).await.0.is_empty(), "{table}");
+            assert!(fixture.search(&table, records).await.is_empty(), "{table}");
             assert_eq!(fixture.rows(ROWS).await, ["1a5", "2b5", "3c1"], "{table}");
         }
     }
@@ -95,7 +94,7 @@ async fn only_an_accepted_index_leads_to_another_row_on_mysql() {
     .await;
     let table = by_id("upsert", r#","accept_unique_indexes":["by_n"]"#);
     fixture.apply(&table, batch(&[r#"{"id":2,"email":"b","n":5}"#])).await;
-    let (bad, _) = fixture.search(&table, batch(&[r#"{"id":3,"email":"bc","n":6}"#])).await;
+    let bad = fixture.search(&table, batch(&[r#"{"id":3,"email":"bc","n":6}"#])).await;
     assert_eq!(bad[0].column.as_deref(), Some("by_email"));
     assert_eq!(fixture.rows(ROWS).await, ["1b5"]);
     let refusal =

@@ -44,7 +44,7 @@ async fn c181_labels_are_cast_to_the_columns_own_type_and_judged_by_the_server()
 }
 
 #[tokio::test]
-async fn a_type_can_be_dropped_beside_a_connection_that_staged_rows_of_it() {
+async fn a_type_can_be_dropped_beside_a_connection_that_wrote_rows_of_it() {
     let fixture = Fixture::new(
         "dropped",
         "CREATE TYPE old_t AS ENUM ('a'); CREATE TYPE new_t AS ENUM ('a', 'b'); CREATE DOMAIN d AS integer;

@@ -1,4 +1,4 @@
-//! COPY, UNNEST, VALUES, staging tables and blocks all store the same values as the equivalent SQL literals.
+//! COPY, UNNEST and blocks all store the same values as the equivalent SQL literals.
 
 use crate::fixture::{Fixture, batch};
 
@@ -60,7 +60,7 @@ async fn check(stem: &str, columns: &Columns, readings: &str, mode: &str, rows: 
 
 /// The records take turns to set one of `shapes` further columns.
 async fn check_shapes(stem: &str, columns: &Columns, readings: &str, mode: &str, rows: usize, shapes: usize) {
-    let further = (0..shapes).map(|nth| format!("f{nth} int")).collect::<Vec<_>>().join(", ");
+    let further = (0..shapes).map(|nth| format!("f{nth} int DEFAULT 0")).collect::<Vec<_>>().join(", ");
     let list = |part: fn(&(&str, &str, &str, &str)) -> String| {
         columns.iter().map(part).collect::<Vec<_>>().join(", ")
     };

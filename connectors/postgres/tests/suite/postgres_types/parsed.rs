@@ -147,8 +147,7 @@ pub(super) async fn assert_rejected(fixture: &Fixture, cases: &[(&str, &str)]) {
             .await;
         let values = [r#"{"id":1,"c":null}"#.to_owned(), format!(r#"{{"id":2,"c":{value}}}"#)];
         for table in ["{}", r#"{"sql":"INSERT INTO t VALUES (:id, :c)","columns":{"c":{"optional":true}}}"#] {
-            let error = fixture.put_with(table, batch(&values)).await.expect_err(value);
-            let SinkError::Bad(bad) = error else { panic!("{sort}: {error}") };
+            let bad = fixture.search(table, batch(&values)).await;
             assert_eq!((bad.len(), bad[0].offset), (1, 1), "{sort}");
             assert!(!format!("{bad:?}").contains("hush"), "{bad:?}");
             let column = &bad[0].column;
@@ -185,7 +184,9 @@ async fn an_error_that_no_value_causes_is_not_a_data_error() {
         CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE internal_error; END $$;
         CREATE TRIGGER fail BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fail()";
     let fixture = Fixture::new("not_parsing", sql).await;
-    let failure = failure(fixture.put("{}", &[r#"{"c":"[1,2)"}"#]).await.unwrap_err());
+    let mut last_attempt = batch(&[r#"{"c":"[1,2)"}"#]);
+    last_attempt.suspect();
+    let failure = failure(fixture.put_with("{}", last_attempt).await.unwrap_err());
     assert_eq!((failure.class, failure.sql_state.as_deref()), (Class::Transient, Some("XX000")));
 }
 

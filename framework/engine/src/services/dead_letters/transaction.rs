@@ -91,7 +91,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         suspected: bool,
     ) -> Result<bool, SinkError> {
         let mut batch = Batch::new(vec![records(&pass.place, letters)?]);
-        if suspected {
+        // A single dead letter gets no second attempt.
+        if suspected || letters.len() == 1 {
             batch.suspect();
         }
         let dedupe_plan = self.sift(&batch).await?;

@@ -14,9 +14,9 @@ pub const fn mode(mode: Mode) -> CapabilityRow {
     match mode {
         Mode::Insert | Mode::Update => row(Yes, Yes, Yes),
         Mode::Upsert => row(
-            With("BEFORE INSERT triggers also fire for rows that already exist"),
-            With("BEFORE INSERT triggers also fire for rows that already exist"),
-            With("BEFORE INSERT triggers also fire for rows that already exist"),
+            Yes,
+            With("Without the TRIGGER privilege, BEFORE INSERT triggers can also fire for rows that exist"),
+            Yes,
         ),
         Mode::InsertIgnore => row(
             Yes,

@@ -1,0 +1,79 @@
+//! Reads what a table can observe of the statements that write it.
+//!
+//! The server lists triggers only for an account with the TRIGGER privilege. For any other account, every
+//! table is written in the order that a trigger would need.
+
+use oncesink_sql::plan::dialect::MYSQL;
+use oncesink_sql::sink::TableBehaviour;
+use oncesink_sql::verify::definition;
+use sqlx::mysql::MySqlRow;
+use sqlx::{Executor, Row};
+
+use super::Table;
+use super::objects::sees_triggers;
+use crate::quote;
+use crate::store::Tx;
+
+/// The kinds of triggers that a table has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct TriggerKinds {
+    any: bool,
+    update: bool,
+    pub(super) before: bool,
+    pub(super) before_insert: bool,
+}
+
+impl TriggerKinds {
+    /// Returns `None` if our account cannot see the table's triggers.
+    pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Option<Self>, sqlx::Error> {
+        let kinds = Self::from_rows(&tx.sql().fetch_all(&*Self::query(table)).await?)?;
+        Ok((kinds.any || sees_triggers(tx, table).await?).then_some(kinds))
+    }
+
+    pub(crate) fn query(table: &Table) -> String {
+        format!(
+            "SELECT ACTION_TIMING, EVENT_MANIPULATION FROM information_schema.TRIGGERS \
+             WHERE EVENT_OBJECT_SCHEMA = _utf8mb4 X'{}' AND EVENT_OBJECT_TABLE = _utf8mb4 X'{}'",
+            hex::encode(&table.schema),
+            hex::encode(&table.name)
+        )
+    }
+
+    /// Reads the result of [`Self::query`].
+    pub(crate) fn from_rows(rows: &[MySqlRow]) -> Result<Self, sqlx::Error> {
+        let mut kinds = Self { any: !rows.is_empty(), ..Self::default() };
+        for row in rows {
+            let event: &str = row.try_get_unchecked(1)?;
+            kinds.update |= event.contains("UPDATE");
+            if row.try_get_unchecked::<&str, _>(0)? == "BEFORE" {
+                kinds.before = true;
+                kinds.before_insert |= event.contains("INSERT");
+            }
+        }
+        Ok(kinds)
+    }
+}
+
+/// The table must already have its definition, its columns and its triggers.
+pub(super) fn of(table: &Table, is_replica: bool) -> TableBehaviour {
+    let mut behaviour = TableBehaviour::default();
+    behaviour.has_triggers = table.triggers.is_none_or(|triggers| triggers.any);
+    behaviour.judges_every_insert = table.triggers.is_some_and(|triggers| triggers.before_insert);
+    behaviour.conflicts_fire_triggers = table.triggers.is_some_and(|triggers| triggers.update);
+    let own_name = quote::identifier(&table.name);
+    for words in definition::items(&table.definition, &MYSQL) {
+        let text = words.join(" ");
+        let refers_to_itself = !is_replica && definition::word_after(&words, "REFERENCES") == Some(&own_name);
+        behaviour.refers_to_itself |= refers_to_itself;
+        let is_related = |word: &&str| ["PRIMARY", "UNIQUE", "AUTO_INCREMENT", "nextval"].contains(word);
+        if refers_to_itself || words.iter().any(is_related) {
+            behaviour.related_columns.extend(MYSQL.columns_named_in(&text, &table.columns));
+        }
+        // MariaDB marks a JSON column with a check, which its default always passes.
+        let expressions = MYSQL.row_expressions(&text);
+        if words.first().is_some_and(|name| expressions != format!("json_valid {name} ")) {
+            behaviour.checked_columns.extend(MYSQL.columns_named_in(&expressions, &table.columns));
+        }
+    }
+    behaviour
+}

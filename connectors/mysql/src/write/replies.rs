@@ -1,0 +1,82 @@
+//! Checks the replies to a script, and describes the error that has ended it.
+
+use oncesink_engine::{Failure, FailureCause};
+use oncesink_sql::plan::{RecordPosition, Table as _};
+use oncesink_sql::sink::{MissingRow, Operation};
+use sqlx::Row;
+
+use super::insert;
+use crate::sink::Step;
+use crate::store::script::Replies;
+use crate::store::{Tx, classify, ignored};
+
+const DUPLICATE_KEY: u16 = 1062;
+const OVERFLOW: u16 = 1690;
+
+/// What the reply to a statement must show.
+pub(super) enum Check<'p> {
+    Nothing,
+    /// The statement matched a row, which these records need.
+    Matched(&'p [RecordPosition]),
+    /// The rows contain every position in this list, which has the records that need each row.
+    Found(Vec<&'p [RecordPosition]>),
+    /// The rows are the warnings of a custom statement with IGNORE. The previous reply has their number.
+    NothingHidden,
+}
+
+/// Collects the missing rows up to the first error, and returns that error.
+pub(super) fn check(
+    tx: &mut Tx,
+    checks: &[(&Step<'_>, Check<'_>)],
+    replies: Replies,
+    missing: &mut Vec<MissingRow>,
+) -> Result<(), Failure> {
+    let Replies { succeeded, error } = replies;
+    for (at, ((step, check), reply)) in checks.iter().zip(&succeeded).enumerate() {
+        let mut report = |records: &[RecordPosition]| {
+            missing.extend(records.iter().map(|record| (step.work_index, *record)))
+        };
+        match check {
+            Check::Matched(records) if reply.matched == 0 => report(records),
+            Check::Nothing | Check::Matched(_) => {}
+            Check::Found(needed) => {
+                let found = reply.rows.iter().map(|row| row.try_get_unchecked::<u64, _>(0));
+                let found = found.collect::<Result<Vec<_>, _>>()?;
+                let absent = needed.iter().zip(0..).filter(|(_, nth)| !found.contains(nth));
+                absent.for_each(|(records, _)| report(records));
+            }
+            Check::NothingHidden => {
+                if let Err(error) = ignored::find_hidden(&succeeded[at - 1].rows, &reply.rows) {
+                    // A row that IGNORE has skipped may look as if it were missing.
+                    missing.clear();
+                    tx.sql().note_error(&error);
+                    return Err(failed(step, error));
+                }
+            }
+        }
+    }
+    match (error, checks.get(succeeded.len())) {
+        (None, _) => Ok(()),
+        (Some(error), Some((step, _))) => Err(failed(step, error)),
+        (Some(error), None) => Err(error.into()),
+    }
+}
+
+/// Converts a database error, and adds the operation and the table.
+fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
+    let table = &step.work.table;
+    let conflict =
+        error.as_database_error().and_then(|error| insert::describe_conflict(step.work, error.message()));
+    let mut failure = Failure::from(error);
+    if let Some(conflict) = conflict.filter(|_| failure.has_cause(FailureCause::ErrorNumber(OVERFLOW))) {
+        failure = classify::classify_error(DUPLICATE_KEY, "23000", &conflict);
+    }
+    if let Some(data) = &mut failure.data
+        && step.operation != Operation::Custom
+    {
+        // The server names the table of a duplicate key without its database.
+        data.table.take_if(|named| *named == table.name);
+        data.table.get_or_insert_with(|| table.display());
+    }
+    failure.context(&format!("{} {}", step.operation.keywords(), table.display()))
+}

@@ -1,0 +1,76 @@
+//! Decides which changes to a table must keep the order of their records.
+//!
+//! Invariant: changes are reordered or merged across other records only if the table cannot tell. Running
+//! totals are the one exception, because the partitions of a topic usually share their keys.
+
+use crate::map::mapping::Mapping;
+use crate::route::topic::TopicRoutes;
+use crate::table::column::{AcceptedValueKind, Table};
+
+/// The place of a change among all changes of its batch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BatchPlace {
+    /// The number of the record value, counted from 1. Each object in an array of values has its own.
+    pub(crate) value: u32,
+    /// The number of the change, counted over all values.
+    pub(crate) change: u32,
+}
+
+/// The order in which the changes of a stage are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WriteOrder {
+    /// Deletes come first, and then the rows in the order of their keys. Transactions that write the same keys
+    /// then wait for each other instead of deadlocking.
+    ByKey,
+    /// Deletes come first, and then the rows in the order of their records.
+    RowsByRecord,
+    /// Deletes and rows are in the order of their records, across all tables that have this order.
+    AllByRecord,
+}
+
+/// The order of one target, and the merges that it allows.
+#[derive(Debug)]
+pub(crate) struct OrderRules {
+    pub(crate) order: WriteOrder,
+    /// A change to one of these columns can depend on the records before it, and later records on it.
+    pub(crate) related_columns: Vec<usize>,
+    /// Whether the first row of a key can be postponed. It cannot if it may draw an ID, or if other rows may
+    /// refer to it.
+    pub(crate) first_row_can_move: bool,
+}
+
+impl OrderRules {
+    pub(crate) fn new<T: Table>(topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Self {
+        let has_sums = |mapping: &Mapping<T>| !mapping.merge.sums.is_empty();
+        let observes_all = |mapping: &Mapping<T>| {
+            let behaviour = mapping.table.behaviour();
+            behaviour.has_triggers || behaviour.refers_to_itself
+        };
+        let topic_observes_all = topic.mappings().any(observes_all) && !topic.mappings().any(has_sums);
+        let related_columns = related_columns(mapping);
+        let order = if has_sums(mapping) {
+            WriteOrder::ByKey
+        } else if observes_all(mapping) || topic_observes_all {
+            WriteOrder::AllByRecord
+        } else if !related_columns.is_empty() || !mapping.is_folded() {
+            WriteOrder::RowsByRecord
+        } else {
+            WriteOrder::ByKey
+        };
+        let first_row_can_move = related_columns.is_empty() && topic.mappings().nth(1).is_none();
+        Self { order, related_columns, first_row_can_move }
+    }
+}
+
+/// Returns the columns of an encoded row, besides its key, that decide how it relates to other rows.
+fn related_columns<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
+    let behaviour = mapping.table.behaviour();
+    let columns = mapping.table.columns();
+    let mut related = behaviour.related_columns.clone();
+    if related.iter().any(|column| columns[*column].takes == AcceptedValueKind::Generated) {
+        related.extend(&behaviour.checked_columns);
+    }
+    let mut related = mapping.merge.bound_columns(&related).into_owned();
+    related.retain(|column| !mapping.key.contains(column));
+    related
+}

@@ -1,0 +1,89 @@
+//! Turns what a connector has observed while it ran the steps into the result of the batch.
+//!
+//! Invariant: a record is reported only if its row would also be missing without the other bad records of the
+//! batch. Connectors never search for a record. An error that names none makes the engine split the batch.
+
+use std::sync::Arc;
+
+use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
+
+use super::changes::BatchChanges;
+use crate::batch::changes::RecordPosition;
+use crate::batch::encode::{missing_rows, none_unmatched};
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// The `work_index` of a step, and a record whose row it did not find.
+pub type MissingRow = (usize, RecordPosition);
+
+/// What is needed to judge the result of a batch once its rows have been freed.
+#[derive(Debug)]
+pub struct BatchSummary<T> {
+    /// The mode and the table of each entry in [`BatchChanges::work`]. A custom statement has no table.
+    work: Vec<(Mode, Option<Arc<T>>)>,
+    /// Whether a record can remove a row with one step, and then turn out to be bad in another.
+    bad_record_may_remove_rows: bool,
+    written: Written,
+}
+
+impl<T: Table> BatchChanges<T> {
+    pub fn summary(&self) -> BatchSummary<T> {
+        let work = self
+            .work
+            .iter()
+            .map(|work| (work.mode, (!work.changes.is_statement).then(|| Arc::clone(&work.table))));
+        let bad_record_may_remove_rows = self.work.iter().any(|work| {
+            work.changes.has_multi_step_record && (work.changes.is_statement || work.changes.has_deletes())
+        });
+        BatchSummary { work: work.collect(), bad_record_may_remove_rows, written: self.written.clone() }
+    }
+}
+
+impl<T: Table> BatchSummary<T> {
+    /// Returns the result of a batch whose steps have ended with `sent`. `missing` is in the order of the steps.
+    ///
+    /// # Errors
+    /// Returns the records whose rows are missing, or else the error of the steps.
+    pub fn result(
+        &self,
+        batch: &Batch,
+        sent: Result<(), SinkError>,
+        missing: &[MissingRow],
+    ) -> Result<Written, SinkError> {
+        match sent {
+            _ if missing.is_empty() => sent.map(|()| self.written.clone()),
+            Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => Err(failure.into()),
+            _ if self.bad_record_may_remove_rows && batch.len() > 1 => {
+                let failure = Failure::new(Class::BadRecord, "a record updates a row that does not exist");
+                Err(Failure { session_alive: true, ..failure }.into())
+            }
+            _ => Err(self.bad_records(batch, missing)),
+        }
+    }
+
+    fn bad_records(&self, batch: &Batch, missing: &[MissingRow]) -> SinkError {
+        let mut by_table: Vec<(Option<String>, Vec<&RecordPosition>)> = Vec::new();
+        for of_work in missing.chunk_by(|one, next| one.0 == next.0) {
+            let (mode, table) = &self.work[of_work[0].0];
+            let name = table.as_ref().map(|table| table.display());
+            let records = of_work.iter().map(|(_, record)| record);
+            match by_table.iter_mut().find(|(known, _)| *known == name) {
+                Some((_, known)) => known.extend(records),
+                None => by_table.push((name, records.collect())),
+            }
+            // An upsert that was merged into one of these updates has not created its row for later steps.
+            if *mode == Mode::Upsert {
+                break;
+            }
+        }
+        let mut bad = Vec::new();
+        for (table, records) in by_table {
+            if let Some(table) = table {
+                bad.extend(missing_rows(batch, &table, records.into_iter()));
+            } else if let Err(SinkError::Bad(unmatched)) = none_unmatched(batch, records.into_iter()) {
+                bad.extend(unmatched);
+            }
+        }
+        SinkError::Bad(bad)
+    }
+}

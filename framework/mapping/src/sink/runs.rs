@@ -1,0 +1,70 @@
+//! Splits the rows of a step into runs that one statement can write.
+
+use super::changes::TableChanges;
+use super::steps::{Operation, Step, StepRow};
+use crate::table::column::Table;
+use crate::table::mode::Mode;
+
+/// Consecutive rows of a step, with the columns that a statement binds for each of them.
+#[non_exhaustive]
+pub struct Run<'s, T> {
+    pub step: &'s Step<'s, T>,
+    pub rows: &'s [StepRow<'s>],
+    /// A row that omits one of these columns sends NULL for it.
+    pub columns: Vec<usize>,
+}
+
+impl<T: Table> TableChanges<T> {
+    /// Returns the columns of the table that any of the rows sets, in ascending order.
+    pub fn all_columns(&self, rows: &[StepRow<'_>]) -> Vec<usize> {
+        let mut is_set = vec![false; self.table.columns().len()];
+        for alike in rows.chunk_by(StepRow::has_same_columns) {
+            alike[0].columns(self).iter().for_each(|column| is_set[*column] = true);
+        }
+        (0..is_set.len()).filter(|column| is_set[*column]).collect()
+    }
+
+    /// Splits rows where they cannot share a statement. `may_omit` says whether a statement can name a column
+    /// although some of its rows do not set it.
+    pub fn compatible_runs<'r, 'p>(
+        &self,
+        rows: &'r [StepRow<'p>],
+        may_omit: impl Fn(usize) -> bool,
+    ) -> Vec<&'r [StepRow<'p>]> {
+        let mut required = self.all_columns(rows);
+        required.retain(|column| !may_omit(*column));
+        let are_compatible = |one: &StepRow<'p>, next: &StepRow<'p>| {
+            one.has_same_columns(next)
+                || required.iter().all(|column| one.sets(self, *column) == next.sets(self, *column))
+        };
+        rows.chunk_by(are_compatible).collect()
+    }
+}
+
+impl<T: Table> Step<'_, T> {
+    /// Puts the rows of each group with at least `rows_min` rows next to each other, if their order is free.
+    pub fn gather_groups(&mut self, rows_min: usize) {
+        if !self.is_ordered && matches!(self.operation, Operation::Insert | Operation::Update) {
+            self.rows
+                .sort_by_key(|row| (row.group.len() >= rows_min).then_some(std::ptr::from_ref(row.group)));
+        }
+    }
+
+    /// Splits the rows for a database whose statements bind the same columns for every row. No run updates a
+    /// key twice.
+    pub fn runs(&self, defaults_to_null: impl Fn(usize) -> bool) -> Vec<Run<'_, T>> {
+        let work = self.work;
+        let run = |rows, columns| Run { step: self, rows, columns };
+        match self.operation {
+            Operation::Lock | Operation::Find => vec![run(&self.rows[..], work.key.clone())],
+            Operation::Insert if work.mode != Mode::Upsert && !work.changes.merge.has_expressions() => {
+                let runs = work.compatible_runs(&self.rows, defaults_to_null);
+                runs.into_iter().map(|rows| run(rows, work.all_columns(rows))).collect()
+            }
+            _ => {
+                let runs = self.rows.chunk_by(|one, next| std::ptr::eq(one.group, next.group));
+                runs.map(|rows| run(rows, rows[0].group.columns.clone())).collect()
+            }
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! Turns the changes of a batch into the one ordered list of steps that every SQL connector writes.
+//!
+//! Invariants: a connector runs the steps in order, and decides only how to send them. An upsert is judged by
+//! the row that results, so the server's own upsert is used only where the row that it proposes cannot matter.
+
+use std::borrow::Cow;
+
+use super::changes::{BatchChanges, TableChanges};
+use crate::batch::changes::{PlacedRow, RecordPosition, RowSet};
+use crate::batch::order::{BatchPlace, WriteOrder};
+use crate::batch::rows::RowGroup;
+use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::mode::Mode;
+
+/// What a step does with its rows. Changes that need no other order run in the order of these variants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Operation {
+    /// Locks the rows that exist.
+    Lock,
+    /// Deletes all rows of the table. The step has one row without columns.
+    Truncate,
+    /// Locks the rows, and reports those that do not exist.
+    Find,
+    Delete,
+    /// Updates the rows, and reports those that do not exist.
+    Update,
+    /// Looks each row up. If it exists, it is updated or left alone, as the mode says. Otherwise it is written
+    /// as by `Insert`, which also handles a row that another transaction has inserted meanwhile.
+    UpdateOrInsert,
+    /// Inserts the rows, and lets the server handle conflicts as the mode says.
+    Insert,
+    /// Runs a custom statement for each row.
+    Custom,
+}
+
+impl Operation {
+    /// Returns the words that precede the name of the table in an error message.
+    pub fn keywords(self) -> &'static str {
+        match self {
+            Self::Lock | Self::Find => "SELECT FROM",
+            Self::Truncate | Self::Delete => "DELETE FROM",
+            Self::Update => "UPDATE",
+            Self::UpdateOrInsert | Self::Insert => "INSERT INTO",
+            Self::Custom => "the statement in",
+        }
+    }
+
+    fn writes_rows(self) -> bool {
+        self > Self::Delete
+    }
+}
+
+/// One operation on some rows of a target.
+#[non_exhaustive]
+pub struct Step<'p, T> {
+    pub work: &'p TableChanges<T>,
+    /// The index of `work` in [`BatchChanges::work`].
+    pub work_index: usize,
+    pub operation: Operation,
+    /// There is at least one row. Only in an ordered `Insert` can a key be written twice, and then the two
+    /// rows are in different groups.
+    pub rows: Vec<StepRow<'p>>,
+    /// Whether the rows must take effect one after another. If not, they are sorted by key.
+    pub is_ordered: bool,
+}
+
+/// An encoded row or key.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct StepRow<'p> {
+    pub group: &'p RowGroup,
+    pub index: usize,
+    /// The records that are bad if the row does not exist.
+    pub sources: &'p [RecordPosition],
+}
+
+impl<'p> StepRow<'p> {
+    /// Returns the value of a column, or `None` if it is NULL or omitted.
+    pub fn cell(self, column: usize) -> Option<&'p [u8]> {
+        self.group.cells(self.index).nth(self.group.columns.binary_search(&column).ok()?).flatten()
+    }
+
+    /// Returns [`Self::cell`] for each of these columns. It is fastest if they ascend.
+    #[inline]
+    pub fn cells(self, columns: &[usize]) -> impl Iterator<Item = Option<&'p [u8]>> {
+        let mut cells = self.group.columns.iter().zip(self.group.cells(self.index)).peekable();
+        columns.iter().map(move |column| match cells.next_if(|(next, _)| *next == column) {
+            Some((_, cell)) => cell,
+            None => self.cell(*column),
+        })
+    }
+
+    /// Returns the columns of the table that the row sets, in ascending order.
+    pub fn columns<T>(self, work: &TableChanges<T>) -> Cow<'p, [usize]> {
+        work.changes.merge.stored_columns(&self.group.columns)
+    }
+
+    /// Returns whether the row has a value or an expression for a column of the table.
+    pub fn sets<T>(self, work: &TableChanges<T>, column: usize) -> bool {
+        match work.changes.merge.expression(column) {
+            Some(expression) => expression.applies_to(&self.group.columns),
+            None => self.group.columns.binary_search(&column).is_ok(),
+        }
+    }
+
+    /// Returns whether the row sets any column besides its key.
+    pub fn has_changes<T>(self, work: &TableChanges<T>) -> bool {
+        self.columns(work).iter().any(|column| !work.key.contains(column))
+    }
+
+    #[inline]
+    pub fn has_same_columns(&self, other: &Self) -> bool {
+        std::ptr::eq(self.group, other.group) || self.group.columns == other.group.columns
+    }
+}
+
+/// A row that has not been put into a step yet.
+struct PendingRow<'p> {
+    place: BatchPlace,
+    work_index: usize,
+    operation: Operation,
+    row: StepRow<'p>,
+}
+
+impl<T: Table> BatchChanges<T> {
+    /// Returns the steps that apply these changes.
+    pub fn steps(&self) -> Vec<Step<'_, T>> {
+        let mut steps = Vec::new();
+        let mut work_index = 0;
+        for interleaved in self.work.chunk_by(are_interleaved) {
+            let mut rows = Vec::new();
+            for work in interleaved {
+                steps.extend(lock_step(work, work_index));
+                self.collect_rows(work_index, &mut rows);
+                work_index += 1;
+            }
+            match interleaved[0].changes.write_order {
+                WriteOrder::ByKey => rows.sort_by_key(|row| row.operation),
+                // The deletes of one value come before its rows.
+                WriteOrder::RowsByRecord | WriteOrder::AllByRecord => rows.sort_by_key(|row| {
+                    let change = row.operation.writes_rows().then_some(row.place.change);
+                    (row.place.value, change, row.work_index, row.operation)
+                }),
+            }
+            for run in rows
+                .chunk_by(|one, next| (one.work_index, one.operation) == (next.work_index, next.operation))
+            {
+                self.append(&mut steps, run);
+            }
+        }
+        steps
+    }
+
+    fn collect_rows<'p>(&'p self, work_index: usize, rows: &mut Vec<PendingRow<'p>>) {
+        let work = &self.work[work_index];
+        let changes = &work.changes;
+        let write = self.write_operation(work);
+        let deletes_come_first = changes.is_first_pass && changes.write_order == WriteOrder::RowsByRecord;
+        let pending = |operation: Operation, place, row| {
+            let place =
+                if deletes_come_first && !operation.writes_rows() { BatchPlace::default() } else { place };
+            PendingRow { place, work_index, operation, row }
+        };
+        if let Some((_, place)) = changes.truncate {
+            static NO_COLUMNS: RowGroup = RowGroup::EMPTY;
+            rows.push(pending(
+                Operation::Truncate,
+                place,
+                StepRow { group: &NO_COLUMNS, index: 0, sources: &[] },
+            ));
+        }
+        rows.extend(changes.order.iter().map(|row| {
+            let operation = match row.set {
+                RowSet::ChangedBeforeDeletes => Operation::Find,
+                RowSet::Deletes => Operation::Delete,
+                RowSet::Updates => Operation::Update,
+                RowSet::Groups => write,
+            };
+            pending(operation, row.place, step_row(work, row))
+        }));
+    }
+
+    /// Returns the operation for the rows of [`Changes::groups`](crate::batch::changes::Changes::groups).
+    fn write_operation(&self, work: &TableChanges<T>) -> Operation {
+        // A proposed row can also fail for a reason that the catalog does not show, or through a value that
+        // an existing row would ignore. The attempt that makes a record bad must not depend on that.
+        let is_last_attempt = self.is_last_attempt && work.changes.order.len() == 1;
+        match work.mode {
+            _ if work.changes.is_statement => Operation::Custom,
+            Mode::Update => Operation::Update,
+            Mode::Upsert | Mode::InsertIgnore
+                if !work.key.is_empty() && (is_last_attempt || proposed_rows_matter(work)) =>
+            {
+                Operation::UpdateOrInsert
+            }
+            _ => Operation::Insert,
+        }
+    }
+
+    /// Appends a step, or extends the last one if every server applies such rows strictly one after another.
+    fn append<'p>(&'p self, steps: &mut Vec<Step<'p, T>>, run: &[PendingRow<'p>]) {
+        let PendingRow { work_index, operation, .. } = run[0];
+        let work = &self.work[work_index];
+        let is_ordered = match work.changes.write_order {
+            WriteOrder::ByKey => false,
+            WriteOrder::RowsByRecord => operation.writes_rows(),
+            WriteOrder::AllByRecord => true,
+        };
+        let continues = |last: &&mut Step<'_, T>| {
+            is_ordered
+                && matches!(operation, Operation::Insert | Operation::Custom)
+                && last.operation == operation
+                && last.work.target == work.target
+                && last.work.changes.merge.version == work.changes.merge.version
+        };
+        let rows = run.iter().map(|pending| pending.row);
+        match steps.last_mut().filter(continues) {
+            Some(last) => last.rows.extend(rows),
+            None => steps.push(Step { work, work_index, operation, rows: rows.collect(), is_ordered }),
+        }
+    }
+}
+
+/// Returns whether the rows of two consecutive changes are brought into one order.
+fn are_interleaved<T>(one: &TableChanges<T>, next: &TableChanges<T>) -> bool {
+    one.changes.stage == next.changes.stage
+        && match (one.changes.write_order, next.changes.write_order) {
+            (WriteOrder::AllByRecord, WriteOrder::AllByRecord) => true,
+            (WriteOrder::RowsByRecord, _) => one.target == next.target,
+            _ => false,
+        }
+}
+
+/// Returns a step that locks rows in the order of their keys, if they are then changed in another order.
+/// Transactions that change the same rows would otherwise deadlock.
+fn lock_step<T: Table>(work: &TableChanges<T>, work_index: usize) -> Option<Step<'_, T>> {
+    let changes = &work.changes;
+    // A table with cascades has a stage for every delete, so no single step could lock all of its rows.
+    let is_needed = work.mode.folds()
+        && changes.is_first_pass
+        && changes.write_order != WriteOrder::ByKey
+        && !work.table.deletes_reach_other_rows()
+        && !changes.order.is_sorted_by_key(|row| row.place);
+    is_needed.then(|| {
+        let rows = changes.order.iter().map(|row| StepRow { sources: &[], ..step_row(work, row) }).collect();
+        Step { work, work_index, operation: Operation::Lock, rows, is_ordered: false }
+    })
+}
+
+/// Returns whether the table can tell the server's own upsert from an update of the existing row.
+fn proposed_rows_matter<T: Table>(work: &TableChanges<T>) -> bool {
+    let behaviour = work.table.behaviour();
+    let merge = &work.changes.merge;
+    let may_differ = |column: &usize| {
+        merge.sums.contains(column)
+            || work.changes.groups().any(|rows| !merge.stored_columns(&rows.group.columns).contains(column))
+    };
+    let is_stored = |column: &&usize| work.table.columns()[**column].takes != AcceptedValueKind::Generated;
+    let may_leave_row_alone = work.mode == Mode::InsertIgnore
+        || merge.version.is_some()
+        || work.changes.groups().any(|rows| rows.group.columns.len() == work.key.len());
+    behaviour.judges_every_insert
+        || (behaviour.conflicts_fire_triggers && may_leave_row_alone)
+        || behaviour.checked_columns.iter().filter(is_stored).any(may_differ)
+}
+
+fn step_row<'p, T>(work: &'p TableChanges<T>, row: &PlacedRow) -> StepRow<'p> {
+    let selected = work.changes.selected(row.set, row.group);
+    StepRow {
+        group: selected.group,
+        index: selected.rows[row.nth],
+        sources: selected.sources.get(row.nth).map_or(&[], Vec::as_slice),
+    }
+}

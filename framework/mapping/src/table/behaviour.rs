@@ -1,0 +1,64 @@
+//! What a table can observe of the statements that write it, apart from the rows that they leave.
+
+use super::column::Column;
+use crate::dialect::SqlDialect;
+use crate::dialect::tokens::SqlTokenKind;
+
+/// The triggers, constraints and generated values of a table. They decide which shortcuts a batch may take.
+/// The default describes a table that has nothing but its key.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct TableBehaviour {
+    /// Whether a trigger may run for each row.
+    pub has_triggers: bool,
+    /// Whether the table has an enforced foreign key to itself.
+    pub refers_to_itself: bool,
+    /// The columns through which one row depends on others. They are in a unique index or a foreign key to the
+    /// table itself, or they hold generated IDs.
+    pub related_columns: Vec<usize>,
+    /// Whether a trigger or a policy sees every row that an upsert proposes, even if its key exists.
+    pub judges_every_insert: bool,
+    /// Whether the server's upsert fires update triggers even for a row that it leaves alone.
+    pub conflicts_fire_triggers: bool,
+    /// The columns that the server evaluates in a proposed row before it looks for an existing one, as a check
+    /// constraint does.
+    pub checked_columns: Vec<usize>,
+}
+
+pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
+    has_triggers: false,
+    refers_to_itself: false,
+    related_columns: Vec::new(),
+    judges_every_insert: false,
+    conflicts_fire_triggers: false,
+    checked_columns: Vec::new(),
+};
+
+impl SqlDialect {
+    /// Returns the columns that a piece of SQL may refer to. Case is ignored, and a string counts as a name, so
+    /// the list can be too long but never too short.
+    pub fn columns_named_in(&self, sql: &str, columns: &[Column]) -> Vec<usize> {
+        let bare = |name: &str| name.replace(['`', '"', '\'', '[', ']'], "").to_lowercase();
+        let words =
+            self.tokens(sql).filter(|token| matches!(token.kind, SqlTokenKind::Word | SqlTokenKind::Quoted));
+        let names: Vec<String> = words.map(|token| bare(token.text)).collect();
+        (0..columns.len()).filter(|index| names.contains(&bare(&columns[*index].name))).collect()
+    }
+
+    /// Returns the expressions of the check constraints and generated columns in a CREATE TABLE statement.
+    pub fn row_expressions(&self, definition: &str) -> String {
+        let mut expressions = String::new();
+        let mut follows_keyword = false;
+        let mut depth = 0;
+        for token in self.tokens(definition).filter(|token| !token.is_space_or_comment()) {
+            match token.text {
+                "(" if follows_keyword || depth > 0 => depth += 1,
+                ")" if depth > 0 => depth -= 1,
+                text if depth > 0 => expressions.extend([text, " "]),
+                _ => {}
+            }
+            follows_keyword = ["CHECK", "AS"].iter().any(|keyword| token.text.eq_ignore_ascii_case(keyword));
+        }
+        expressions
+    }
+}
