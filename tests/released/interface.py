@@ -25,6 +25,8 @@ Result Send Sized String Sync ToString TryFrom Vec
 ELSEWHERE = {name.split("::")[-1]: name for name in USED} | {name: name for name in PRELUDE}
 # Of the language or the derives, and named by nobody.
 UNNAMED = {"StructuralPartialEq", "Drop", "Unpin", "Freeze", "RefUnwindSafe", "UnwindSafe", "UnsafeUnpin"}
+# Hidden traits that a public function has as a bound. Their implementations are not recorded.
+HIDDEN_BOUNDS = {"SqlStore"}
 
 # The members of rustdoc's JSON that hold the numbers of items.
 NUMBERED = {"id", "root", "items", "impls", "implementations", "fields", "variants", "tuple"}
@@ -188,7 +190,10 @@ class Crate:
         if kind == "borrowed_ref":
             life = inner["lifetime"] if inner["lifetime"] not in (None, "'_") else elided
             mutable = "mut " if inner["is_mutable"] else ""
-            return f"&{life + ' ' if life else ''}{mutable}{self.type(inner['type'], elided)}"
+            target = self.type(inner["type"], elided)
+            if target.startswith("impl ") and " + " in target:
+                target = f"({target})"
+            return f"&{life + ' ' if life else ''}{mutable}{target}"
         if kind == "dyn_trait":
             bounds = [self.poly(one, elided) for one in inner["traits"]]
             bounds += [inner["lifetime"]] if inner["lifetime"] else []
@@ -410,7 +415,7 @@ class Crate:
                         self.lines.append(f"pub const {self.name(name, method['name']).upper()}: {self.type(inner['type']).replace('&', '&' + chr(39) + 'static ')} = <{self.own}>::{method['name']};".replace("'static 'static", "'static"))
                     else:
                         self.left_out.append(f"{name}::{method['name']}: {kind}")
-            elif trait["path"].split("::")[-1] not in UNNAMED:
+            elif trait["path"].split("::")[-1] not in UNNAMED | HIDDEN_BOUNDS:
                 try:
                     bound = self.named(trait, "'static")
                 except ValueError as error:
@@ -492,9 +497,10 @@ class Crate:
 
 SELF = {"self: &Self": "&self", "self: &mut Self": "&mut self", "self: Self": "self"}
 # Traits that are sealed or that need hidden types. Their methods are called instead of implemented.
-CALLED = {"Database", "Decode"}
+CALLED = {"Database", "Decode", "FromRecord", "Handler", "OutboxConnection"}
 FOREIGN = {
     "oncesink_engine::clients::kafka::consumer::ClientError": "oncesink::kafka::ClientError",
+    "oncesink_sql::offsets::store::SqlStore": "oncesink::offsets::SqlStore",
     "oncesink_sql::outbox::OutboxStore": "oncesink::relay::OutboxStore",
     "serde_json::value::Value": "serde_json::Value",
     "sqlx_core::error::Error": "oncesink::sqlx::Error",

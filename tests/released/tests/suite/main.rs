@@ -3,6 +3,7 @@
 mod answers;
 mod command;
 mod events;
+mod handlers;
 mod monitor;
 mod offline;
 mod operations;

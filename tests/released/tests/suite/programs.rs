@@ -85,11 +85,16 @@ async fn the_connector_of_the_docs_keeps_the_promise() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sink_inside_a_program() {
+    embedded("embedded").await;
+    embedded("embedded_fdbba103").await;
+}
+
+async fn embedded(name: &str) {
     let (topic, place) = movements("postgres").await;
     place.database.execute("CREATE TABLE movements (account bigint, cents bigint)").await;
     place.database.execute("CREATE TABLE balances (account bigint PRIMARY KEY, cents bigint)").await;
     run("ledger", &["migrate"], &topic, &format!("kind = \"postgres\", url = {:?}", place.url)).await;
-    let launch = Launch::new(program("embedded")).env("KAFKA", Servers::shared().await.kafka().bootstrap());
+    let launch = Launch::new(program(name)).env("KAFKA", Servers::shared().await.kafka().bootstrap());
     let launch = launch.env("DATABASE_URL", &place.url).env("TOPIC", &topic).env("GROUP", &topic);
     let (code, lines) = launch.env("UNTIL_END", "1").run(PATIENCE).await;
     assert_eq!(code, 0, "{lines:#?}");
