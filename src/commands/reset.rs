@@ -99,6 +99,11 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     if reset.delete_rows {
         result["deleted"] = deleted.into();
         result["warnings"] = warnings.into();
+        lines.push(
+            "The sink writes the rows again as Kafka has them. This reverts later changes, such as anonymised \
+             values."
+                .to_owned(),
+        );
     }
     if reset.dry_run {
         result["dry_run"] = true.into();

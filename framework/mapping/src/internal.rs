@@ -1,6 +1,7 @@
 //! Items that only oncesink's own crates need. They may change in any version.
 
-pub use crate::origin::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
+pub use crate::origin::{FindRowsByOffset, ProducedRows, ProducedTableRows, TableWithSourceOffsets};
+pub use crate::verify::access::statement_access;
 pub use crate::verify::destination::DestinationTable;
 pub use crate::verify::row_change::{
     Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RecordChanges, RowChange,

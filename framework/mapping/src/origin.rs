@@ -20,10 +20,35 @@ pub struct TableWithSourceOffsets {
     pub name: String,
     /// The table and its columns, quoted for SQL.
     pub origin: Origin,
+    /// The names of all columns, without quotes.
+    pub columns: Vec<String>,
 }
 
-/// The number of rows that a record produces in each table, or the reason code if it is a bad record.
-pub type ProducedRows = Result<Vec<u64>, &'static str>;
+/// What one record writes to one table.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ProducedTableRows {
+    /// The number of rows.
+    pub rows: u64,
+    /// For each column, the number of rows in which it is computed or gets a value other than NULL.
+    pub values: Vec<u64>,
+}
+
+impl ProducedTableRows {
+    fn add_row<T: Table>(&mut self, mapping: &Mapping<T>, has_value: impl Fn(usize) -> bool) {
+        let columns = mapping.real_table().columns();
+        self.rows += 1;
+        self.values.resize(columns.len(), 0);
+        for (index, column) in columns.iter().enumerate() {
+            let is_computed = column.takes == AcceptedValueKind::Generated
+                || mapping.merge.expressions.iter().any(|expression| expression.column == index);
+            self.values[index] += u64::from(is_computed || has_value(index));
+        }
+    }
+}
+
+/// The rows that a record produces in each table, or the reason code if it is a bad record.
+pub type ProducedRows = Result<Vec<ProducedTableRows>, &'static str>;
 
 /// A sink that can find the rows of a range of records.
 pub trait FindRowsByOffset: Sync {
@@ -75,7 +100,8 @@ impl<T: Table> TopicMappings<T> {
                      \"partition\" and columns.kafka_offset = \"offset\""
                 )
             })?;
-            let table = TableWithSourceOffsets { name, origin };
+            let columns = mapping.real_table().columns().iter().map(|column| column.name.clone()).collect();
+            let table = TableWithSourceOffsets { name, origin, columns };
             if !tables.contains(&table) {
                 tables.push(table);
             }
@@ -101,12 +127,14 @@ impl<T: Table> TopicMappings<T> {
             let mut reader = RecordReader::new(routes, &arena);
             let mut encoded = Vec::from_iter(routes.sections.iter().map(|_| RowGroups::with_capacity(0)));
             while let Some(record) = records.next_if(|_| !arena.is_full()) {
-                let mut counts = vec![0; tables.len()];
+                let mut counts = vec![ProducedTableRows::default(); tables.len()];
                 let outcome = reader.read(record, |step, row| {
                     if let (RowAction::Write, Some(table)) = (step.action, table_of_section[step.section]) {
                         // Only encoding shows whether the values fit their columns.
                         row.encode(step, &mut encoded[step.section])?;
-                        counts[table] += 1;
+                        let has_value =
+                            |column: usize| row.cells[column].as_ref().is_some_and(|cell| !cell.is_null());
+                        counts[table].add_row(step.mapping, has_value);
                     }
                     Ok(())
                 });

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::config::{Config, Secret, SinkKind};
+use oncesink_engine::tables::DEFAULT_HANDLER_TARGET;
 use oncesink_engine::{ConfigSource, Isolation, Topics};
 use serde::Serialize;
 
@@ -65,8 +66,11 @@ impl Consumer<crate::sqlite::Sqlite> {
 impl<D: HandlerDatabase> Consumer<D> {
     /// Creates a consumer in code that is generic over the database.
     pub fn new(name: &str, brokers: &str, url: &str) -> Self {
-        let sink =
-            HandlerSink { routes: Vec::new(), target: KIND.to_owned(), isolation: Isolation::Serializable };
+        let sink = HandlerSink {
+            routes: Vec::new(),
+            target: DEFAULT_HANDLER_TARGET.to_owned(),
+            isolation: Isolation::Serializable,
+        };
         let consumer = Self {
             options: ConsumerOptions::new(name),
             sink,

@@ -7,6 +7,7 @@ mod configuration;
 mod demo;
 mod demo_records;
 mod environment;
+mod event_log;
 mod fixture;
 mod init;
 mod init_payloads;

@@ -4,14 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncesink_engine::store::controls::{
-    DEAD_LETTER_RANGE, DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
-};
+use oncesink_engine::store::controls::{DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent};
+use oncesink_engine::store::events::EventKind;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove};
 use oncesink_engine::store::pauses::{PauseScope, Pauses};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{SqlStore, SqlTransaction, operator, pause, recent_events};
+use super::{EventQuery, SqlStore, operator, pause, recent_events};
 
 /// Implements the pause, resume and event operations for a store with SQL tables.
 pub struct SqlOperatorControls<'s, S>(pub &'s S);
@@ -19,25 +18,18 @@ pub struct SqlOperatorControls<'s, S>(pub &'s S);
 #[async_trait]
 impl<S: SqlStore> DeadLetterRangeSource for SqlOperatorControls<'_, S> {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
-        let statement = format!(
-            "SELECT topic, partition_id, kind, new_offset
-             FROM @events@
-             WHERE consumer_group = $1 AND kind IN ('{DEAD_LETTER_RANGE}', 'reset')
-               AND id >= (SELECT min(id) FROM @events@
-                          WHERE consumer_group = $1 AND kind = '{DEAD_LETTER_RANGE}')
-             ORDER BY id"
-        );
-        let mut transaction = self.0.begin_read().await?;
-        let events = transaction.fetch(&statement, &[self.0.group().into()]).await?;
-        self.0.finish(transaction).await?;
+        let query = |kinds: &[EventKind]| EventQuery::of(kinds).group(self.0.group());
         let mut ranges = HashMap::new();
-        for event in events {
-            if event.text(2)? == DEAD_LETTER_RANGE {
-                ranges.insert(event.partition(0)?, event.int(3)?);
-            } else {
+        // This runs after every claim. Most groups have no range, and need not read their resets.
+        if query(&[EventKind::DeadLetterRange]).read_from(self.0).await?.is_empty() {
+            return Ok(ranges);
+        }
+        for logged in query(&[EventKind::DeadLetterRange, EventKind::Reset]).read_from(self.0).await? {
+            match (logged.event.kind(), logged.new_offset) {
+                (EventKind::DeadLetterRange, Some(end)) => ranges.insert(logged.place, end),
                 // After a reset, the offsets may belong to other records.
-                ranges.remove(&event.partition(0)?);
-            }
+                _ => ranges.remove(&logged.place),
+            };
         }
         Ok(ranges)
     }

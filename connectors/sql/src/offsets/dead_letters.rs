@@ -5,18 +5,21 @@
 
 use async_trait::async_trait;
 use oncesink_engine::letters::{
-    DEAD_LETTERS_DELETED, DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata,
-    DeadLetterStore, DeadLetterTally, OffsetHistory, REPLAYED, ReplayOperations,
+    DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
+    OffsetHistory, REPLAYED, ReplayOperations,
 };
 use oncesink_engine::position::{Interval, after};
-use oncesink_engine::store::EventRow;
+use oncesink_engine::store::events::{Event, EventKind};
 use oncesink_engine::store::halts::HaltKind;
+use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
 
-use super::events::write_event;
+use super::events::{LoggedEvent, write_event, write_moves};
 use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
-use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
+use super::{
+    EventQuery, QueryParameter, ResultRow, Session, SqlStore, SqlTransaction, write_event_with_rows,
+};
 
 /// The condition that selects one partition in any of oncesink's tables.
 const PARTITION: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
@@ -37,17 +40,9 @@ impl<S: SqlStore> SqlDeadLetterStore<'_, S> {
         Ok(rows)
     }
 
-    /// Returns the queries for a partition's offset row and for its events, whose results [`history`] takes.
-    fn history_queries() -> [String; 2] {
-        let at = (S::Transaction::DIALECT.milliseconds)("e.at");
-        [
-            format!("SELECT last_offset, topic_id, sink FROM @offsets@ WHERE {PARTITION}"),
-            format!(
-                "SELECT kind, {at}, new_offset FROM @events@ AS e
-                 WHERE {PARTITION} AND kind IN ('reset', '{REPLAYED}')
-                 ORDER BY id"
-            ),
-        ]
+    /// Returns the query for the events that [`history`] takes.
+    fn history_events(&self, place: &TopicPartition) -> EventQuery {
+        EventQuery::of(&[EventKind::Reset, EventKind::Replayed]).group(self.0.group()).partition(place)
     }
 }
 
@@ -146,9 +141,8 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
             );
             let letters = transaction.execute(&statement, &values).await?;
             if letters > 0 {
-                let reason = format!("{letters} of the dead letters: {why}");
-                let event = EventRow { place, kind: DISCARDED, old_offset: None, new_offset: None, reason };
-                write_event(self.0, &mut transaction, &event).await?;
+                let event = Event::Discarded { count: letters, explanation: why.to_owned() };
+                write_event(self.0, &mut transaction, &place, &event).await?;
             }
             all += letters;
         }
@@ -172,25 +166,23 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
             }
         })?;
         if deleted > 0 {
-            let event = EventRow {
+            let range = OffsetMove {
                 place: place.clone(),
-                kind: DEAD_LETTERS_DELETED,
-                old_offset: offsets.first().copied(),
-                new_offset: offsets.last().copied().map(after),
-                reason: format!("{deleted} of the dead letters: {why}"),
+                old: offsets.first().copied(),
+                new: offsets.last().copied().map(after),
             };
-            write_event(self.0, &mut transaction, &event).await?;
+            let event = Event::DeadLettersDeleted { count: deleted, explanation: why.to_owned() };
+            write_moves(self.0, &mut transaction, &event, &[range]).await?;
         }
         self.0.finish(transaction).await?;
         Ok(deleted)
     }
 
     async fn history(&self, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
-        let ([row, events], values) = (Self::history_queries(), self.partition(place));
         // Read the events first. A reset between the two queries then shows up as a change when the history
         // is read again under the lock.
-        let events = self.query(&events, &values).await?;
-        history(&self.query(&row, &values).await?, &events)
+        let events = self.history_events(place).read_from(self.0).await?;
+        history(&self.query(&offset_query(), &self.partition(place)).await?, &events)
     }
 
     async fn is_paused(&self, place: &TopicPartition) -> Result<bool, Failure> {
@@ -201,9 +193,8 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
 #[async_trait]
 impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
     async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
-        let ([row, events], values) = (Self::history_queries(), self.partition(place));
-        let row = S::fetch(tx, &format!("{row} @lock@"), &values).await?;
-        history(&row, &S::fetch(tx, &events, &values).await?)
+        let row = S::fetch(tx, &format!("{} @lock@", offset_query()), &self.partition(place)).await?;
+        history(&row, &self.history_events(place).read_in(&mut Session::<S>::Rows(tx)).await?)
     }
 
     async fn mark(
@@ -213,7 +204,7 @@ impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
         offsets: &[i64],
         note: &str,
     ) -> Result<u64, Failure> {
-        let mut values = self.partition(place);
+        let values = self.partition(place);
         // The caller has locked the partition's row, so a pause either shows here or waits for this
         // transaction.
         if is_paused(&S::fetch(tx, &state_query(), &values).await?)? {
@@ -225,12 +216,13 @@ impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
             list(offsets)
         );
         let marked = S::execute(tx, &statement, &values).await?;
-        values.extend([self.0.who(), REPLAYED, note].map(QueryParameter::from));
-        let event = "INSERT INTO @events@ (consumer_group, topic, partition_id, who, kind, reason)
-                     VALUES ($1, $2, $3, $4, $5, $6)";
-        S::execute(tx, event, &values).await?;
+        write_event_with_rows(self.0, tx, place, &Event::parse(EventKind::Replayed, note)).await?;
         Ok(marked)
     }
+}
+
+fn offset_query() -> String {
+    format!("SELECT last_offset, topic_id, sink FROM @offsets@ WHERE {PARTITION}")
 }
 
 fn state_query() -> String {
@@ -243,15 +235,15 @@ fn is_paused(row: &[ResultRow]) -> Result<bool, Failure> {
     Ok(HaltKind::of(row.maybe_text(0)?.as_deref(), row.maybe_text(1)?.as_deref()) == Some(HaltKind::Paused))
 }
 
-fn history(row: &[ResultRow], events: &[ResultRow]) -> Result<Option<OffsetHistory>, Failure> {
+fn history(row: &[ResultRow], events: &[LoggedEvent]) -> Result<Option<OffsetHistory>, Failure> {
     let Some(row) = row.first() else { return Ok(None) };
     let (mut resets, mut replays) = (Vec::new(), 0);
-    for event in events {
-        if event.text(0)? == REPLAYED {
+    for logged in events {
+        if logged.event.kind() == EventKind::Replayed {
             replays += 1;
         } else {
             // A partition that a reset removed starts at its beginning when it is created again.
-            resets.push((event.int(1)?, event.maybe_int(2)?.unwrap_or(0)));
+            resets.push((logged.at, logged.new_offset.unwrap_or(0)));
         }
     }
     Ok(Some(OffsetHistory {

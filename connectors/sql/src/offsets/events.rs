@@ -1,13 +1,97 @@
-//! Writes and lists the rows of the audit log, `oncesink_events`.
+//! All SQL on the event log, `oncesink_events`. [`Event`] defines the stored texts.
 //!
 //! Invariant: an event is written in the transaction that it describes, and is never changed.
 
-use oncesink_engine::Failure;
 use oncesink_engine::store::EventRow;
 use oncesink_engine::store::controls::{ALL_PARTITIONS, EventFilter, StoredEvent};
+use oncesink_engine::store::events::{Event, EventKind};
 use oncesink_engine::store::operator_rules::OffsetMove;
+use oncesink_engine::{Failure, TopicPartition};
 
-use super::{CHUNK, QueryParameter, ResultRow, SqlStore, SqlTransaction};
+use super::{CHUNK, Dialect, QueryParameter, ResultRow, Session, SqlStore, SqlTransaction};
+
+const INSERT: &str =
+    "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason)";
+
+/// An event that was read from the log.
+#[derive(Debug)]
+pub(crate) struct LoggedEvent {
+    pub(crate) event: Event,
+    /// The time in milliseconds since the Unix epoch.
+    pub(crate) at: i64,
+    pub(crate) who: String,
+    pub(crate) group: String,
+    pub(crate) place: TopicPartition,
+    pub(crate) old_offset: Option<i64>,
+    pub(crate) new_offset: Option<i64>,
+}
+
+/// A query for all events of some kinds, the oldest first.
+pub(crate) struct EventQuery(EventFilter);
+
+impl EventQuery {
+    pub(crate) fn of(kinds: &[EventKind]) -> Self {
+        let mut filter = EventFilter::default();
+        filter.kinds.extend(kinds.iter().map(|kind| kind.name().to_owned()));
+        Self(filter)
+    }
+
+    /// Limits the query to a consumer group, if one is given.
+    pub(crate) fn group<'g>(mut self, group: impl Into<Option<&'g str>>) -> Self {
+        self.0.group = group.into().map(str::to_owned);
+        self
+    }
+
+    /// Limits the query to the events that apply to a partition.
+    pub(super) fn partition(mut self, place: &TopicPartition) -> Self {
+        self.0.places.push((place.topic.to_string(), Some(place.partition)));
+        self
+    }
+
+    /// Runs the query in an open transaction.
+    pub(super) async fn read<T: SqlTransaction>(
+        self,
+        transaction: &mut T,
+    ) -> Result<Vec<LoggedEvent>, Failure> {
+        let (query, values) = select(&T::DIALECT, &self.0, "id");
+        logged_events(&transaction.fetch(&query, &values).await?)
+    }
+
+    /// Runs the query in a session.
+    pub(crate) async fn read_in<S: SqlStore>(
+        self,
+        session: &mut Session<'_, S>,
+    ) -> Result<Vec<LoggedEvent>, Failure> {
+        let (query, values) = select(&S::Transaction::DIALECT, &self.0, "id");
+        logged_events(&session.fetch(&query, &values).await?)
+    }
+
+    /// Runs the query in a transaction of its own.
+    pub(super) async fn read_from<S: SqlStore>(self, store: &S) -> Result<Vec<LoggedEvent>, Failure> {
+        let mut transaction = store.begin_read().await?;
+        let events = self.read(&mut transaction).await?;
+        store.finish(transaction).await?;
+        Ok(events)
+    }
+}
+
+fn logged_events(rows: &[ResultRow]) -> Result<Vec<LoggedEvent>, Failure> {
+    let mut events = Vec::with_capacity(rows.len());
+    for row in rows {
+        // MySQL ignores case, so it can return a kind that was not asked for.
+        let Some(kind) = EventKind::parse(&row.text(6)?) else { continue };
+        events.push(LoggedEvent {
+            event: Event::parse(kind, &row.text(9)?),
+            at: row.int(1)?,
+            who: row.text(2)?,
+            group: row.text(3)?,
+            place: row.partition(4)?,
+            old_offset: row.maybe_int(7)?,
+            new_offset: row.maybe_int(8)?,
+        });
+    }
+    Ok(events)
+}
 
 /// Returns the latest `limit` events that the filter selects, the newest first. It needs only SELECT on
 /// `oncesink_events`, and is not limited to the store's own consumer group.
@@ -16,19 +100,24 @@ pub(super) async fn recent_events<S: SqlStore>(
     filter: &EventFilter,
     limit: usize,
 ) -> Result<Vec<StoredEvent>, Failure> {
-    let mut values = Vec::new();
-    let statement = format!(
-        "SELECT id, {}, who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason
-         FROM @events@ AS e {}
-         ORDER BY id DESC LIMIT {}",
-        (S::Transaction::DIALECT.milliseconds)("e.at"),
-        where_clause(filter, &mut values),
-        i64::try_from(limit).unwrap_or(i64::MAX)
-    );
+    let order = format!("id DESC LIMIT {}", i64::try_from(limit).unwrap_or(i64::MAX));
+    let (statement, values) = select(&S::Transaction::DIALECT, filter, &order);
     let mut transaction = store.begin_read().await?;
     let rows = transaction.fetch(&statement, &values).await?;
     store.finish(transaction).await?;
     rows.iter().map(event).collect()
+}
+
+fn select<'v>(dialect: &Dialect, filter: &'v EventFilter, order: &str) -> (String, Vec<QueryParameter<'v>>) {
+    let mut values = Vec::new();
+    let query = format!(
+        "SELECT id, {}, who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason
+         FROM @events@ AS e {}
+         ORDER BY {order}",
+        (dialect.milliseconds)("e.at"),
+        where_clause(filter, &mut values)
+    );
+    (query, values)
 }
 
 fn where_clause<'v>(filter: &'v EventFilter, values: &mut Vec<QueryParameter<'v>>) -> String {
@@ -63,44 +152,108 @@ fn event(row: &ResultRow) -> Result<StoredEvent, Failure> {
     Ok(event)
 }
 
-/// Writes an event.
+/// Returns a subquery for the reason why the offset row `o` could not be claimed since its last change.
+pub(super) fn blocked_reason_query() -> String {
+    format!(
+        "SELECT e.reason FROM @events@ AS e
+         WHERE e.consumer_group = o.consumer_group AND e.topic = o.topic AND e.partition_id = o.partition_id
+           AND e.kind = '{}' AND e.at > o.updated_at
+         ORDER BY e.id DESC LIMIT 1",
+        EventKind::Blocked.name()
+    )
+}
+
+/// Writes an event that has no offsets.
 pub(super) async fn write_event<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
-    event: &EventRow,
+    place: &TopicPartition,
+    event: &Event,
 ) -> Result<(), Failure> {
-    let moved = OffsetMove { place: event.place.clone(), old: event.old_offset, new: event.new_offset };
-    write_moves(store, transaction, event.kind, &event.reason, &[moved]).await
+    write_event_of_group(store, transaction, store.group(), place, event).await
+}
+
+/// Like [`write_event`], for any consumer group.
+pub(super) async fn write_event_of_group<S: SqlStore>(
+    store: &S,
+    transaction: &mut S::Transaction,
+    group: &str,
+    place: &TopicPartition,
+    event: &Event,
+) -> Result<(), Failure> {
+    let reason = event.reason();
+    let moves = [OffsetMove { place: place.clone(), old: None, new: None }];
+    let (statement, values) = insert(store.who(), group, event.kind().name(), &reason, &moves);
+    transaction.execute(&statement, &values).await.map(drop)
+}
+
+/// Like [`write_event`], in the transaction that writes a sink's rows.
+pub(crate) async fn write_event_with_rows<S: SqlStore>(
+    store: &S,
+    tx: &mut S::Tx,
+    place: &TopicPartition,
+    event: &Event,
+) -> Result<(), Failure> {
+    let reason = event.reason();
+    let moves = [OffsetMove { place: place.clone(), old: None, new: None }];
+    let (statement, values) = insert(store.who(), store.group(), event.kind().name(), &reason, &moves);
+    S::execute(tx, &statement, &values).await.map(drop)
 }
 
 /// Writes an event for each partition moved.
 pub(super) async fn write_moves<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
-    kind: &str,
-    reason: &str,
+    event: &Event,
     moves: &[OffsetMove],
 ) -> Result<(), Failure> {
+    let reason = event.reason();
     for moves in moves.chunks(CHUNK) {
-        let mut values: Vec<QueryParameter<'_>> =
-            vec![store.who().into(), store.group().into(), kind.into(), reason.into()];
-        let mut rows = Vec::with_capacity(moves.len());
-        for moved in moves {
-            values.extend([
-                (&*moved.place.topic).into(),
-                moved.place.partition.into(),
-                QueryParameter::Int(moved.old),
-                QueryParameter::Int(moved.new),
-            ]);
-            let [topic, partition, old, new] = [3, 2, 1, 0].map(|back| values.len() - back);
-            rows.push(format!("($1, $2, ${topic}, ${partition}, $3, ${old}, ${new}, $4)"));
-        }
-        let statement = format!(
-            "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason)
-             VALUES {}",
-            rows.join(", ")
-        );
+        let (statement, values) = insert(store.who(), store.group(), event.kind().name(), &reason, moves);
         transaction.execute(&statement, &values).await?;
     }
     Ok(())
+}
+
+/// See [`oncesink_engine::store::Store::record`]. A caller may use a kind of its own.
+pub async fn record(store: &impl SqlStore, event: &EventRow) -> Result<(), Failure> {
+    let moves = [OffsetMove { place: event.place.clone(), old: event.old_offset, new: event.new_offset }];
+    let (statement, values) = insert(store.who(), store.group(), event.kind, &event.reason, &moves);
+    let mut transaction = store.begin_write().await?;
+    transaction.execute(&statement, &values).await?;
+    store.finish(transaction).await
+}
+
+/// Returns the statement that records the adoption of each offset in `source`. Its parameters are the group,
+/// the number to add to each offset, the author and the reason.
+pub(super) fn adoption_statement(source: &str) -> String {
+    format!(
+        "{INSERT}
+         SELECT $3, $1, topic, partition_id, '{}', last_offset, last_offset + $2, $4
+         FROM {source}
+         ORDER BY topic, partition_id",
+        EventKind::Adopted.name()
+    )
+}
+
+fn insert<'v>(
+    who: &'v str,
+    group: &'v str,
+    kind: &'v str,
+    reason: &'v str,
+    moves: &'v [OffsetMove],
+) -> (String, Vec<QueryParameter<'v>>) {
+    let mut values = Vec::from([who, group, kind, reason].map(QueryParameter::from));
+    let mut rows = Vec::with_capacity(moves.len());
+    for moved in moves {
+        values.extend([
+            (&*moved.place.topic).into(),
+            moved.place.partition.into(),
+            QueryParameter::Int(moved.old),
+            QueryParameter::Int(moved.new),
+        ]);
+        let [topic, partition, old, new] = [3, 2, 1, 0].map(|back| values.len() - back);
+        rows.push(format!("($1, $2, ${topic}, ${partition}, $3, ${old}, ${new}, $4)"));
+    }
+    (format!("{INSERT} VALUES {}", rows.join(", ")), values)
 }

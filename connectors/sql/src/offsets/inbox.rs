@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
-use oncesink_engine::store::EventRow;
+use oncesink_engine::store::events::{Event, EventKind};
 use oncesink_engine::{Class, Failure, Reason, TopicPartition};
 use uuid::Uuid;
 
-use super::events::write_event;
+use super::events::{EventQuery, write_event};
 use super::optional_table::OptionalTable;
 use super::rows::list;
 use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
@@ -29,8 +29,6 @@ pub const PRIVILEGES: &[&str] = &["SELECT", "INSERT", "DELETE"];
 /// The maximum number of ids in one query. MariaDB builds a temporary table for a list of 1,000 or more.
 const LOOKUP_IDS_MAX: usize = 999;
 
-/// The kind of the rows in `oncesink_events` whose reason is the list of `dedupe` paths, as JSON.
-pub(super) const PATHS: &str = "dedupe_paths";
 /// The number of ids that `forget-ids` deletes in one transaction.
 const DELETED_MAX: i64 = 10_000;
 /// The start of the year 3000 in milliseconds. Every stored id is older.
@@ -202,32 +200,27 @@ impl<S: SqlStore> SeenIds<S::Tx> for SqlInbox<'_, S> {
 #[async_trait]
 impl<S: SqlStore> EventIdPathStore for SqlInbox<'_, S> {
     async fn recorded(&self) -> Result<Option<Vec<String>>, Failure> {
-        let query = format!(
-            "SELECT reason FROM @events@ WHERE consumer_group = $1 AND kind = '{PATHS}' ORDER BY id DESC LIMIT 1"
-        );
-        let Some(row) = self.first_row(&query).await? else { return Ok(None) };
-        serde_json::from_str(&row.text(0)?).map_err(|_| {
-            let table = bookkeeping::EVENTS;
-            Failure::fatal(format!(
-                "the last {PATHS} row in {table} is not a JSON list of paths; delete that row"
-            ))
-        })
+        let query = EventQuery::of(&[EventKind::DedupePaths]).group(self.0.group());
+        match query.read_from(self.0).await?.pop().map(|logged| logged.event) {
+            None => Ok(None),
+            Some(Event::DedupePaths(paths)) => Ok(Some(paths)),
+            Some(edited) => Err(Failure::fatal(format!(
+                "the last {} row in {} is not a JSON list of paths; delete that row",
+                edited.kind().name(),
+                bookkeeping::EVENTS
+            ))),
+        }
     }
 
     async fn record(&self, paths: &[String], reason: Option<&str>) -> Result<(), Failure> {
-        let changed = reason.map(|reason| ("dedupe_changed", reason.to_owned()));
+        // These events concern the whole group, so they name no topic.
+        let place = TopicPartition::new("", 0);
         let mut transaction = self.0.begin_write().await?;
-        for (kind, reason) in changed.into_iter().chain([(PATHS, serde_json::json!(paths).to_string())]) {
-            // These events concern the whole group, so they name no topic.
-            let event = EventRow {
-                place: TopicPartition::new("", 0),
-                kind,
-                old_offset: None,
-                new_offset: None,
-                reason,
-            };
-            write_event(self.0, &mut transaction, &event).await?;
+        if let Some(reason) = reason {
+            write_event(self.0, &mut transaction, &place, &EventKind::DedupeChanged.with_reason(reason))
+                .await?;
         }
+        write_event(self.0, &mut transaction, &place, &Event::DedupePaths(paths.to_vec())).await?;
         self.0.finish(transaction).await
     }
 

@@ -2,18 +2,16 @@
 //! are in use.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::position::Interval;
-use oncesink_engine::store::EventRow;
-use oncesink_engine::store::controls::EventFilter;
-use oncesink_engine::tables::{
-    CONNECTOR_EVENT, GroupTargetTable, Managed, TableAlteration, TableOwners, Tables, TargetTable,
-};
+use oncesink_engine::store::events::{EventKind, TableAccess};
+use oncesink_engine::tables::{GroupTargetTable, Managed, TableAlteration, TableOwners, Tables, TargetTable};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::events::{recent_events, write_event};
+use super::events::{EventQuery, write_event};
 use super::{SqlStore, SqlTransaction, table_owners};
 
 // This name was released, and must keep working.
@@ -24,22 +22,16 @@ pub use self::SqlManagedTables as SqlTables;
 /// ALTER TABLE.
 const LOCK_MAX: Duration = Duration::from_secs(2);
 
-/// The kinds of the events that track which tables are in use. Their reason is the name of the table.
-const USED: &str = "table_used";
-const DROPPED: &str = "table_dropped";
-
 /// Implements [`Tables`] for a store with SQL tables.
 pub struct SqlManagedTables<'s, S>(pub &'s S);
 
 impl<S: SqlStore> SqlManagedTables<'_, S> {
     async fn used(&self, transaction: &mut S::Transaction) -> Result<Vec<(String, String)>, Failure> {
-        let events = format!(
-            "SELECT topic, reason, kind FROM @events@ WHERE consumer_group = $1 AND kind IN ('{USED}', '{DROPPED}') ORDER BY id"
-        );
+        let query = EventQuery::of(&[EventKind::TableUsed, EventKind::TableDropped]).group(self.0.group());
         let mut used = BTreeSet::new();
-        for event in transaction.fetch(&events, &[self.0.group().into()]).await? {
-            let pair = (event.text(0)?, event.text(1)?);
-            if event.text(2)? == USED {
+        for logged in query.read(transaction).await? {
+            let pair = (logged.place.topic.to_string(), logged.event.reason());
+            if logged.event.kind() == EventKind::TableUsed {
                 used.insert(pair);
             } else {
                 used.remove(&pair);
@@ -89,9 +81,8 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
     }
 
     async fn connector(&self) -> Result<Option<String>, Failure> {
-        let mut filter = EventFilter::of_group(Some(self.0.group()));
-        filter.kinds.push(CONNECTOR_EVENT.to_owned());
-        Ok(recent_events(self.0, &filter, 1).await?.pop().map(|event| event.reason))
+        let query = EventQuery::of(&[EventKind::Connector]).group(self.0.group());
+        Ok(query.read_from(self.0).await?.pop().map(|logged| logged.event.reason()))
     }
 
     async fn earlier_readers(&self) -> Result<Vec<(String, TopicPartition, Interval)>, Failure> {
@@ -102,6 +93,10 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
         super::initial_rows::record(self.0, topic, table).await
     }
 
+    async fn declare_access(&self, declarations: BTreeSet<(Arc<str>, TableAccess)>) -> Result<(), Failure> {
+        super::writers::declare(self.0, declarations).await
+    }
+
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {
         table_owners::record(self.0, tables).await
     }
@@ -109,15 +104,10 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
     async fn note(&self, tables: &[Managed]) -> Result<(), Failure> {
         let mut transaction = self.0.begin_write().await?;
         for Managed { topic, table, exists, .. } in tables {
-            let event = EventRow {
-                // The event concerns the whole topic, and every topic has partition 0.
-                place: TopicPartition::new(topic.as_str(), 0),
-                kind: if *exists { USED } else { DROPPED },
-                old_offset: None,
-                new_offset: None,
-                reason: table.clone(),
-            };
-            write_event(self.0, &mut transaction, &event).await?;
+            // The event concerns the whole topic, and every topic has partition 0.
+            let place = TopicPartition::new(topic.as_str(), 0);
+            let kind = if *exists { EventKind::TableUsed } else { EventKind::TableDropped };
+            write_event(self.0, &mut transaction, &place, &kind.with_reason(table)).await?;
         }
         self.0.finish(transaction).await
     }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use oncesink_engine::store::operator_rules::{OffsetMeaning, OffsetsTableProblem};
 use oncesink_engine::{Class, Failure};
 
+use super::events::adoption_statement;
 use super::{OwnTableNames, QueryParameter, SqlStore, SqlTransaction};
 use crate::bookkeeping::{self, ExistingOffsetsTable, Migrations};
 
@@ -152,12 +153,7 @@ async fn copy_adopted_rows<S: SqlStore>(
          FROM {source}"
     );
     let copied = transaction.execute(&rows, &key).await?;
-    let events = format!(
-        "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason)
-         SELECT $3, $1, topic, partition_id, 'adopted', last_offset, last_offset + $2, $4
-         FROM {source}
-         ORDER BY topic, partition_id"
-    );
+    let events = adoption_statement(&source);
     let reason = format!("{}: {meaning}", names.shown(old));
     transaction.execute(&events, &[&key[..], &[store.who().into(), reason.as_str().into()]].concat()).await?;
     let end =

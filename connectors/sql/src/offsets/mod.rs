@@ -13,14 +13,17 @@ pub use statement::{Dialect, OwnTableNames, QueryParameter, ResultRow, ResultVal
 
 mod completeness;
 mod events;
+pub(crate) mod history;
 mod initial_rows;
 mod partition_state;
 mod rows;
+mod session;
 mod status;
 mod survey;
 mod table_owners;
 mod topics;
 pub mod undo;
+pub(crate) mod writers;
 
 mod controls;
 mod dead_letters;
@@ -39,17 +42,17 @@ pub use self::completeness::note_complete;
 pub use self::controls::SqlOperatorControls;
 pub use self::dead_letters::SqlDeadLetterStore;
 use self::events::recent_events;
-pub(crate) use self::initial_rows::{InitialRows, read_initial_rows};
+pub use self::events::record;
+pub(crate) use self::events::{EventQuery, write_event_with_rows};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
-pub use self::partition_state::{forward, let_go, note_epoch, note_state, record};
+pub use self::partition_state::{forward, let_go, note_epoch, note_state};
 pub use self::rows::{rows, state_reason};
+pub(crate) use self::session::Session;
 pub use self::status::status;
 pub use self::survey::survey;
 pub use self::table_owners::table_id;
-pub(crate) use self::topics::{PARTITION_ADDED, STARTED};
 pub use self::topics::{recorded, register};
-pub(crate) use self::undo::{LATER_ROWS_KEPT, LOG_REPLACED, ROWS_DELETED, was_swapped_in};
 
 // This name was released, and must keep working.
 #[doc(hidden)]

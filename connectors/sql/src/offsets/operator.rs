@@ -12,13 +12,12 @@ use std::time::Duration;
 
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
-use oncesink_engine::store::controls::DEAD_LETTER_RANGE;
+use oncesink_engine::store::events::EventKind;
 use oncesink_engine::store::halts::TOO_MANY_BAD_RECORDS;
 use oncesink_engine::store::operator_rules::{
     CommandError, LockedRow, OffsetMove, ResetRequest, ResetTarget, is_other_cluster, other_log, reset_all,
     reset_one, resumed, skipped_record, standing, waits_at_record,
 };
-use oncesink_engine::store::pauses::RESUMED;
 use oncesink_engine::{Failure, TopicPartition};
 use uuid::Uuid;
 
@@ -61,7 +60,13 @@ pub async fn skip(
         // The stored leader epoch is that of the previous record, and may have ended with that record.
         transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
     }
-    write_moves(store, &mut transaction, "skipped", reason, std::slice::from_ref(&moved)).await?;
+    write_moves(
+        store,
+        &mut transaction,
+        &EventKind::Skipped.with_reason(reason),
+        std::slice::from_ref(&moved),
+    )
+    .await?;
     set_waiting(store, &mut transaction, place, after(row.offset)).await?;
     store.finish(transaction).await?;
     Ok(moved)
@@ -88,10 +93,17 @@ pub(super) async fn resume_with(
     let row = standing(found, store.group(), place)?;
     let moved = resumed(place, &row)?;
     let reason = reason.unwrap_or("resumed");
-    write_moves(store, &mut transaction, RESUMED, reason, std::slice::from_ref(&moved)).await?;
+    write_moves(
+        store,
+        &mut transaction,
+        &EventKind::Resumed.with_reason(reason),
+        std::slice::from_ref(&moved),
+    )
+    .await?;
     if let Some(until) = dead_letter_until {
         let range = OffsetMove { new: Some(until), ..moved.clone() };
-        write_moves(store, &mut transaction, DEAD_LETTER_RANGE, reason, &[range]).await?;
+        write_moves(store, &mut transaction, &EventKind::DeadLetterRange.with_reason(reason), &[range])
+            .await?;
     }
     set_waiting(store, &mut transaction, place, row.offset).await?;
     store.finish(transaction).await?;
@@ -130,7 +142,7 @@ pub(super) async fn reset_within<S: SqlStore>(
     };
     backdate_dead_letters(store, transaction, topic).await?;
     record_replaced_logs(store, transaction, reset, &moves).await?;
-    write_moves(store, transaction, "reset", reset.reason, &moves).await?;
+    write_moves(store, transaction, &EventKind::Reset.with_reason(reset.reason), &moves).await?;
     let (stay, gone): (Vec<&OffsetMove>, Vec<&OffsetMove>) =
         moves.iter().partition(|moved| moved.new.is_some());
     let targets: Vec<(i32, i64)> =
@@ -178,7 +190,7 @@ pub async fn take_over(
         new: Some(offset),
     };
     let moves: Vec<OffsetMove> = rows.into_iter().map(stays).collect();
-    write_moves(store, &mut transaction, "reset", reason, &moves).await?;
+    write_moves(store, &mut transaction, &EventKind::Reset.with_reason(reason), &moves).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }

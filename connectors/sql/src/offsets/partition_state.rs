@@ -1,4 +1,4 @@
-//! Records a partition's state, leader epoch and events, and moves a partition past an expired offset.
+//! Records a partition's state and leader epoch, and moves a partition past an expired offset.
 //!
 //! Invariants: a row is changed only if it still has the caller's fence, and `last_offset` never moves
 //! without an event.
@@ -6,10 +6,12 @@
 //! MySQL evaluates the assignments of an UPDATE from left to right. They are ordered so that none reads a
 //! column that an earlier one has changed.
 
-use oncesink_engine::store::{EventRow, Fence, Row as Stored};
+use oncesink_engine::store::events::EventKind;
+use oncesink_engine::store::operator_rules::OffsetMove;
+use oncesink_engine::store::{Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::events::write_event;
+use super::events::write_moves;
 use super::{QueryParameter, SqlStore, SqlTransaction};
 
 /// The condition that selects a partition's row only if it still has the given fence.
@@ -49,24 +51,11 @@ pub async fn forward(
     let values = [&fenced_row_values(store, place, fence)[..], &[from.into(), to.into()]].concat();
     let moved = transaction.execute(&statement, &values).await? == 1;
     if moved {
-        let event = EventRow {
-            place: place.clone(),
-            kind: "expired",
-            old_offset: Some(from),
-            new_offset: Some(to),
-            reason: reason.to_owned(),
-        };
-        write_event(store, &mut transaction, &event).await?;
+        let jump = OffsetMove { place: place.clone(), old: Some(from), new: Some(to) };
+        write_moves(store, &mut transaction, &EventKind::Expired.with_reason(reason), &[jump]).await?;
     }
     store.finish(transaction).await?;
     Ok(moved)
-}
-
-/// See [`oncesink_engine::store::Store::record`].
-pub async fn record(store: &impl SqlStore, event: &EventRow) -> Result<(), Failure> {
-    let mut transaction = store.begin_write().await?;
-    write_event(store, &mut transaction, event).await?;
-    store.finish(transaction).await
 }
 
 /// See [`oncesink_engine::store::Store::note_state`]. It never replaces a pause.

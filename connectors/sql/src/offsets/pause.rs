@@ -11,12 +11,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use oncesink_engine::store::StoredState;
+use oncesink_engine::store::events::EventKind;
 use oncesink_engine::store::operator_rules::OffsetMove;
-use oncesink_engine::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
+use oncesink_engine::store::pauses::{PauseScope, Pauses, stored_reason};
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
-use super::events::write_moves;
+use super::events::{EventQuery, write_moves};
 use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
 use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
@@ -80,7 +81,7 @@ async fn pause_once<S: SqlStore>(
     let mut events =
         changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&state_reason));
     events.extend_from_slice(&changed);
-    write_moves(store, &mut transaction, PAUSED, reason, &events).await?;
+    write_moves(store, &mut transaction, &EventKind::Paused.with_reason(reason), &events).await?;
     pause_rows(store, &mut transaction, &changed, &state_reason).await?;
     store.finish(transaction).await?;
     Ok(all)
@@ -173,7 +174,7 @@ pub(super) async fn end_pauses<S: SqlStore>(
 ) -> Result<(), Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let events = changed_scopes(&mut pauses(store, &mut transaction).await?, scopes.iter(), None);
-    write_moves(store, &mut transaction, RESUMED, reason, &events).await?;
+    write_moves(store, &mut transaction, &EventKind::Resumed.with_reason(reason), &events).await?;
     store.finish(transaction).await
 }
 
@@ -190,20 +191,17 @@ pub(super) async fn pauses_by_group(
     transaction: &mut impl SqlTransaction,
     group: Option<&str>,
 ) -> Result<BTreeMap<String, Pauses>, Failure> {
-    // A pause with an offset is that of a single row, and is stored in the row.
-    let statement = format!(
-        "SELECT topic, partition_id, kind, who, reason, consumer_group
-         FROM @events@
-         WHERE {} (kind = '{RESUMED}' OR kind = '{PAUSED}' AND old_offset IS NULL)
-         ORDER BY id",
-        if group.is_some() { "consumer_group = $1 AND" } else { "" }
-    );
-    let values: Vec<QueryParameter<'_>> = group.into_iter().map(QueryParameter::from).collect();
     let mut groups: BTreeMap<String, Pauses> = BTreeMap::new();
-    for row in transaction.fetch(&statement, &values).await? {
-        let reason = stored_reason(&row.text(3)?, &row.text(4)?);
-        let pauses = groups.entry(row.text(5)?).or_default();
-        pauses.set(&PauseScope::from_stored(row.partition(0)?), (row.text(2)? == PAUSED).then_some(reason));
+    for logged in
+        EventQuery::of(&[EventKind::Paused, EventKind::Resumed]).group(group).read(transaction).await?
+    {
+        let is_pause = logged.event.kind() == EventKind::Paused;
+        // A pause with an offset is that of a single row, and is stored in the row.
+        if is_pause && logged.old_offset.is_some() {
+            continue;
+        }
+        let reason = is_pause.then(|| stored_reason(&logged.who, &logged.event.reason()));
+        groups.entry(logged.group).or_default().set(&PauseScope::from_stored(logged.place), reason);
     }
     Ok(groups)
 }

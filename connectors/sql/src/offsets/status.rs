@@ -1,9 +1,9 @@
 //! The query for `oncesink status`.
 
 use oncesink_engine::Failure;
-use oncesink_engine::store::UNCLAIMED;
 use oncesink_engine::store::operator_rules::StatusRow;
 
+use super::events::blocked_reason_query;
 use super::{QueryParameter, SqlStore, SqlTransaction};
 
 /// Returns the stored state of every partition of one consumer group, or of all groups. The rows are sorted
@@ -23,16 +23,14 @@ pub(super) async fn status_within<S: SqlStore>(
 ) -> Result<Vec<StatusRow>, Failure> {
     let [since, record, updated] =
         ["state_since", "record_timestamp", "updated_at"].map(S::Transaction::DIALECT.milliseconds);
+    let blocked_reason = blocked_reason_query();
     let statement = format!(
         "SELECT consumer_group, topic, partition_id, last_offset, owner, owner_epoch, topic_id, sink, state, state_reason,
                 {since}, {record}, {updated},
                 (SELECT count(*) FROM @dead_letters@ AS d
                  WHERE d.consumer_group = o.consumer_group AND d.topic = o.topic AND d.partition_id = o.partition_id
                    AND d.status = 'new'),
-                (SELECT e.reason FROM @events@ AS e
-                 WHERE e.consumer_group = o.consumer_group AND e.topic = o.topic AND e.partition_id = o.partition_id
-                   AND e.kind = '{UNCLAIMED}' AND e.at > o.updated_at
-                 ORDER BY e.id DESC LIMIT 1)
+                ({blocked_reason})
          FROM @offsets@ AS o
          {}
          ORDER BY consumer_group, topic, partition_id",
@@ -57,7 +55,7 @@ pub(super) async fn status_within<S: SqlStore>(
                 updated_at: row.int(12)?,
                 new_dead_letters: row.int(13)?,
             };
-            // A newer `unclaimed` event replaces the state, because the row itself could not be updated.
+            // A newer `blocked` event replaces the state, because the row itself could not be updated.
             Ok(store.complete_status(stored.unclaimed(row.maybe_text(14)?)))
         })
         .collect()

@@ -6,15 +6,12 @@ use std::collections::BTreeMap;
 
 use oncesink_engine::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, PlainOffsetRow, USE_A_VIEW};
 use oncesink_engine::store::controls::EventFilter;
+use oncesink_engine::store::events::{EventKind, EventPurpose};
 use oncesink_engine::{Failure, command_hints};
 
 use super::pause::pauses_by_group;
 use super::status::status_within;
 use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction, recent_events};
-
-/// The kinds of events that only record facts for oncesink itself.
-const BOOKKEEPING: [&str; 3] =
-    [super::initial_rows::INITIAL_ROWS, super::table_owners::FILLED, super::inbox::PATHS];
 
 /// Reads the rows of one consumer group, or of all groups.
 pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
@@ -43,7 +40,9 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
         survey.pauses = pauses_by_group(&mut transaction, group).await?;
         store.finish(transaction).await?;
         survey.events = recent_events(store, &EventFilter::of_group(group), EVENTS).await?;
-        survey.events.retain(|event| !BOOKKEEPING.contains(&event.kind.as_str()));
+        survey.events.retain(|event| {
+            EventKind::parse(&event.kind).is_none_or(|kind| kind.purpose() != EventPurpose::Bookkeeping)
+        });
     } else {
         survey.plain_rows = plain_rows(&mut transaction, has("consumer_group")).await?;
         store.finish(transaction).await?;

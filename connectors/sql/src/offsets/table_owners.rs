@@ -4,14 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::position::Interval;
 use oncesink_engine::store::StoredSinkName;
+use oncesink_engine::store::events::{Event, EventKind};
 use oncesink_engine::tables::{GroupTargetTable, TableOwners};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{ResultRow, STARTED, SqlStore, SqlTransaction};
-
-/// The kind of the events. Their reason has the form `TABLE (id ID)`, which is a stored format.
-pub(super) const FILLED: &str = "table_filled";
-const ID_PREFIX: &str = " (id ";
+use super::events::{EventQuery, write_event_of_group};
+use super::{SqlStore, SqlTransaction};
 
 /// The stored offset of one group in one partition.
 struct GroupOffset {
@@ -54,23 +52,23 @@ pub(super) async fn other_writer<S: SqlStore>(
 pub(super) async fn earlier_readers<S: SqlStore>(
     store: &S,
 ) -> Result<Vec<(String, TopicPartition, Interval)>, Failure> {
-    let query = format!(
-        "SELECT o.consumer_group, o.topic, o.partition_id, e.new_offset, o.last_offset FROM @offsets@ AS o
-         LEFT JOIN @events@ AS e ON e.consumer_group = o.consumer_group AND e.topic = o.topic
-                                AND e.partition_id = o.partition_id AND e.kind = '{STARTED}'
-         WHERE o.last_offset > 0 AND o.topic NOT IN (SELECT topic FROM @offsets@ WHERE consumer_group = $1)"
-    );
+    let query = "SELECT consumer_group, topic, partition_id, last_offset FROM @offsets@
+                 WHERE last_offset > 0 AND topic NOT IN (SELECT topic FROM @offsets@ WHERE consumer_group = $1)";
     let mut transaction = store.begin_read().await?;
-    let rows = transaction.fetch(&query, &[store.group().into()]).await?;
+    let mut ranges = BTreeMap::new();
+    for row in transaction.fetch(query, &[store.group().into()]).await? {
+        ranges.insert((row.text(0)?, row.partition(1)?), Interval { from: 0, to: row.int(3)? });
+    }
+    if !ranges.is_empty() {
+        // If a group has started several times, its first start counts.
+        for start in EventQuery::of(&[EventKind::Started]).read(&mut transaction).await?.into_iter().rev() {
+            if let Some(range) = ranges.get_mut(&(start.group, start.place)) {
+                range.from = start.new_offset.unwrap_or(0);
+            }
+        }
+    }
     store.finish(transaction).await?;
-    let reader = |row: &ResultRow| {
-        Ok((
-            row.text(0)?,
-            row.partition(1)?,
-            Interval { from: row.maybe_int(3)?.unwrap_or(0), to: row.int(4)? },
-        ))
-    };
-    rows.iter().map(reader).collect()
+    Ok(ranges.into_iter().map(|((group, place), range)| (group, place, range)).collect())
 }
 
 async fn read(
@@ -105,15 +103,12 @@ async fn read(
             .extend(ids.get(table.as_str()).map(|id| GroupTargetTable::new(group, topic, table, id)));
     }
 
-    let events =
-        format!("SELECT consumer_group, topic, reason FROM @events@ WHERE kind = '{FILLED}' ORDER BY id");
-    for event in transaction.fetch(&events, &[]).await? {
-        let (holder, topic, reason) = (event.text(0)?, event.text(1)?, event.text(2)?);
+    for logged in EventQuery::of(&[EventKind::TableFilled]).read(transaction).await? {
+        let Event::TableFilled { table, table_id } = &logged.event else { continue };
+        let topic = &logged.place.topic;
         // A group whose offsets were deleted has given up its tables.
-        let reads = |row: &GroupOffset| row.group == holder && *row.place.topic == topic;
-        let parts = reason.strip_suffix(')').and_then(|reason| reason.rsplit_once(ID_PREFIX));
-        if let Some((table, id)) = parts.filter(|_| ours.iter().chain(&others).any(reads)) {
-            owners.recorded.push(GroupTargetTable::new(&holder, &topic, table, id));
+        if ours.iter().chain(&others).any(|row| row.group == logged.group && row.place.topic == *topic) {
+            owners.recorded.push(GroupTargetTable::new(&logged.group, topic, table, table_id));
         }
     }
 
@@ -166,16 +161,12 @@ async fn offsets_of_shared_topics(
 
 /// See [`Tables::record_owners`](oncesink_engine::tables::Tables::record_owners).
 pub(super) async fn record<S: SqlStore>(store: &S, tables: &[GroupTargetTable]) -> Result<(), Failure> {
-    // The event concerns the whole topic, and every topic has partition 0.
-    let insert = format!(
-        "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, reason)
-         VALUES ($1, $2, $3, 0, '{FILLED}', $4)"
-    );
     let mut transaction = store.begin_write().await?;
     for filled in tables {
-        let reason = format!("{}{ID_PREFIX}{})", filled.table, filled.table_id);
-        let values = [store.who(), &filled.group, &filled.topic, &reason].map(Into::into);
-        transaction.execute(&insert, &values).await?;
+        // The event concerns the whole topic, and every topic has partition 0.
+        let place = TopicPartition::new(filled.topic.as_str(), 0);
+        let event = Event::TableFilled { table: filled.table.clone(), table_id: filled.table_id.clone() };
+        write_event_of_group(store, &mut transaction, &filled.group, &place, &event).await?;
     }
     store.finish(transaction).await
 }

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::position::StartPolicy;
+use oncesink_engine::store::events::EventKind;
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::store::{Starts, TopicIdentity};
 use oncesink_engine::{Failure, TopicPartition};
@@ -16,12 +17,6 @@ use super::completeness::clear_completeness;
 use super::events::write_moves;
 use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction, pause};
 use crate::bookkeeping::partition_count;
-
-/// The kind of the event that records the offset at which a partition started.
-pub(crate) const STARTED: &str = "started";
-
-/// The kind of the event that records a new partition, to which producers may have moved some keys.
-pub(crate) const PARTITION_ADDED: &str = "partition_added";
 
 /// The maximum number of attempts to register a topic while other consumers do the same.
 const ATTEMPTS: usize = 5;
@@ -114,7 +109,8 @@ async fn record_start<S: SqlStore>(
         new: Some(*offset),
     };
     let moves: Vec<OffsetMove> = (0..).zip(&starts.first).map(started).collect();
-    write_moves(store, transaction, STARTED, "the first start of the sink on this topic", &moves).await
+    let event = EventKind::Started.with_reason("the first start of the sink on this topic");
+    write_moves(store, transaction, &event, &moves).await
 }
 
 /// Adds rows for the partitions beyond the recorded count. A topic whose id no longer matches the recorded
@@ -144,8 +140,8 @@ async fn grow<S: SqlStore>(
             new: Some(*offset),
         };
         let moves = Vec::from_iter(rows.iter().map(added));
-        write_moves(store, transaction, PARTITION_ADDED, "the topic has more partitions than before", &moves)
-            .await?;
+        let event = EventKind::PartitionAdded.with_reason("the topic has more partitions than before");
+        write_moves(store, transaction, &event, &moves).await?;
     }
     let count = recorded.saturating_add(partition_count(new)?);
     transaction

@@ -6,34 +6,27 @@
 //! Invariant: a row is deleted only if `records` has found its record. Most records are checked before the
 //! offsets are locked, so that a running sink waits only for the check of what it has written meanwhile.
 
-mod history;
+mod effects;
 mod obstacles;
 mod records;
-mod session;
+mod replaced_logs;
 mod tables;
 
 use oncesink_engine::position::Interval;
 use oncesink_engine::schemas::Schemas;
+use oncesink_engine::store::events::Event;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 pub use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, Origin, TopicPartition};
 pub use oncesink_mapping::internal::{FindRowsByOffset, ProducedRows, TableWithSourceOffsets};
 
-pub(super) use self::history::record_replaced_logs;
-pub(crate) use self::history::{LOG_REPLACED, was_swapped_in};
 use self::obstacles::rows;
 use self::records::RecordCheck;
-use self::session::Session;
+pub(super) use self::replaced_logs::record_replaced_logs;
 use super::events::write_moves;
 use super::operator::{LOCK_TIMEOUT, reset_within};
 use super::statement::verbatim;
-use super::{QueryParameter, SqlStore, SqlTransaction, status};
-
-/// The kind of the event that records a deletion.
-pub(crate) const ROWS_DELETED: &str = "rows_deleted";
-
-/// The end of that event's reason if the tables keep rows at or beyond the offsets that were stored.
-pub(crate) const LATER_ROWS_KEPT: &str = "later rows were kept";
+use super::{QueryParameter, Session, SqlStore, SqlTransaction, status};
 
 /// The rows to delete along with a reset, and the means to check that they can be written again.
 #[derive(Clone, Copy)]
@@ -79,13 +72,16 @@ pub async fn reset_and_delete<S: SqlStore>(
 ) -> Result<ResetOutcome, CommandError> {
     let (topic, mut ranges) = (&*reset.topic.name, undone_ranges(&planned)?);
     let unlocked = &mut Session::Unlocked(store);
-    tables::check(unlocked, topic, &ranges, deletion, store.is_replica()).await?;
     let mut check = RecordCheck::new(store, reset, deletion).await?;
+    check.refuse_other_writers(unlocked).await?;
+    tables::check(unlocked, topic, &ranges, deletion, store.is_replica()).await?;
     check.extend_to(unlocked, &ranges).await?;
-    let warnings = later_rows(store, topic, &ranges, deletion.tables).await?;
+    let mut warnings = later_rows(store, topic, &ranges, deletion.tables).await?;
+    let keeps_later_rows = !warnings.is_empty();
     let named =
         |counts: Vec<u64>| Vec::from_iter(deletion.tables.iter().map(|table| table.name.clone()).zip(counts));
     if deletion.is_dry_run {
+        warnings.extend(check.warnings());
         return Ok(ResetOutcome { moves: planned, deleted: named(check.counts), warnings });
     }
 
@@ -108,12 +104,15 @@ pub async fn reset_and_delete<S: SqlStore>(
     for (table, checked) in deletion.tables.iter().zip(&check.counts).rev() {
         delete(&mut transaction, table, topic, &ranges, *checked).await?;
     }
+    // A sink that started meanwhile may have updated a row just before it was deleted.
+    check.refuse_other_writers(&mut Session::<S>::Locked(&mut transaction)).await?;
     refuse_expired(deletion.kafka, &ranges).await?;
+    warnings.extend(check.warnings());
     let deleted = named(check.counts);
-    let mut summary = Vec::from_iter(deleted.iter().map(|(table, count)| format!("{count} from {table}")));
-    summary.extend((!warnings.is_empty()).then(|| LATER_ROWS_KEPT.to_owned()));
+    let summary = Vec::from_iter(deleted.iter().map(|(table, count)| format!("{count} from {table}")));
+    let event = Event::RowsDeleted { summary: summary.join(", "), keeps_later_rows };
     let first = &moves[..moves.len().min(1)];
-    write_moves(store, &mut transaction, ROWS_DELETED, &summary.join(", "), first).await?;
+    write_moves(store, &mut transaction, &event, first).await?;
     store.finish(transaction).await?;
     Ok(ResetOutcome { moves, deleted, warnings })
 }

@@ -1,34 +1,27 @@
 //! Finds out what else has written a table: rows from before the sink's start, and other sinks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use oncesink_engine::Failure;
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::position::StartPolicy;
-use oncesink_engine::store::StoredSinkName;
 use oncesink_engine::tables::TableOwners;
-use oncesink_engine::{Failure, TopicPartition};
 
 use super::doubts::{Cause, Causes, Evidence, Scope, list};
 use super::model::TableModel;
 use super::report::VerificationGap;
 use super::sources::Sources;
-use crate::offsets::{InitialRows, STARTED, SqlStore, SqlTransaction, read_initial_rows, was_swapped_in};
+use crate::offsets::writers::Writers;
+use crate::offsets::{Session, SqlStore};
 use crate::plan::Table;
 use crate::plan::replica::TableObject;
 
-/// A stored offset that is not one of those that are verified.
-struct OtherOffset {
-    group: String,
-    place: TopicPartition,
-    sink: String,
-    updated_at: i64,
-    start: i64,
-}
-
 /// What the internal tables say about other sources of rows.
 pub(super) struct OtherWriters {
-    offsets: Vec<OtherOffset>,
-    initial: BTreeMap<String, InitialRows>,
+    group: String,
+    /// The topics that are verified.
+    topics: BTreeSet<String>,
+    writers: Writers,
 }
 
 impl OtherWriters {
@@ -37,34 +30,9 @@ impl OtherWriters {
         group: &str,
         sources: &Sources,
     ) -> Result<Self, Failure> {
-        let starts = format!(
-            "SELECT consumer_group, topic, partition_id, new_offset FROM @events@ WHERE kind = '{STARTED}'"
-        );
-        let starts = S::fetch(tx, &starts, &[])
-            .await?
-            .into_iter()
-            .map(|row| Ok(((row.text(0)?, row.partition(1)?), row.int(3)?)));
-        let starts = starts.collect::<Result<BTreeMap<_, _>, Failure>>()?;
-        let query = format!(
-            "SELECT consumer_group, topic, partition_id, sink, {} FROM @offsets@
-             WHERE last_offset > 0 AND sink IS NOT NULL",
-            (S::Transaction::DIALECT.milliseconds)("updated_at")
-        );
-        let mut offsets = Vec::new();
-        for row in S::fetch(tx, &query, &[]).await? {
-            let reader = (row.text(0)?, row.partition(1)?);
-            if reader.0 != group || !sources.topics.contains_key(&reader.1.topic) {
-                let (start, (group, place)) = (starts.get(&reader).copied().unwrap_or(0), reader);
-                offsets.push(OtherOffset {
-                    group,
-                    place,
-                    sink: row.text(3)?,
-                    updated_at: row.int(4)?,
-                    start,
-                });
-            }
-        }
-        Ok(Self { offsets, initial: read_initial_rows::<S>(tx, group).await? })
+        let writers = Writers::read(&mut Session::<S>::Rows(tx)).await?;
+        let topics = sources.topics.keys().map(ToString::to_string).collect();
+        Ok(Self { group: group.to_owned(), topics, writers })
     }
 
     /// Returns the causes for which a table can have rows or values that are not the sink's.
@@ -75,14 +43,12 @@ impl OtherWriters {
         sources: &Sources,
         owners: &TableOwners,
     ) -> Causes {
-        let (name, destination, mut causes) =
-            (model.table().display(), &model.destination, Causes::default());
-        // A table that was rebuilt had another name when the sink started.
-        let id = owners.current.iter().find(|current| current.table == name).map(|current| &current.table_id);
-        let first = owners.recorded.iter().find(|one| one.group == sink.group && Some(&one.table_id) == id);
+        let name = model.table().display();
+        let destination = &model.destination;
+        let mut causes = Causes::default();
         let partitions = sources.of_topics(&destination.topics);
         let was_taken_over = partitions.iter().any(|partition| partition.history.was_taken_over);
-        let initial = self.initial.get(first.map_or(&name, |first| &first.table)).filter(|_| !was_taken_over);
+        let initial = self.writers.initial_rows(&name, &self.group, owners).filter(|_| !was_taken_over);
         let is_late = partitions.iter().any(|partition| partition.history.start() > 0);
         let was_checked =
             destination.must_start_empty && !sink.into_rows && sink.start != StartPolicy::Latest;
@@ -105,19 +71,21 @@ impl OtherWriters {
             }
             None => {}
         }
-        let writers = self.offsets.iter().filter_map(|other| {
-            let writer = StoredSinkName::parse(&other.sink).filter(|writer| writer.has_table(&name))?;
-            // The rows of a writer that had ended are among those that the table had at the start.
-            let is_retired = initial.is_some_and(|initial| other.updated_at < initial.counted_at)
-                || was_swapped_in(owners, &name, &sink.group, &other.group);
-            (!is_retired)
-                .then(|| format!("sink {} (group {}) from {}", writer.name, other.group, other.place.topic))
-        });
-        if let Some(writers) = list(&Vec::from_iter(BTreeSet::from_iter(writers))) {
+        let mut writers =
+            self.writers.others(&name, &self.group, |topic| self.topics.contains(topic), owners);
+        writers.retain(|writer| writer.has_read && !writer.is_predecessor);
+        if let Some(names) = list(&Vec::from_iter(writers.iter().map(ToString::to_string))) {
             // Rows that another sink creates for this one to update are not compared.
-            let evidence = if destination.only_updates { Evidence::Possible } else { Evidence::Untraceable };
-            let message = format!("the table is also written by {writers}");
-            causes.add(Cause::SharedTable, Scope::AnyKey, evidence, None, &message);
+            let is_affected = !destination.only_updates && writers.iter().any(|writer| writer.is_certain);
+            let evidence = if is_affected { Evidence::Untraceable } else { Evidence::Possible };
+            let message = if writers.iter().all(|writer| writer.is_certain) {
+                format!("the table is also written by {names}")
+            } else {
+                format!("the table may also have been written by {names}")
+            };
+            let may_change_rows = writers.iter().any(|writer| writer.may_change_rows);
+            let scope = if may_change_rows { Scope::AllRows } else { Scope::AnyKey };
+            causes.add(Cause::SharedTable, scope, evidence, None, &message);
         }
         causes
     }
@@ -128,13 +96,18 @@ impl OtherWriters {
         sink: &SinkSection,
         sources: &Sources,
     ) -> Option<VerificationGap> {
-        let missed = self.offsets.iter().filter_map(|other| {
-            let start = sources.partitions[sources.index_of(&other.place).ok()?].history.start();
-            (other.start < start)
-                .then(|| format!("{} before offset {start} (group {})", other.place, other.group))
-        });
-        let missed = list(&Vec::from_iter(missed))
-            .filter(|_| sink.start == StartPolicy::Earliest && sink.start_group.is_none())?;
+        let mut missed = Vec::new();
+        for (group, histories) in self.writers.histories.iter().filter(|(group, _)| **group != self.group) {
+            for partition in &sources.partitions {
+                let Some(other) = histories.get(&partition.place) else { continue };
+                let start = partition.history.start();
+                if other.sink.is_some() && other.stored > 0 && other.start() < start {
+                    missed.push(format!("{} before offset {start} (group {group})", partition.place));
+                }
+            }
+        }
+        let missed =
+            list(&missed).filter(|_| sink.start == StartPolicy::Earliest && sink.start_group.is_none())?;
         let message = format!(
             "another consumer group has read records that this sink never received: {missed}. If this sink \
              rebuilds that group's table, its own table lacks their rows"

@@ -16,6 +16,7 @@ use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
+use crate::model::store::events::{EventKind, TableAccess};
 use crate::{Class, Failure, command_hints};
 
 // This name was released, and must keep working.
@@ -24,7 +25,11 @@ pub use self::TableAlteration as Alteration;
 
 /// The kind of the event that records which connector a consumer group uses.
 #[doc(hidden)]
-pub const CONNECTOR_EVENT: &str = "connector";
+pub const CONNECTOR_EVENT: &str = EventKind::Connector.name();
+
+/// The stored target of handlers whose author has not named what they write.
+#[doc(hidden)]
+pub const DEFAULT_HANDLER_TARGET: &str = "handler";
 
 /// A table that a sink may create or add columns to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,6 +120,13 @@ pub trait Tables: Send + Sync {
         Ok(())
     }
 
+    /// Records what the records of each topic can do to tables, unless that is already recorded.
+    #[doc(hidden)]
+    async fn declare_access(&self, declarations: BTreeSet<(Arc<str>, TableAccess)>) -> Result<(), Failure> {
+        let _ = declarations;
+        Ok(())
+    }
+
     /// Records that these groups fill these tables.
     #[doc(hidden)]
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {
@@ -123,7 +135,7 @@ pub trait Tables: Send + Sync {
     }
 }
 
-/// A SQL table that a sink writes.
+/// A SQL table that a sink writes, or a custom statement that it runs.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -134,12 +146,14 @@ pub struct TargetTable {
     pub sql: Option<String>,
     /// Whether the sink by default refuses its first start if the table has rows.
     pub must_start_empty: bool,
+    /// What the records can do to the rows.
+    pub access: TableAccess,
 }
 
 impl TargetTable {
-    /// Returns a table with these fields.
+    /// Returns a table with these fields, whose rows the sink may change.
     pub fn new(name: String, sql: Option<String>, must_start_empty: bool) -> Self {
-        Self { name, sql, must_start_empty }
+        Self { access: TableAccess::Changes(name.clone()), name, sql, must_start_empty }
     }
 }
 
@@ -180,7 +194,7 @@ pub struct TableOwners {
 }
 
 impl TableOwners {
-    pub(crate) fn id_of(&self, table: &str) -> Option<&str> {
+    pub fn id_of(&self, table: &str) -> Option<&str> {
         self.current.iter().find(|filled| filled.table == table).map(|filled| &*filled.table_id)
     }
 }

@@ -11,6 +11,7 @@ use crate::map::mapping::{Mapping, TombstonePolicy, check_key_column};
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
+use crate::verify::access::mapping_access;
 use crate::verify::row_change::EncodedRow;
 
 /// A real table and the ways in which a sink writes it.
@@ -160,14 +161,11 @@ impl<T: Table> TopicMappings<T> {
     pub(crate) fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
         let table = |mapping: &Mapping<T>| {
             let sql = mapping.absent.is_none().then(|| mapping.table.sql());
-            TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping))
+            let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
+            table.access = mapping_access(mapping);
+            table
         };
-        self.all_of(topic)
-            .into_iter()
-            .flatten()
-            .filter(|mapping| !mapping.is_statement())
-            .map(table)
-            .collect()
+        self.all_of(topic).into_iter().flatten().map(table).collect()
     }
 
     /// Returns the existing tables that the mappings write, sorted by name.

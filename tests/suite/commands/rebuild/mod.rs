@@ -3,6 +3,7 @@
 mod swap;
 mod undo;
 mod undo_loss;
+mod undo_writers;
 
 use oncesink_test_support::process::Launch;
 

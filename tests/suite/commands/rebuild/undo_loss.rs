@@ -48,7 +48,7 @@ async fn load<P: TestDatabase>(pipeline: &TestPipeline<P>, ids: Range<i64>) {
 }
 
 /// Checks that the dry run and the reset both refuse with these words, and that nothing changes.
-async fn assert_refused<P: TestDatabase>(pipeline: &TestPipeline<P>, to: i64, words: &[&str]) {
+pub(super) async fn assert_refused<P: TestDatabase>(pipeline: &TestPipeline<P>, to: i64, words: &[&str]) {
     let state = async || {
         (
             pipeline.schema.number("SELECT min(last_offset) FROM kafka_offsets").await,
@@ -70,7 +70,11 @@ async fn assert_refused<P: TestDatabase>(pipeline: &TestPipeline<P>, to: i64, wo
 }
 
 /// Checks that the reset deletes this many rows, and that the sink restores them. Returns the reset's output.
-async fn assert_undone<P: TestDatabase>(pipeline: &TestPipeline<P>, to: i64, deleted: i64) -> String {
+pub(super) async fn assert_undone<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
+    to: i64,
+    deleted: i64,
+) -> String {
     let ids = || pipeline.schema.texts("SELECT concat(id, '') FROM t ORDER BY id");
     let before = ids().await;
     let output = run_in(pipeline, &format!("reset % --to {to} --delete-rows --reason test")).await.done();

@@ -12,13 +12,16 @@ use oncesink_engine::tables::TableOwners;
 use oncesink_engine::verify::RangeChunk;
 use oncesink_engine::{Failure, Part, Record, TopicPartition};
 
-use super::history::{self, PartitionReads, TopicReads, was_swapped_in};
+use super::effects::TableEffects;
 use super::obstacles::{Obstacle, Obstacles};
-use super::session::Session;
+use super::replaced_logs::replaced_from;
+use super::tables::{refuse_other_topic, refuse_updates};
 use super::{OffsetRanges, RowDeletion, condition};
 use crate::bookkeeping::DEAD_LETTERS;
+use crate::offsets::history::{self, GroupHistory, PartitionHistory};
 use crate::offsets::statement::verbatim;
-use crate::offsets::{ResultRow, SqlStore, SqlTransaction, table_owners};
+use crate::offsets::writers::{TableWriter, Writers};
+use crate::offsets::{ResultRow, Session, SqlStore, SqlTransaction, table_owners};
 
 /// The number of offsets whose rows one query counts. This bounds the memory. It is large because a table
 /// without an index is scanned by each query.
@@ -49,8 +52,11 @@ pub(super) struct RecordCheck<'c> {
     deletion: RowDeletion<'c>,
     owners: TableOwners,
     /// What our group has read of each partition.
-    ours: BTreeMap<i32, PartitionReads>,
-    others: TopicReads,
+    ours: GroupHistory,
+    writers: Writers,
+    /// The other writers of each table.
+    others: Vec<Vec<TableWriter>>,
+    effects: Vec<TableEffects<'c>>,
     /// The offset up to which each partition has been checked.
     checked: BTreeMap<i32, i64>,
     obstacles: Obstacles,
@@ -65,16 +71,16 @@ impl<'c> RecordCheck<'c> {
         deletion: RowDeletion<'c>,
     ) -> Result<Self, Failure> {
         let group = store.group();
-        let reads = history::read(&mut Session::Unlocked(store), reset).await?.into_iter();
-        let ours =
-            reads.filter_map(|(partition, mut groups)| Some((partition, groups.remove(group)?))).collect();
+        let ours = history::read_group(&mut Session::Unlocked(store), group).await?;
         Ok(Self {
             group,
             reset,
             deletion,
             owners: table_owners::owners(store, &[]).await?,
             ours,
-            others: TopicReads::new(),
+            writers: Writers::default(),
+            others: Vec::new(),
+            effects: deletion.tables.iter().map(TableEffects::new).collect(),
             checked: BTreeMap::new(),
             obstacles: Obstacles::default(),
             counts: vec![0; deletion.tables.len()],
@@ -90,10 +96,35 @@ impl<'c> RecordCheck<'c> {
         while let Some(window) = next_window(&mut self.checked, ranges) {
             let rows = self.stored_rows(session, &window).await?;
             // The offsets of other groups are read after the rows, so that they account for all of them.
-            self.others = history::read(session, self.reset).await?;
+            self.refuse_other_writers(session).await?;
             self.check_window(session, window, rows).await?;
         }
         self.obstacles.refusal(self.counts.iter().sum()).map_or(Ok(()), |why| Err(CommandError::Refused(why)))
+    }
+
+    /// Reads who else writes the tables. Refuses if their rows cannot be told from ours, or if they may have
+    /// changed the rows that were counted so far.
+    pub(super) async fn refuse_other_writers<S: SqlStore>(
+        &mut self,
+        session: &mut Session<'_, S>,
+    ) -> Result<(), CommandError> {
+        let topic = &*self.reset.topic.name;
+        self.writers = Writers::read(session).await?;
+        self.others.clear();
+        for (table, count) in self.deletion.tables.iter().zip(&self.counts) {
+            let others = self.writers.others(&table.name, self.group, |name| name == topic, &self.owners);
+            for writer in &others {
+                refuse_other_topic(table, topic, writer)?;
+                refuse_updates(&table.name, *count, writer)?;
+            }
+            self.others.push(others);
+        }
+        Ok(())
+    }
+
+    /// Returns the ways in which the tables will differ after the checked records have been written again.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        self.effects.iter().flat_map(TableEffects::warnings).collect()
     }
 
     async fn stored_rows<S: SqlStore>(
@@ -119,6 +150,7 @@ impl<'c> RecordCheck<'c> {
                 *rows.entry(key).or_default() += count;
                 self.counts[index] += count;
             }
+            self.effects[index].add_stored(session, &self.reset.topic.name, window).await.map_err(context)?;
         }
         Ok(rows)
     }
@@ -150,7 +182,8 @@ impl<'c> RecordCheck<'c> {
     }
 
     fn replaced_from(&self, partition: i32) -> i64 {
-        self.ours.get(&partition).and_then(|reads| reads.replaced_from).unwrap_or(i64::MAX)
+        let place = TopicPartition::new(self.reset.topic.name.clone(), partition);
+        self.ours.get(&place).and_then(|history| replaced_from(history, self.reset)).unwrap_or(i64::MAX)
     }
 
     /// Checks the rows of a part's records, and removes them from `rows`.
@@ -171,15 +204,21 @@ impl<'c> RecordCheck<'c> {
                 self.obstacles.add(DEAD_LETTERS, Obstacle::PendingCorrection, 1, place, offset);
             }
             for (index, table) in tables.iter().enumerate() {
-                let Some(stored) = rows.remove(&(place.partition, offset, index)) else { continue };
-                let (obstacle, count) = match (self.other_writer(record, letter, &table.name), &produced) {
+                let stored = rows.remove(&(place.partition, offset, index)).unwrap_or(0);
+                if let Ok(produced) = &produced {
+                    self.effects[index].add_record(&produced[index], stored);
+                }
+                if stored == 0 {
+                    continue;
+                }
+                let (obstacle, count) = match (self.other_writer(place, offset, letter, index), &produced) {
                     (Some(obstacle), _) => (obstacle, stored),
                     _ if corrected.is_some_and(|letter| letter.status == REPLAYED) => {
                         (Obstacle::CorrectedLetter, stored)
                     }
                     (None, Err(code)) => (Obstacle::Rejected(code), stored),
-                    (None, Ok(counts)) if stored > counts[index] => {
-                        (Obstacle::Surplus, stored - counts[index])
+                    (None, Ok(counts)) if stored > counts[index].rows => {
+                        (Obstacle::Surplus, stored - counts[index].rows)
                     }
                     (None, Ok(_)) => continue,
                 };
@@ -192,23 +231,24 @@ impl<'c> RecordCheck<'c> {
     /// Returns the reason to doubt that our group wrote the rows that a table has for a record.
     fn other_writer(
         &self,
-        record: &Record<'_>,
+        place: &TopicPartition,
+        offset: i64,
         letter: Option<&DeadLetter>,
-        table: &str,
+        table: usize,
     ) -> Option<Obstacle> {
-        let other = self.others.get(&record.partition()).into_iter().flatten().find(|(group, reads)| {
-            *group != self.group
-                && reads.may_have_written(table, record.offset())
-                && !was_swapped_in(&self.owners, table, self.group, group)
-        });
-        if let Some((group, _)) = other {
-            return Some(Obstacle::OtherGroup(group.clone()));
+        for writer in self.others[table].iter().filter(|writer| writer.topic == place.topic) {
+            let history =
+                self.writers.histories.get(&writer.group).and_then(|histories| histories.get(place));
+            if history.map(PartitionHistory::span).is_some_and(|span| (span.from..span.to).contains(&offset))
+            {
+                return Some(Obstacle::OtherGroup(writer.group.clone()));
+            }
         }
-        let ours = self.ours.get(&record.partition());
-        if letter.is_none() && ours.is_some_and(|reads| reads.may_lack_dead_letter(record.offset())) {
+        let Some(ours) = self.ours.get(place) else { return Some(Obstacle::NotWritten) };
+        if letter.is_none() && ours.deleted_letters.iter().any(|letters| letters.contains(offset)) {
             return Some(Obstacle::DeletedLetter);
         }
-        let read_since = ours.and_then(|reads| reads.read_since(record.offset()));
+        let read_since = ours.read_since(offset);
         let is_written = match letter {
             // A dead letter stays in its table if the record is read again and written.
             Some(letter) => letter.status == REPLAYED || read_since >= Some(letter.last_seen),

@@ -3,16 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::store::StoredSinkName;
 use oncesink_engine::store::operator_rules::CommandError;
-use oncesink_engine::tables::target_tables;
 use oncesink_engine::{Failure, Origin};
 
 use super::obstacles::rows;
-use super::session::Session;
 use super::{OffsetRanges, RowDeletion, TableWithSourceOffsets, condition, refused, topic_condition};
 use crate::offsets::statement::verbatim;
-use crate::offsets::{QueryParameter, SqlStore, SqlTransaction};
+use crate::offsets::writers::TableWriter;
+use crate::offsets::{QueryParameter, Session, SqlStore, SqlTransaction};
 
 /// Refuses unless deleting by offset affects exactly the rows of the ranges.
 pub(super) async fn check<S: SqlStore>(
@@ -22,7 +20,6 @@ pub(super) async fn check<S: SqlStore>(
     deletion: RowDeletion<'_>,
     is_replica: bool,
 ) -> Result<(), CommandError> {
-    refuse_other_topics(session, topic, deletion.tables).await?;
     for table in deletion.tables {
         if !deletion.write_again {
             refuse_untraced_rows(session, topic, table, ranges).await?;
@@ -81,29 +78,40 @@ async fn refuse_cascades<S: SqlStore>(
     Ok(())
 }
 
-/// Refuses if another topic writes to one of the tables and no column tells the topics apart. A partition and
-/// an offset identify a record only within one topic.
-async fn refuse_other_topics<S: SqlStore>(
-    session: &mut Session<'_, S>,
+/// Refuses if a writer has another topic and no column tells the topics apart. A partition and an offset
+/// identify a record only within one topic.
+pub(super) fn refuse_other_topic(
+    table: &TableWithSourceOffsets,
     topic: &str,
-    tables: &[TableWithSourceOffsets],
+    writer: &TableWriter,
 ) -> Result<(), CommandError> {
-    let query = "SELECT DISTINCT topic, sink FROM @offsets@ WHERE topic <> $1 AND sink IS NOT NULL";
-    for row in session.fetch(query, &[topic.into()]).await? {
-        let (other, sink) = (row.text(0)?, row.text(1)?);
-        let target = StoredSinkName::parse(&sink).map_or("", |sink| sink.target);
-        for table in tables.iter().filter(|table| target_tables(target).any(|name| name == table.name)) {
-            // The collation of the column may ignore case.
-            if table.origin.topic.is_none() || other.eq_ignore_ascii_case(topic) {
-                return Err(refused(format!(
-                    "topic {other} is also written into {}, and no column tells its rows from those of \
-                     {topic}",
-                    table.name
-                )));
-            }
-        }
+    // The collation of the column may ignore case.
+    let is_ambiguous = table.origin.topic.is_none() || writer.topic.eq_ignore_ascii_case(topic);
+    if writer.is_certain && *writer.topic != *topic && is_ambiguous {
+        return Err(refused(format!(
+            "topic {} is also written into {}, and no column tells its rows from those of {topic}",
+            writer.topic, table.name
+        )));
     }
     Ok(())
+}
+
+/// Refuses if a writer may have changed some of the `count` rows that are to be deleted.
+pub(super) fn refuse_updates(table: &str, count: u64, writer: &TableWriter) -> Result<(), CommandError> {
+    if count == 0 || !writer.may_change_rows || writer.is_predecessor {
+        return Ok(());
+    }
+    let undeclared = if writer.has_declared {
+        ""
+    } else {
+        " That sink has not recorded how it writes. If it does not update this table, see \"Other writers of a \
+         table\" in the manual's page on the internal tables."
+    };
+    Err(CommandError::Refused(format!(
+        "{writer} may have updated rows of {table} that --delete-rows would delete, and it would not repeat \
+         those updates; nothing was changed.{undeclared} If you do not need the updates, delete the rows with \
+         SQL and run the command again"
+    )))
 }
 
 /// Refuses if rows without a partition or offset may belong to the range. They cannot be deleted, and would

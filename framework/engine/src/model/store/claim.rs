@@ -7,9 +7,10 @@ use uuid::Uuid;
 
 use super::is_same_cluster;
 use crate::model::record::TopicPartition;
+use crate::model::store::events::EventKind;
 
 /// The kind of an event that says why a partition could not be claimed.
-pub const UNCLAIMED: &str = "blocked";
+pub const UNCLAIMED: &str = EventKind::Blocked.name();
 
 /// The fencing token of an offset row, which identifies its current owner. A claim or a settle writes it, and
 /// every advance compares it.

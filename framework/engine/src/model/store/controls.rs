@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use super::events::EventKind;
 use super::operator_rules::{CommandError, OffsetMove};
 use super::pauses::{PauseScope, Pauses};
 use crate::model::error::Failure;
@@ -17,7 +18,7 @@ pub use self::StoredEvent as Event;
 
 /// The kind of the event that `resume --dead-letter` writes. Its old and new offsets are the bounds of the
 /// range.
-pub const DEAD_LETTER_RANGE: &str = "dead_letter_range";
+pub const DEAD_LETTER_RANGE: &str = EventKind::DeadLetterRange.name();
 
 /// The partition number of an event that applies to a whole topic or to a whole sink.
 pub const ALL_PARTITIONS: i32 = -1;

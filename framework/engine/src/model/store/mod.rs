@@ -44,6 +44,8 @@ pub mod claim_rules;
 #[doc(hidden)]
 pub mod controls;
 #[doc(hidden)]
+pub mod events;
+#[doc(hidden)]
 pub mod halts;
 pub(crate) mod membership;
 pub mod operator_rules;

@@ -8,12 +8,13 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::controls::ALL_PARTITIONS;
+use super::events::EventKind;
 use crate::model::record::TopicPartition;
 
 /// The kind of the event that begins a pause.
-pub const PAUSED: &str = "paused";
+pub const PAUSED: &str = EventKind::Paused.name();
 /// The kind of the event that ends a pause or a stop.
-pub const RESUMED: &str = "resumed";
+pub const RESUMED: &str = EventKind::Resumed.name();
 
 /// What a pause applies to. Wider scopes sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,10 +10,10 @@ mod connector;
 mod emptied;
 mod expired_history;
 mod filled_targets;
-mod initial_rows;
 mod matches;
 mod other_groups;
 mod registration;
+mod table_facts;
 mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,10 +27,10 @@ pub(crate) use self::connector::refuse_other_connector;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::expired_history::expired_history;
 use self::filled_targets::{claimed_from_the_past, refuse_filled_targets};
-use self::initial_rows::record_initial_rows;
 use self::matches::{PatternMatches, WritableTopics};
 use self::other_groups::refuse_other_groups;
 use self::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
+use self::table_facts::record_table_facts;
 use self::takeover::InheritedTables;
 use crate::clients::kafka::{Monitor, TransactionContents};
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
@@ -261,7 +261,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
         .await?;
     if wait {
         expired_history.iter().for_each(|(topic, warning)| tracing::warn!("topic {topic}: {warning}"));
-        let record = || record_initial_rows(settings, &**store, sink.as_deref(), &opened.tables);
+        let record = || record_table_facts(settings, &**store, sink.as_deref(), &opened.tables);
         retry.wait(AwaitedService::Database, record).await?;
     }
     let targets: BTreeMap<Arc<str>, Arc<str>> =
@@ -341,7 +341,7 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     let tables: Vec<(Arc<str>, String)> = known.chain(opened.tables.iter().cloned()).collect();
     let past = partitions.keys().cloned().collect();
     refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &tables, &past).await?;
-    record_initial_rows(settings, &**store, opened.sink.as_ref(), &tables).await?;
+    record_table_facts(settings, &**store, opened.sink.as_ref(), &tables).await?;
     note_origins(subscription, opened.sink.as_ref(), partitions.keys());
     warn_about_tables(opened.sink.as_ref(), &tables);
     Ok(opened.tables)

@@ -20,6 +20,7 @@ use crate::model::batch::{Part, SliceBuilder};
 use crate::model::error::Failure;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
+use crate::model::store::events::EventKind;
 
 // These names were released, and must keep working.
 #[doc(hidden)]
@@ -39,7 +40,7 @@ pub const DISCARDED: &str = "discarded";
 
 /// The kind of the event that records a deletion. Its old and new offsets enclose the deleted dead letters.
 #[doc(hidden)]
-pub const DEAD_LETTERS_DELETED: &str = "dead_letters_deleted";
+pub const DEAD_LETTERS_DELETED: &str = EventKind::DeadLettersDeleted.name();
 
 /// Every offset of a partition.
 pub const EVERY_OFFSET: Interval = Interval { from: 0, to: i64::MAX };

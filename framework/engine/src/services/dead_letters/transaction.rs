@@ -18,6 +18,7 @@ use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::{Sink, Statements};
+use crate::model::store::events::Event;
 use crate::model::store::{Store, begin_for};
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
@@ -196,9 +197,13 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     /// Returns the text of the event that records this replay.
     fn note(&self, offsets: &[i64]) -> String {
-        let force = if self.permissions.force { ", --force" } else { "" };
-        let again = if self.permissions.write_again { ", --write-again" } else { "" };
-        format!("{} of the dead letters in {}{force}{again}", offsets.len(), span(offsets))
+        let event = Event::Replayed {
+            count: offsets.len() as u64,
+            range: span(offsets),
+            force: self.permissions.force,
+            write_again: self.permissions.write_again,
+        };
+        event.reason()
     }
 
     async fn rows(

@@ -17,6 +17,7 @@ use crate::model::record::TopicPartition;
 use crate::model::store::controls::{
     DeadLetterRangeSource, EventFilter, EventIdCapacity, OperatorControls, StoredEvent,
 };
+use crate::model::store::events::EventKind;
 use crate::model::store::operator_rules::{CommandError, OffsetMove};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 use crate::model::store::{EventRow, StoredState};
@@ -162,7 +163,13 @@ impl OperatorControls for GroupEntries {
     async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {
         let Some(damage) = self.access.accept_damage().await? else { return Ok(None) };
         let (place, reason) = (PauseScope::Sink.stored(), format!("{damage}: {reason}"));
-        let event = EventRow { place, kind: "damage_accepted", old_offset: None, new_offset: None, reason };
+        let event = EventRow {
+            place,
+            kind: EventKind::DamageAccepted.name(),
+            old_offset: None,
+            new_offset: None,
+            reason,
+        };
         let recorded = self.record(&event).await;
         recorded.map_err(|failure| failure.context("the damage is accepted, but no event was recorded"))?;
         Ok(Some(damage))

@@ -16,11 +16,12 @@ use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{Class, Failure};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
+use crate::model::store::events::{Event, EventKind};
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::OffsetMove;
 use crate::services::dead_letters::{
-    DEAD_LETTERS_DELETED, DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata,
-    DeadLetterStore, DeadLetterTally, EVERY_OFFSET, NEW, OffsetHistory, REPLAYED, ReplayOperations,
+    DISCARDED, DeadLetterContent, DeadLetterFilter, DeadLetterMetadata, DeadLetterStore, DeadLetterTally,
+    EVERY_OFFSET, NEW, OffsetHistory, REPLAYED, ReplayOperations,
 };
 
 impl Change {
@@ -122,7 +123,7 @@ impl Change {
         };
         partition.replays += 1;
         self.put_partition(place, &partition)?;
-        self.add_event(REPLAYED, note, place).await?;
+        self.add_event(EventKind::Replayed.name(), note, place).await?;
         self.close_letters(place, offsets, REPLAYED).await
     }
 }
@@ -249,9 +250,8 @@ impl DeadLetterStore for GroupEntries {
                     change.load_partitions(std::slice::from_ref(&place)).await?;
                     let closed = change.close_letters(&place, &offsets, DISCARDED).await?;
                     if closed > 0 {
-                        change
-                            .add_event(DISCARDED, &format!("{closed} of the dead letters: {why}"), &place)
-                            .await?;
+                        let event = Event::Discarded { count: closed, explanation: why.to_owned() };
+                        change.add_event(event.kind().name(), &event.reason(), &place).await?;
                     }
                     if change.commit().await? {
                         break closed;
@@ -278,8 +278,9 @@ impl DeadLetterStore for GroupEntries {
             let Some(&last) = deleted.last() else { return Ok(0) };
             let range =
                 OffsetMove { place: place.clone(), old: deleted.first().copied(), new: Some(after(last)) };
-            let reason = format!("{} of the dead letters: {why}", deleted.len());
-            change.add_events(DEAD_LETTERS_DELETED, &reason, &[range]).await?;
+            let event =
+                Event::DeadLettersDeleted { count: deleted.len() as u64, explanation: why.to_owned() };
+            change.add_events(event.kind().name(), &event.reason(), &[range]).await?;
             if change.commit().await? {
                 return Ok(deleted.len() as u64);
             }

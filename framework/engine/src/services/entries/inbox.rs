@@ -16,6 +16,7 @@ use super::{EntryTarget, EntryTx, GroupEntries, PAGE, keys};
 use crate::model::error::Failure;
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
+use crate::model::store::events::EventKind;
 use crate::model::store::pauses::PauseScope;
 use crate::model::store::{Mark, StoredState};
 
@@ -192,7 +193,7 @@ impl EventIdPathStore for GroupEntries {
         loop {
             change.put(self.keys.id_paths(), &paths)?;
             if let Some(reason) = reason {
-                change.add_event("dedupe_changed", reason, &PauseScope::Sink.stored()).await?;
+                change.add_event(EventKind::DedupeChanged.name(), reason, &PauseScope::Sink.stored()).await?;
             }
             if change.commit().await? {
                 return Ok(());

@@ -10,6 +10,7 @@ use super::stored::{FORMAT_VERSION, PartitionEntry, TopicEntry, unless_empty};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::store::controls::DEAD_LETTER_RANGE;
+use crate::model::store::events::EventKind;
 use crate::model::store::halts::HaltKind;
 use crate::model::store::operator_rules::{self, CommandError, OffsetMove, ResetRequest, ResetTarget};
 use crate::model::store::pauses::{PauseScope, RESUMED};
@@ -36,7 +37,7 @@ impl GroupEntries {
             entry.raise_fence();
             entry.set_state(StoredState::Waiting, None);
             change.put_partition(place, &entry)?;
-            change.add_events("skipped", reason, std::slice::from_ref(&moved)).await?;
+            change.add_events(EventKind::Skipped.name(), reason, std::slice::from_ref(&moved)).await?;
             if change.commit().await? {
                 return Ok(moved);
             }
@@ -98,7 +99,7 @@ impl GroupEntries {
                 change.put(keys::FORMAT.to_owned(), &FORMAT_VERSION)?;
             }
             change.move_offsets(reset, &moves).await?;
-            change.add_events("reset", reset.reason, &moves).await?;
+            change.add_events(EventKind::Reset.name(), reset.reason, &moves).await?;
             if change.commit().await? {
                 return Ok(moves);
             }
@@ -135,7 +136,7 @@ impl GroupEntries {
                 let why = format!("{} has no stored offset in group {}", current.name, self.group);
                 return Err(CommandError::Refused(why));
             }
-            change.add_events("reset", reason, &moves).await?;
+            change.add_events(EventKind::Reset.name(), reason, &moves).await?;
             if change.commit().await? {
                 return Ok(moves);
             }

@@ -13,6 +13,7 @@ use super::{GroupEntries, keys};
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
+use crate::model::store::events::EventKind;
 use crate::model::store::operator_rules::OffsetMove;
 use crate::model::store::pauses::{PauseScope, Pauses};
 use crate::model::store::{
@@ -73,7 +74,7 @@ impl GroupEntries {
             if is_first && (starts.policy != StartPolicy::Earliest || offsets.iter().any(|at| *at != 0)) {
                 let moves = new.into_iter().map(|(place, at)| OffsetMove { place, old: None, new: Some(at) });
                 let reason = "the first start of the sink on this topic";
-                change.add_events("started", reason, &Vec::from_iter(moves)).await?;
+                change.add_events(EventKind::Started.name(), reason, &Vec::from_iter(moves)).await?;
             }
             if change.commit().await? {
                 return Ok(());
@@ -159,7 +160,7 @@ impl GroupEntries {
             (entry.offset, entry.leader_epoch) = (to, None);
             entry.touch();
             change.put_partition(&moved.place, &entry)?;
-            change.add_events("expired", reason, std::slice::from_ref(&moved)).await?;
+            change.add_events(EventKind::Expired.name(), reason, std::slice::from_ref(&moved)).await?;
             if change.commit().await? {
                 return Ok(true);
             }

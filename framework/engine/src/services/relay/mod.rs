@@ -43,6 +43,7 @@ pub use crate::model::outbox::{
     Columns, Event, EventDestination, LEDGER_PREFIX, OUTBOX, OutboxTableConfig, TopicTemplate,
 };
 use crate::model::settings::OnBadRecord;
+use crate::model::store::events::EventKind;
 use crate::model::store::operator_rules::CommandError;
 use crate::model::store::{EventRow, Store};
 use crate::runtime::supervisor::{preflight, starts};
@@ -202,7 +203,13 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let (place, reason) = (self.ledger.clone(), format!("the event at position {position}: {reason}"));
         Ok(self
             .store
-            .record(&EventRow { place, kind: "skipped", old_offset: None, new_offset: None, reason })
+            .record(&EventRow {
+                place,
+                kind: EventKind::Skipped.name(),
+                old_offset: None,
+                new_offset: None,
+                reason,
+            })
             .await?)
     }
 

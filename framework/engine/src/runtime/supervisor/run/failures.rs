@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::clients::kafka::{ErrorCode, GroupProtocol, refusal};
+use crate::model::store::events::EventKind;
 use crate::model::store::halts::REFUSED;
 use crate::model::store::operator_rules::waiting_at;
 use crate::runtime::supervisor::state::HaltCategory;
@@ -96,10 +97,13 @@ impl<S: Store> Supervisor<S> {
         );
         let (kind, reason) = if expected.is_none_or(|expected| found < expected) {
             emit::rewound(&self.settings.group, &place.topic);
-            ("rewound", "the stored offset was lower than expected: a failover, a restore or lost commits")
+            (
+                EventKind::Rewound.name(),
+                "the stored offset was lower than expected: a failover, a restore or lost commits",
+            )
         } else {
             (
-                "moved",
+                EventKind::Moved.name(),
                 "the stored offset was higher than expected, although no other process had claimed the \
                  partition",
             )
@@ -128,7 +132,7 @@ impl<S: Store> Supervisor<S> {
         let (place, offset) = (place.clone(), Some(offset));
         self.record_rewind(EventRow {
             place,
-            kind: "pause_lost",
+            kind: EventKind::PauseLost.name(),
             old_offset: offset,
             new_offset: offset,
             reason: reason.into(),

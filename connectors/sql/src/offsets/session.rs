@@ -1,15 +1,17 @@
-//! The database access of the checks, which run both before and after the offsets are locked.
+//! Lets the same queries run in any kind of transaction.
 
 use oncesink_engine::Failure;
 
 use crate::offsets::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
-/// Where the queries of a check run.
-pub(super) enum Session<'s, S: SqlStore> {
+/// Where queries run.
+pub(crate) enum Session<'s, S: SqlStore> {
     /// Each query has its own transaction, so that none stays open while records are read from Kafka.
     Unlocked(&'s S),
-    /// The queries run in the transaction of the reset.
+    /// The queries run in the transaction of an operator command.
     Locked(&'s mut S::Transaction),
+    /// The queries run in a transaction that reads or writes a sink's rows.
+    Rows(&'s mut S::Tx),
 }
 
 impl<S: SqlStore> Session<'_, S> {
@@ -20,6 +22,7 @@ impl<S: SqlStore> Session<'_, S> {
     ) -> Result<Vec<ResultRow>, Failure> {
         match self {
             Self::Locked(transaction) => transaction.fetch(query, values).await,
+            Self::Rows(tx) => S::fetch(tx, query, values).await,
             Self::Unlocked(store) => {
                 let mut transaction = store.begin_read().await?;
                 transaction.forbid_hidden_rows().await?;

@@ -1,0 +1,77 @@
+//! Records what `verify` and `reset --delete-rows` need to know about a table, before a sink writes to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::config::SinkConfig;
+use crate::model::error::{Class, Failure};
+use crate::model::position::StartPolicy;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::model::store::events::TableAccess;
+use crate::model::tables::{Tables, TargetTable, target_tables};
+
+/// Declares how the sink writes its tables, and counts their rows. `targets` has the target of each topic.
+pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
+    settings: &SinkConfig,
+    store: &S,
+    sink: Option<&K>,
+    targets: &[(Arc<str>, String)],
+) -> Result<(), Failure> {
+    let Some((sink, recorder)) = sink.zip(store.tables()) else { return Ok(()) };
+    let accepts_rows =
+        settings.into_rows || settings.start_group.is_some() || settings.start == StartPolicy::Latest;
+    let mut declarations = BTreeSet::new();
+    let mut unchecked = BTreeMap::new();
+    for (topic, _) in targets {
+        let tables = sink.target_tables(topic);
+        // Inserts matter only in a table that is shared on purpose, or whose rows can be deleted by offset.
+        // `origin` shows the latter only for a topic's first table.
+        let declares_inserts = settings.into_rows || sink.origin(topic).is_some() || tables.len() > 1;
+        for table in tables {
+            let only_inserts = matches!(table.access, TableAccess::Inserts(_));
+            if !only_inserts || declares_inserts {
+                declarations.insert((Arc::clone(topic), table.access.clone()));
+            }
+            let is_table = only_inserts || matches!(table.access, TableAccess::Changes(_));
+            if is_table && (accepts_rows || !table.must_start_empty) {
+                unchecked.insert(table.name.clone(), (topic, table));
+            }
+        }
+    }
+    if !declarations.is_empty() {
+        recorder.declare_access(declarations).await?;
+    }
+    record_initial_rows(settings, store, &*recorder, targets, unchecked).await
+}
+
+/// Counts the rows of those `tables` that no topic has started to write. Each table comes with one of its topics.
+async fn record_initial_rows<S: Store>(
+    settings: &SinkConfig,
+    store: &S,
+    recorder: &dyn Tables,
+    targets: &[(Arc<str>, String)],
+    mut tables: BTreeMap<String, (&Arc<str>, TargetTable)>,
+) -> Result<(), Failure> {
+    if tables.is_empty() {
+        return Ok(());
+    }
+    let counts = store.recorded(&Vec::from_iter(targets.iter().map(|(topic, _)| Arc::clone(topic)))).await?;
+    for ((_, target), _) in targets.iter().zip(counts).filter(|(_, partitions)| *partitions > Some(0)) {
+        target_tables(target).for_each(|name| drop(tables.remove(name)));
+    }
+    for (name, (topic, table)) in tables {
+        match recorder.record_initial_rows(topic, &table).await {
+            Ok(()) => {}
+            Err(failure) if matches!(failure.class, Class::Transient | Class::WrongServer) => {
+                return Err(failure);
+            }
+            // A role that may only insert must still be able to run the sink.
+            Err(failure) => tracing::info!(
+                "{}: the rows of {name} were not counted, so verify will assume that it may have earlier rows: {failure}",
+                settings.name
+            ),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,59 @@
+//! Works out what a table mapping can do to the rows that other sinks have written.
+
+use oncesink_engine::store::events::TableAccess;
+
+use crate::dialect::SqlDialect;
+use crate::dialect::tokens::SqlTokenKind;
+use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::table::column::Table;
+
+pub(super) fn mapping_access<T: Table>(mapping: &Mapping<T>) -> TableAccess {
+    if let Some(sql) = &mapping.section.sql {
+        let dialect = mapping.table.dialect();
+        return dialect.map_or(TableAccess::AnyTable, |dialect| statement_access(&sql.value, dialect));
+    }
+    let may_delete = mapping.section.deletes() || mapping.tombstones == TombstonePolicy::Delete;
+    if may_delete || mapping.mode.folds() || mapping.replaces() {
+        TableAccess::Changes(mapping.table.display())
+    } else {
+        TableAccess::Inserts(mapping.table.display())
+    }
+}
+
+/// Returns the names among which the targets of a custom statement must be. The result is stored, so it leaves
+/// out string literals and comments.
+pub fn statement_access(statement: &str, dialect: &SqlDialect) -> TableAccess {
+    let mut tokens = dialect.tokens(statement).filter(|token| token.kind != SqlTokenKind::Blank);
+    let verb = tokens.next().map(|token| token.text.to_lowercase());
+    let end_of_targets: &[&str] = match verb.as_deref() {
+        Some("insert" | "replace") => &["(", "values", "select", "set"],
+        Some("update") => &["set"],
+        Some("delete") => &["where"],
+        Some("with" | "merge") => &[],
+        _ => return TableAccess::AnyTable,
+    };
+    let mut names = Vec::new();
+    let mut depth = 0;
+    for token in tokens {
+        let text = token.text.to_lowercase();
+        if depth == 0 && end_of_targets.contains(&text.as_str()) {
+            break;
+        }
+        match token.kind {
+            SqlTokenKind::ExecutableComment => return TableAccess::AnyTable,
+            SqlTokenKind::Word if !["into", "from"].contains(&text.as_str()) => names.push(text),
+            SqlTokenKind::Quoted => names.extend(unquoted_name(&text)),
+            _ if text == "(" => depth += 1,
+            _ if text == ")" => depth -= 1,
+            _ => {}
+        }
+    }
+    if names.is_empty() { TableAccess::AnyTable } else { TableAccess::SqlNaming(names) }
+}
+
+/// Returns the name in a quoted token, or `None` if the token is a string.
+fn unquoted_name(token: &str) -> Option<String> {
+    [("\"", "\""), ("`", "`"), ("[", "]")].into_iter().find_map(|(open, close)| {
+        Some(token.strip_prefix(open)?.strip_suffix(close)?.replace(&close.repeat(2), close))
+    })
+}

@@ -1,0 +1,105 @@
+//! The stored form of events, and the manual's statement for pruning them.
+
+use oncesink::position::Interval;
+use oncesink::store::events::{Event, EventKind, EventPurpose, TableAccess};
+use oncesink_test_support::kafka::Record;
+
+use crate::harness::{TestDatabase, TestPipeline, on_all};
+
+on_all!(pruning_keeps_what_commands_depend_on);
+
+#[test]
+fn stored_texts_are_printed_and_parsed_unchanged() {
+    let range = Interval { from: 2, to: 30 };
+    let cases = [
+        ("skipped", "3 in t", EventKind::Skipped.with_reason("3 in t")),
+        (
+            "replayed",
+            "1 of the dead letters in 2..30",
+            Event::Replayed { count: 1, range, force: false, write_again: false },
+        ),
+        (
+            "replayed",
+            "7 of the dead letters in 2..30, --force, --write-again",
+            Event::Replayed { count: 7, range, force: true, write_again: true },
+        ),
+        ("replayed", "edited 1..2", EventKind::Replayed.with_reason("edited 1..2")),
+        (
+            "discarded",
+            "2 of the dead letters: a: b",
+            Event::Discarded { count: 2, explanation: "a: b".into() },
+        ),
+        (
+            "dead_letters_deleted",
+            "2 of the dead letters: 4..5, --force",
+            Event::DeadLettersDeleted { count: 2, explanation: "4..5, --force".into() },
+        ),
+        (
+            "rows_deleted",
+            "3 from t, later rows were kept",
+            Event::RowsDeleted { summary: "3 from t".into(), keeps_later_rows: true },
+        ),
+        (
+            "repaired",
+            "4 of the rows in s.t: lost",
+            Event::Repaired { rows: 4, table: "s.t".into(), explanation: "lost".into() },
+        ),
+        ("initial_rows", "5 in made in", Event::InitialRows { table: "made in".into(), count: Some(5) }),
+        ("initial_rows", "many in t", Event::InitialRows { table: "t".into(), count: None }),
+        ("table_filled", "t (id 1-a)", Event::TableFilled { table: "t".into(), table_id: "1-a".into() }),
+        ("dedupe_paths", r#"["header:id"]"#, Event::DedupePaths(vec!["header:id".into()])),
+        ("table_access", "inserts into s.t", Event::TableAccess(TableAccess::Inserts("s.t".into()))),
+        ("table_access", "changes rows of s.t", Event::TableAccess(TableAccess::Changes("s.t".into()))),
+        (
+            "table_access",
+            r#"runs SQL that names ["t"]"#,
+            Event::TableAccess(TableAccess::SqlNaming(vec!["t".into()])),
+        ),
+        ("table_access", "may change any table", Event::TableAccess(TableAccess::AnyTable)),
+    ];
+    for (kind, reason, event) in cases {
+        assert_eq!(event.kind().name(), kind);
+        assert_eq!(event.reason(), reason);
+        assert_eq!(Event::parse(EventKind::parse(kind).unwrap(), reason), event);
+    }
+}
+
+fn pruning_statement() -> &'static str {
+    let manual = include_str!("../../../docs/reference/internal-tables.md");
+    let (_, section) = manual.split_once("## Pruning the event log").unwrap();
+    let (_, block) = section.split_once("```sql\n").unwrap();
+    block.split_once(';').unwrap().0
+}
+
+#[test]
+fn the_manual_prunes_exactly_the_kinds_that_only_inform() {
+    let kinds = EventKind::ALL.iter().filter(|kind| kind.purpose() == EventPurpose::Information);
+    let kinds = Vec::from_iter(kinds.map(|kind| format!("'{}'", kind.name()))).join(", ");
+    assert!(pruning_statement().ends_with(&format!("AND kind IN ({kinds})")), "the list should be {kinds}");
+}
+
+async fn pruning_keeps_what_commands_depend_on<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::of("pruning", 1).await;
+    pipeline.sink_lines = "start = 'latest'\non_bad_record = 'dead-letter'".to_owned();
+    let topic = pipeline.topic.clone();
+    pipeline.produce(3).await;
+    pipeline.run_until_end().await;
+    pipeline.produce(3).await;
+    pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.done();
+    pipeline.produce(3).await;
+    pipeline.kafka.produce(&topic, [Record::to(0).value("not JSON")]).await;
+    pipeline.run_until_end().await;
+    pipeline.cli(&format!("dead-letters discard {topic} --reason test")).await.done();
+    pipeline.cli("pause --reason test").await.done();
+    let verdict = pipeline.cli("verify").await.done();
+    let events = pipeline.schema.count("oncesink_events").await;
+
+    let everything_old = pruning_statement().replace("2026-01-01", "2999-01-01");
+    pipeline.schema.execute(&everything_old).await;
+    assert_eq!(pipeline.schema.count("oncesink_events").await, events - 1);
+    assert_eq!(pipeline.cli("verify").await.done(), verdict);
+    // Only the event of the pause covers a topic's new partition.
+    pipeline.kafka.grow(&topic, 2).await;
+    pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.done();
+    assert_eq!(pipeline.schema.number("SELECT count(*) FROM kafka_offsets WHERE state = 'paused'").await, 2);
+}
