@@ -20,7 +20,7 @@ const INSERT: &str = "table = { table = 't', columns = { source = 'topic', p = '
 const UPDATE: &str = "table = { table = 't', mode = 'update', key = ['id'], delete = 'none' }";
 
 fn records(ids: Range<i64>, paid: i64) -> impl Iterator<Item = Record> {
-    ids.map(move |id| Record::to(0).value(json!({ "id": id, "paid": paid }).to_string()))
+    ids.map(move |id| Record::to(0).key(id.to_string()).value(json!({ "id": id, "paid": paid }).to_string()))
 }
 
 /// Returns a sink that has inserted 20 unpaid orders.
