@@ -9,6 +9,9 @@ use crate::catalog::{ColumnType, Table};
 use crate::store::Tx;
 use crate::value::{WireType, any};
 
+/// The type name of the columns that stand for parameters.
+pub(crate) const PARAMETER_TYPE: &str = "(a parameter)";
+
 /// Returns the SQL of a custom statement, with placeholders for its parameters.
 pub(crate) fn text(statement: &Statement) -> String {
     statement.text(|_| "?".to_owned())
@@ -25,7 +28,7 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
             Class::Bytes => ColumnType::Bytes(u64::MAX),
             _ => ColumnType::Any,
         };
-        table.columns.push(parameter.column("(a parameter)", kind.takes()));
+        table.columns.push(parameter.column(PARAMETER_TYPE, kind.takes()));
         table.wires.push(WireType::for_column(&kind));
         table.kinds.push(Some(kind));
     }

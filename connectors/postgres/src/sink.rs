@@ -45,7 +45,7 @@ impl Database for Postgres {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
-        Ok(table)
+        catalog::with_time_zone(tx, table).await
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
@@ -53,7 +53,8 @@ impl Database for Postgres {
     }
 
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-        custom_sql::prepare(tx, statement).await
+        let table = custom_sql::prepare(tx, statement).await?;
+        catalog::with_time_zone(tx, table).await
     }
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {

@@ -61,6 +61,13 @@ pub mod replica {
     pub use crate::table::object::TableObject;
 }
 
+/// What a connector needs for the time zone of its sessions. It may change in any version.
+#[doc(hidden)]
+pub mod time_zone {
+    pub use crate::table::object::Computation;
+    pub use crate::value::session_zone::{DatabaseZone, SessionZone};
+}
+
 // These names were released, and must keep working.
 #[doc(hidden)]
 pub use self::{

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
 use super::error::ConsumerError;
+use crate::plan::time_zone::SessionZone;
 
 /// The default of `batch.rows` if a handler is called for each record. It keeps transactions short.
 const RECORDS_PER_TRANSACTION: i64 = 500;
@@ -22,10 +23,14 @@ pub(super) struct ConsumerOptions {
     mistakes: Vec<String>,
 }
 
-/// A handler has no options of its own in `target`.
+/// The options that a handler accepts in `target`, besides those of the connection.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct NoOptions {}
+struct TargetOptions {
+    /// This option is only validated here. The store applies it.
+    #[serde(default, rename = "session_time_zone")]
+    _session_time_zone: Option<SessionZone>,
+}
 
 impl ConsumerOptions {
     pub(super) fn new(name: &str) -> Self {
@@ -73,7 +78,9 @@ impl ConsumerOptions {
             all.set_of_sink("batch.rows", rows);
         }
         if self.root.contains_key("relays") {
-            all.set_of_relay("source", self.of_sink("target"));
+            let mut source = self.of_sink("target").and_then(Value::as_table).cloned().unwrap_or_default();
+            source.remove("session_time_zone");
+            all.set_of_relay("source", source);
             all.set_of_relay("source.kind", database);
         }
         if all.mistakes.is_empty() {
@@ -89,7 +96,7 @@ impl ConsumerOptions {
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let environment = Environment::process().without_overrides();
         let config = Config::parse(&self.text(database)?, "consumer", &environment, &known);
-        let config = config.and_then(|config| config.sinks[0].sink_config::<NoOptions>().map(|_| config));
+        let config = config.and_then(|config| config.sinks[0].sink_config::<TargetOptions>().map(|_| config));
         let config = config.map_err(|error| ConsumerError(error.without_locations()))?;
         crate::plan::check_schema_files(&config.sinks[0].schemas).map_err(ConsumerError)?;
         Ok(config)

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use oncesink::plan::time_zone::SessionZone;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::draft::ConfigDraft;
@@ -87,12 +88,17 @@ fn target(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, user_key: &
         }
         _ => format!("{kind}:{address}"),
     };
+    let zone = if kind == "mysql" { mysql_time_zone(&mut given)? } else { None };
     for (nth, (name, value)) in translated(kind, given)?.iter().enumerate() {
         url += &format!("{}{name}={}", if nth == 0 { '?' } else { '&' }, utf8_percent_encode(value, ESCAPED));
     }
     draft.kind = kind;
     draft.target.set("kind", kind);
     draft.target.set("url", url);
+    if let Some(zone) = zone {
+        let line = draft.target.set("session_time_zone", zone.name());
+        settings.take(URL, format!("url of the target, kind = {kind:?}, {line}"));
+    }
     if let Some((key, password)) = password {
         draft.target.set("password", settings.secret(key, &password, "DATABASE_PASSWORD"));
     }
@@ -136,10 +142,22 @@ fn postgres(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
     names.filter_map(|(theirs, ours)| Some((ours, given.remove(theirs)?))).collect()
 }
 
+/// Returns the time zone that the URL declares for the server's sessions. URLs often declare UTC whatever the
+/// server has, so that zone is left out, and `check` compares it with the server's.
+fn mysql_time_zone(given: &mut JdbcParameters) -> Result<Option<SessionZone>, String> {
+    let alias = given.remove("serverTimezone");
+    let Some(name) = given.remove("connectionTimeZone").or(alias) else { return Ok(None) };
+    // Java writes an offset as GMT+8 or GMT+08:00.
+    let offset =
+        name.strip_prefix("GMT").and_then(|offset| offset.split_at_checked(1)).map(|(sign, time)| {
+            let (hours, minutes) = time.split_once(':').unwrap_or((time, "00"));
+            format!("{sign}{hours:0>2}:{minutes}")
+        });
+    let zone = SessionZone::parse(&offset.unwrap_or(name))?;
+    Ok(Some(zone).filter(|zone| !zone.is_utc()))
+}
+
 fn mysql(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
-    given.retain(|name, value| {
-        !matches!((name.as_str(), value.as_str()), ("serverTimezone" | "connectionTimeZone", "UTC"))
-    });
     let older = match ["useSSL", "verifyServerCertificate", "requireSSL"].map(|name| flag(given, name)) {
         [Some(false), _, _] => Some("DISABLED"),
         [_, Some(true), _] => Some("VERIFY_CA"),

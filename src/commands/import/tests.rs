@@ -174,6 +174,14 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
             "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\nvalue.converter=a.StringConverter\nstring.output.value.column.name=line",
             "format = \"text\"\nzone = \"UTC\"\ncolumns.line = \"value\"",
         ),
+        (
+            "connection.url=jdbc:mysql://db/shop?user=u&serverTimezone=Asia/Shanghai",
+            "session_time_zone = \"Asia/Shanghai\"",
+        ),
+        (
+            "connection.url=jdbc:mysql://db/shop?user=u&connectionTimeZone=GMT%2B8",
+            "session_time_zone = \"+08:00\"",
+        ),
         ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
         (jaas, "sasl.username = \"app\"\nsasl.password = \"hunter2\""),
     ] {

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use oncesink::config::SinkSection;
 use oncesink::offsets::SqlStore;
 use oncesink::plan::dry;
+use oncesink::plan::time_zone::DatabaseZone;
 use oncesink::{CommitFailure, Failure, OperableStore, Statements};
 
 use super::topics::SampledTopic;
@@ -59,11 +60,14 @@ pub(super) async fn add_required_keys(
     Ok(lines)
 }
 
-/// The operations of `init --create` that need a database connection.
+/// The operations of `init` that need a database connection.
 #[async_trait]
 pub(crate) trait TableCreator: Send + Sync {
     /// See [`SqlStore::requires_primary_key`].
     async fn requires_primary_key(&self, sink: &SinkSection) -> Result<bool, Failure>;
+
+    /// See [`SqlStore::other_time_zone`].
+    async fn other_time_zone(&self, sink: &SinkSection) -> Result<Option<DatabaseZone>, Failure>;
 
     /// Creates the internal tables and runs the scripts. Returns one line of text for each change.
     async fn create(&self, sink: &SinkSection, scripts: &[DdlScript<'_>]) -> Result<Vec<String>, CliError>;
@@ -76,6 +80,10 @@ pub(crate) struct SqlTableCreator<S>(pub(crate) PhantomData<fn() -> S>);
 impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
     async fn requires_primary_key(&self, sink: &SinkSection) -> Result<bool, Failure> {
         S::of(sink, &sink.group, &operator_name())?.requires_primary_key().await
+    }
+
+    async fn other_time_zone(&self, sink: &SinkSection) -> Result<Option<DatabaseZone>, Failure> {
+        S::of(sink, &sink.group, &operator_name())?.other_time_zone().await
     }
 
     /// Runs all scripts in one transaction. If the database commits each DDL statement by itself, an error

@@ -27,6 +27,10 @@ pub(super) struct ExistingInitFiles {
 }
 
 impl ExistingInitFiles {
+    pub(super) fn has_time_zone(&self) -> bool {
+        self.config.contains("session_time_zone")
+    }
+
     /// Returns `None` unless both files can be read.
     pub(super) fn read(config: &Path, sql: &Path) -> Option<Self> {
         Some(Self { config: read_to_string(config).ok()?, sql: read_to_string(sql).ok()? })

@@ -56,8 +56,8 @@ pub(crate) struct InitArgs {
     #[arg(long)]
     offsets: bool,
 
-    /// Also create the target tables and the offsets table. Without this flag, init connects to the database
-    /// only to inspect the tables of Debezium topics. To review the SQL first, run `init` without this flag,
+    /// Also create the target tables and the offsets table. Without this flag, init changes nothing in
+    /// the database, and works even if it is unreachable. To review the SQL first, run `init` without this flag,
     /// and then repeat the command with it. The second command runs the existing SQL file, including your
     /// changes
     #[arg(long)]
@@ -103,6 +103,14 @@ pub(crate) fn run(
         target.set_replica_mode();
     }
     let creator = registry.table_creator(&config.sinks[0])?;
+    // A copy gets its times from the source. An earlier file may have been written without the database.
+    let needs_zone = !topics.iter().all(SampledTopic::is_copy)
+        && earlier.as_ref().is_none_or(ExistingInitFiles::has_time_zone);
+    let zone_hint = if needs_zone {
+        target.set_time_zone(runtime.block_on(creator.other_time_zone(&config.sinks[0])))
+    } else {
+        None
+    };
     let offline_sql = sql_file(&topics);
     let mut added_keys = Vec::new();
     if init.create && earlier.as_ref().is_none_or(|earlier| earlier.sql == offline_sql) {
@@ -129,6 +137,7 @@ pub(crate) fn run(
     let (mut hints, source_settings) = (hints(init, &topics), replica::source_settings(&topics));
     // With --create, the tables that could not be inspected have just been created.
     hints.extend(existing.hints.into_iter().filter(|_| !init.create || existing.needs_replica_mode));
+    hints.extend(zone_hint);
     let next = next_steps(init, &target, (existing.count < topics.len()).then_some(&sql_path));
     let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
     let summaries: Vec<_> = topics.iter().map(SampledTopic::json).collect();

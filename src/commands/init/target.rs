@@ -1,8 +1,10 @@
 //! Converts `--target` into the `target` option of the configuration file, which must not contain the
 //! password.
 
+use oncesink::Failure;
 use oncesink::config::Secret;
 use oncesink::plan::dry::toml_string;
+use oncesink::plan::time_zone::DatabaseZone;
 use percent_encoding::percent_decode_str;
 
 use crate::exit::CliError;
@@ -41,8 +43,31 @@ impl TargetOption {
     }
 
     pub(super) fn set_replica_mode(&mut self) {
+        self.add("replica = true");
+    }
+
+    /// Gives the sink the time zone of the database if that is known, and returns a hint for the user.
+    pub(super) fn set_time_zone(&mut self, found: Result<Option<DatabaseZone>, Failure>) -> Option<String> {
+        let zone = match found {
+            Ok(zone) => zone?,
+            Err(failure) => {
+                return Some(format!(
+                    "if the database does not use UTC, add session_time_zone to the target. Its time zone could \
+                     not be read: {failure}"
+                ));
+            }
+        };
+        let Some(option) = &zone.option else {
+            return Some(format!("the database's time zone is {}. {}", zone.name, zone.advice()));
+        };
+        let option = format!("session_time_zone = {}", toml_string(option.name()));
+        self.add(&option);
+        Some(format!("the target has {option}, so that defaults and triggers use the database's time zone"))
+    }
+
+    fn add(&mut self, option: &str) {
         for table in [&mut self.given, &mut self.written] {
-            table.insert_str(table.len() - " }".len(), ", replica = true");
+            table.insert_str(table.len() - " }".len(), &format!(", {option}"));
         }
     }
 }

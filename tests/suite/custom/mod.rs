@@ -10,3 +10,4 @@ mod identity;
 mod kit;
 mod settings;
 mod sinks;
+mod time_zone;

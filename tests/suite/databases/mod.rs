@@ -5,3 +5,4 @@ mod mysql;
 mod poolers;
 mod redis;
 mod sqlite;
+mod time_zones;

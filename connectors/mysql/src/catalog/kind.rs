@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::plan::capability::Class;
+use oncesink_sql::plan::time_zone::SessionZone;
 
 use super::charset::{Charset, Collation, CollationEquality};
 
@@ -47,6 +48,8 @@ pub(crate) enum ColumnType {
         digits: u8,
         /// Whether the server's TIMESTAMP range ends in 2106 instead of 2038.
         until_2106: bool,
+        /// The session's time zone, unless it is UTC.
+        zone: Option<SessionZone>,
     },
     /// A year from 1901 to 2155.
     Year,
@@ -173,7 +176,7 @@ impl ColumnType {
             "date" => Self::Date,
             "time" => Self::Time(digits()?),
             "datetime" => Self::Datetime(digits()?),
-            "timestamp" => Self::Timestamp { digits: digits()?, until_2106: declared.until_2106 },
+            "timestamp" => Self::Timestamp { digits: digits()?, until_2106: declared.until_2106, zone: None },
             "year" => Self::Year,
             "enum" => Self::Enum(labels(declared.full.strip_prefix("enum")?)?),
             "set" => Self::Set(labels(declared.full.strip_prefix("set")?)?),

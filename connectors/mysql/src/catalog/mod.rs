@@ -12,12 +12,14 @@ mod kind;
 mod objects;
 mod omissions;
 mod read;
+mod time_zone;
 mod triggers;
 pub(crate) mod unique;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::capability::{Class, Target};
 use oncesink_sql::plan::replica::TableObject;
+use oncesink_sql::plan::time_zone::SessionZone;
 use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::sink::TableBehaviour;
 use oncesink_sql::statement::Statement;
@@ -30,8 +32,10 @@ pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
 pub(crate) use objects::read_objects;
 pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
+pub(crate) use time_zone::with_time_zone;
 pub(crate) use unique::UniqueIndex;
 
+use crate::custom_sql::PARAMETER_TYPE;
 use crate::quote;
 use crate::value::{self, WireType};
 
@@ -74,10 +78,12 @@ pub struct Table {
     /// This is `None` if our account cannot see the table's triggers.
     pub(crate) triggers: Option<TriggerKinds>,
     pub(crate) behaviour: TableBehaviour,
-    /// The objects that can make a copy wrong. They are read only if the table is a copy.
+    /// The objects that can make a copy wrong, or can compute in the wrong time zone.
     pub(crate) objects: Vec<TableObject>,
     /// The default time zone of the server's sessions, unless it is UTC.
     pub(crate) server_zone: Option<String>,
+    /// The time zone of our session, unless it is UTC.
+    pub(crate) session_zone: Option<SessionZone>,
     /// Whether the server truncates the fractions of a second that other clients send, as MariaDB does.
     pub(crate) truncates_times: bool,
     /// Set if this describes a custom statement from the configuration instead of a table.
@@ -187,6 +193,12 @@ impl plan::Table for Table {
 
     fn server_zone(&self) -> Option<&str> {
         self.server_zone.as_deref()
+    }
+
+    fn session_zone(&self, column: usize) -> Option<&SessionZone> {
+        let is_parameter = self.columns.get(column)?.type_name == PARAMETER_TYPE;
+        let is_instant = matches!(self.kind(column), Some(ColumnType::Timestamp { .. }));
+        self.session_zone.as_ref().filter(|_| is_parameter || is_instant)
     }
 
     fn primary_key(&self) -> Vec<String> {

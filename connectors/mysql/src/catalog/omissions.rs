@@ -37,6 +37,8 @@ impl Omissions {
                 Some(ColumnType::Enum(labels) | ColumnType::Set(labels)) => {
                     !labels.iter().any(String::is_empty)
                 }
+                // An instant is copied as a local time, which can occur twice.
+                Some(ColumnType::Timestamp { zone: Some(zone), .. }) => zone.is_offset(),
                 kind => kind.is_some(),
             };
             // Any assignment suppresses ON UPDATE CURRENT_TIMESTAMP.

@@ -23,11 +23,7 @@ use crate::value::WireType;
 /// valid AUTO_INCREMENT value.
 const SESSION: &str = "
     SELECT DATABASE() AS here, CAST(@@lower_case_table_names AS SIGNED) AS folds, CURRENT_USER() AS account,
-           CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero,
-           IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone) AS zone";
-
-/// The names of UTC. `GMT` is not among them, because a server in London also reports it in winter.
-const UTC: [&str; 4] = ["UTC", "Etc/UTC", "+00:00", "Coordinated Universal Time"];
+           CAST(FIND_IN_SET('NO_AUTO_VALUE_ON_ZERO', @@sql_mode) > 0 AS SIGNED) AS zero";
 
 /// Finds a table by name. The server may ignore case here, so the caller compares the names again.
 const RELATION: &str = "
@@ -243,7 +239,7 @@ async fn session_facts(tx: &mut Tx) -> Result<SessionFacts, sqlx::Error> {
         account: text(&row, "account")?.unwrap_or_default(),
         zero: row.try_get::<i64, _>("zero")? != 0,
         until_2106,
-        zone: text(&row, "zone")?.filter(|zone| !UTC.contains(&zone.as_str())),
+        zone: tx.server().database_zone.as_ref().map(|zone| zone.name.clone()),
     })
 }
 

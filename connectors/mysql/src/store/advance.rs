@@ -56,7 +56,7 @@ fn statement(offsets: &str, group: &str, topic: &str, steps: &[&Step], mark: &st
              leader_epoch = CASE partition_id{leaders} END,
              record_timestamp = COALESCE(CAST(CASE partition_id{times} END AS DATETIME(6)), record_timestamp),
              holder = '{mark}',
-             updated_at = CURRENT_TIMESTAMP(6)
+             updated_at = UTC_TIMESTAMP(6)
          WHERE consumer_group = {}
            AND NOT (CAST(state AS BINARY) <=> 'paused')
            AND topic = {topic}

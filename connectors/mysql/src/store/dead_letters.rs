@@ -53,7 +53,7 @@ fn chunk(letters: &[DeadLetter<'_>], most: usize) -> usize {
 async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
     let mut insert: QueryBuilder<'_, MySql> = QueryBuilder::new(format!(
         "INSERT INTO {} (consumer_group, topic, partition_id, record_offset, record_timestamp, record_key, record_value, record_headers,
-                         class, reason, sql_state, target_table, target_column) ",
+                         class, reason, sql_state, target_table, target_column, first_seen, last_seen) ",
         tx.names.dead_letters
     ));
     insert.push_values(letters, |mut row, letter| {
@@ -69,7 +69,8 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
             .push_bind(letter.code())
             .push_bind(letter.sql_state())
             .push_bind(letter.table())
-            .push_bind(letter.column());
+            .push_bind(letter.column())
+            .push("UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)");
     });
     insert.push(
         " ON DUPLICATE KEY UPDATE
@@ -82,7 +83,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
              sql_state = VALUES(sql_state),
              target_table = VALUES(target_table),
              target_column = VALUES(target_column),
-             last_seen = CURRENT_TIMESTAMP(6),
+             last_seen = UTC_TIMESTAMP(6),
              attempts = attempts + 1,
              status = 'new'",
     );

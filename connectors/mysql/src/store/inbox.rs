@@ -47,6 +47,7 @@ pub(super) async fn insert(
             format!("(X'{}',{group},{},{},{offset})", id.simple(), literal(topic), place.partition)
         });
         let insert = format!("INSERT INTO {table} ({COLUMNS}) VALUES {}", Vec::from_iter(values).join(","));
+        let insert = tx.server().in_utc(insert);
         took += tx.connection().execute(&*insert).await?.rows_affected();
     }
     Ok(took)

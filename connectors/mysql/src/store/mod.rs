@@ -21,6 +21,7 @@ mod connect_failure;
 mod encryption;
 mod server;
 mod session_settings;
+mod time_zone;
 pub use server::ServerInfo;
 mod session;
 pub use session::{Session, SessionId};
@@ -70,6 +71,7 @@ use oncesink_engine::{
 };
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::plan::time_zone::SessionZone;
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
@@ -91,6 +93,7 @@ pub struct Mysql {
     group: Arc<str>,
     who: Arc<str>,
     is_replica: bool,
+    time_zone: Option<SessionZone>,
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
     /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
@@ -116,13 +119,19 @@ impl Mysql {
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: MysqlConfig, group: &str) -> Result<Self, Failure> {
+        Self::in_time_zone(config, group, None)
+    }
+
+    /// Does the same as [`Self::new`], with a time zone that takes precedence over one in the URL.
+    fn in_time_zone(config: MysqlConfig, group: &str, zone: Option<SessionZone>) -> Result<Self, Failure> {
         register_error_classifier();
         bookkeeping::check_group(group)?;
         // Validate the URL now. The connection options are built again for each connection.
         let servers = url::servers(&config)?;
         let database = servers.first().and_then(|options| options.get_database());
         let names = names::parse(config.offsets.as_deref(), database)?;
-        let connect = url::parameters(&config)?.connect_timeout.unwrap_or(config.timeouts.connect);
+        let parameters = url::parameters(&config)?;
+        let connect = parameters.connect_timeout.unwrap_or(config.timeouts.connect);
         Ok(Self {
             timeouts: Timeouts { connect, ..config.timeouts },
             timeouts_of_sink: OnceLock::new(),
@@ -132,6 +141,7 @@ impl Mysql {
             group: group.into(),
             who: format!("oncesink {group}").into(),
             is_replica: false,
+            time_zone: zone.or(parameters.time_zone),
             spare: Mutex::new(None),
             unanswered: Mutex::new(HashMap::new()),
             lock_holders: RowLockHolders::default(),
@@ -179,9 +189,7 @@ impl Mysql {
 
     /// Opens a new session on the primary.
     async fn session(&self) -> Result<Session, Failure> {
-        let connect = |server, options| async move {
-            session::connect(server, &options, self.timeouts(), &self.group, self.is_replica).await
-        };
+        let connect = |server, options| async move { session::connect(self, server, &options).await };
         self.primary.find(url::servers(&self.config)?, connect).await
     }
 

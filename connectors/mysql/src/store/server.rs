@@ -3,6 +3,7 @@
 //! Invariant: a server that is older than our SQL requires is rejected.
 
 use oncesink_engine::Failure;
+use oncesink_sql::plan::time_zone::{DatabaseZone, SessionZone};
 
 /// The facts about a MySQL or MariaDB server that a session read when it connected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +24,10 @@ pub struct ServerInfo {
     pub(super) host_index: usize,
     /// Whether the store uses this server in replica mode.
     pub(super) is_replica: bool,
+    /// The time zone that the user has named for the sink's sessions.
+    pub(super) time_zone: Option<SessionZone>,
+    /// The default time zone of other clients, unless it is UTC.
+    pub(crate) database_zone: Option<DatabaseZone>,
 }
 
 /// The oldest supported versions.

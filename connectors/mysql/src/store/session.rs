@@ -13,10 +13,9 @@ use sqlx::{Connection, Executor, MySqlConnection, Row};
 use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
-use super::config::Timeouts;
 use super::connect_failure::{CHECK_ADDRESS, connect_failure};
 use super::server::{self, ServerInfo};
-use super::{encryption, session_settings};
+use super::{Mysql, encryption, session_settings, time_zone};
 
 /// A session that has been idle for longer than this is pinged before use, because the server closes it after
 /// the idle timeout.
@@ -40,7 +39,8 @@ pub struct Session {
 }
 
 /// The first query on a new connection.
-const FIRST_QUERY: &str = "SELECT VERSION(), CURRENT_USER(), @@max_allowed_packet";
+const FIRST_QUERY: &str =
+    "SELECT VERSION(), CURRENT_USER(), @@max_allowed_packet, @@global.time_zone, @@system_time_zone";
 /// Reads the read-only settings. Any of them means that the server is not the primary. `sql_select_limit` is
 /// lifted first, because MySQL applies it to SHOW as well, which could hide these rows.
 const VARIABLES: &str = "SET sql_select_limit = 18446744073709551615; SHOW SESSION VARIABLES WHERE Variable_name IN
@@ -62,19 +62,18 @@ fn fnv1a(bytes: &[u8]) -> u64 {
 
 /// Opens a session and applies our settings. It rejects a read-only server.
 pub(super) async fn connect(
+    store: &Mysql,
     host_index: usize,
     options: &MySqlConnectOptions,
-    timeouts: &Timeouts,
-    group: &str,
-    is_replica: bool,
 ) -> Result<Session, Failure> {
+    let timeouts = store.timeouts();
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let turn = turn(options, &place, timeouts.connect).await;
     let connecting = async {
         let connected = encryption::connect(options, timeouts.connect).await;
         drop(turn);
         match connected {
-            Ok(connection) => initialize(connection, host_index, options, timeouts, group, is_replica).await,
+            Ok(connection) => initialize(store, connection, host_index, options).await,
             Err(error) => Err(connect_failure(error, options).await),
         }
     };
@@ -110,13 +109,12 @@ async fn turn(options: &MySqlConnectOptions, place: &str, patience: Duration) ->
 }
 
 async fn initialize(
+    store: &Mysql,
     mut connection: MySqlConnection,
     host_index: usize,
     options: &MySqlConnectOptions,
-    timeouts: &Timeouts,
-    group: &str,
-    is_replica: bool,
 ) -> Result<Session, Failure> {
+    let timeouts = store.timeouts();
     let row = connection.fetch_one(FIRST_QUERY).await?;
     let version: String = row.try_get_unchecked(0)?;
     let is_mariadb = server::is_mariadb(&version)?;
@@ -153,14 +151,17 @@ async fn initialize(
         encryption,
         has_old_names,
         host_index,
-        is_replica,
+        is_replica: store.is_replica,
+        time_zone: store.time_zone.clone(),
+        database_zone: time_zone::database_zone(row.try_get_unchecked(3)?, row.try_get_unchecked(4)?),
     };
     connection
         .execute(&*session_settings::statement(&server, timeouts))
         .await
         .map_err(|error| settings_failure(Failure::from(error)))?;
     session_settings::verify(&mut connection, &server, timeouts).await?;
-    let id = named(&mut connection, group).await?;
+    time_zone::require_known(&mut connection, &server).await?;
+    let id = named(&mut connection, &store.group).await?;
     connection.execute("ROLLBACK").await?;
     Ok(Session { connection, id, server: Arc::new(server), used: Instant::now() })
 }

@@ -43,6 +43,15 @@ impl SqlTransaction for ControlTransaction {
         Ok(self.sql().execute(&*sql).await?.rows_affected())
     }
 
+    async fn execute_on_target(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<u64, Failure> {
+        let sql = self.session().server().in_local_zone(filled(&Self::names(self), statement, values));
+        Ok(self.sql().execute(&*sql).await?.rows_affected())
+    }
+
     async fn fetch(
         &mut self,
         statement: &str,

@@ -14,6 +14,7 @@ use oncesink_engine::{Class, Failure, Statements};
 use oncesink_sql::bookkeeping::Migrations;
 use oncesink_sql::offsets::inbox::InboxSql;
 use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
+use oncesink_sql::plan::time_zone::DatabaseZone;
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
@@ -28,7 +29,7 @@ pub(super) const DIALECT: Dialect = Dialect {
     fits: names::fits,
     one_schema: false,
     form: "database.table",
-    now: "CURRENT_TIMESTAMP(6)",
+    now: "UTC_TIMESTAMP(6)",
     lock: "FOR UPDATE",
     // INSERT IGNORE is avoided, because it deadlocks and truncates long values.
     on_conflict_keep: |column| format!("ON DUPLICATE KEY UPDATE {column} = {column}"),
@@ -135,7 +136,7 @@ impl SqlStore for Mysql {
     }
 
     async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
-        let sql = filled(&tx.names, statement, values);
+        let sql = tx.server().in_utc(filled(&tx.names, statement, values));
         Ok(tx.connection().execute(&*sql).await?.rows_affected())
     }
 
@@ -158,6 +159,13 @@ impl SqlStore for Mysql {
         let is_required = super::requires_primary_key(&mut tx).await;
         self.rollback(tx).await;
         is_required
+    }
+
+    async fn other_time_zone(&self) -> Result<Option<DatabaseZone>, Failure> {
+        let tx = self.begin(self.connect().await?, Statements::Known).await?;
+        let zone = tx.other_time_zone();
+        self.rollback(tx).await;
+        Ok(zone)
     }
 
     async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {

@@ -112,9 +112,10 @@ pub(super) async fn begin(
     isolation: Isolation,
 ) -> Result<Tx, Failure> {
     let name = random_name();
+    let set_zone = session.server.set_time_zone();
     let protection = match statements {
         Statements::Known => {
-            let text = format!("START TRANSACTION; SAVEPOINT {name}");
+            let text = format!("{set_zone}START TRANSACTION; SAVEPOINT {name}");
             session.begin(&text).await.map_err(begin_failed)?;
             TransactionProtection::Savepoint { savepoint: name }
         }
@@ -123,11 +124,13 @@ pub(super) async fn begin(
             if isolation == Isolation::Serializable {
                 settings.push_str("; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
             }
-            let text = format!("{settings}; XA START '{name}'; {ROLLBACK_COUNT}");
+            let text = format!("{settings}; {set_zone}XA START '{name}'; {ROLLBACK_COUNT}");
             match session.begin(&text).await.and_then(rollback_count) {
                 Ok(rollbacks) => TransactionProtection::Xa { name, rollbacks, ended: false },
                 Err(error) if classify::number(&error).is_some_and(refuses_xa) => {
-                    let text = format!("{settings}; START TRANSACTION; SAVEPOINT {name}; {ROLLBACK_COUNT}");
+                    let text = format!(
+                        "{settings}; {set_zone}START TRANSACTION; SAVEPOINT {name}; {ROLLBACK_COUNT}"
+                    );
                     let rollbacks =
                         session.begin(&text).await.and_then(rollback_count).map_err(begin_failed)?;
                     TransactionProtection::SavepointAndCount { savepoint: name, rollbacks }
@@ -143,9 +146,10 @@ pub(super) async fn begin(
 /// Begins a transaction that reads from one snapshot, and allows its statements to run long and to sort wide
 /// rows. It cannot be committed, and its session must not be used again.
 pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableNames>) -> Result<Tx, Failure> {
+    let set_zone = session.server.set_time_zone();
     let time_limit = if session.server.is_mariadb { "max_statement_time" } else { "max_execution_time" };
     let text = format!(
-        "SET SESSION {time_limit} = 0, wait_timeout = 600, net_write_timeout = 600, \
+        "{set_zone}SET SESSION {time_limit} = 0, wait_timeout = 600, net_write_timeout = 600, \
          sort_buffer_size = 67108864, max_sort_length = 16384; \
          SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
     );

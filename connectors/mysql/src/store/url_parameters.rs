@@ -1,13 +1,14 @@
 //! Translates the URL parameters of other MySQL clients, which hosting providers print, for the driver.
 //!
 //! The driver ignores unknown parameters. But a typo such as `ssl-mod=VERIFY_IDENTITY` must not be ignored.
-//! A character set or a time zone that our session settings would override must not appear to work.
+//! A character set that our session settings would override must not appear to work.
 //!
 //! Invariant: a parameter that asks for security is either honoured or refused.
 
 use std::time::Duration;
 
 use oncesink_engine::config::address;
+use oncesink_sql::plan::time_zone::SessionZone;
 use oncesink_sql::url_parameters::{self, boolean};
 
 /// The values of `ssl-mode`, from the weakest to the strongest.
@@ -89,6 +90,7 @@ pub(super) struct ParsedUrl {
     /// The strongest mode that other parameters ask for.
     implied_mode: Option<TlsMode>,
     pub(super) connect_timeout: Option<Duration>,
+    pub(super) time_zone: Option<SessionZone>,
     /// The names of the parameters that have no effect.
     pub(super) unused: Vec<String>,
 }
@@ -107,7 +109,7 @@ impl ParsedUrl {
             if !parsed.add(&name, &value)? {
                 return Err(format!(
                     "the url has an unknown parameter {name:?}; expected one of: ssl-mode, ssl-ca, ssl-cert, \
-                     ssl-key, socket, connect-timeout (character set, time zone and modes of a session are \
+                     ssl-key, socket, connect-timeout, time-zone (the character set and modes of a session are \
                      set by oncesink)"
                 ));
             }
@@ -168,9 +170,21 @@ impl ParsedUrl {
                 let unit = Duration::from_millis(if name == "connectTimeout" { 1 } else { 1000 });
                 self.connect_timeout = Some(url_parameters::timeout(name, value, unit)?);
             }
-            // These values agree with our session settings.
+            // These values agree with our defaults. JDBC URLs often name UTC whatever the server has, so that
+            // does not count as the choice of a zone.
             ("charset" | "characterencoding", "utf8" | "utf8mb4")
-            | ("timezone" | "servertimezone" | "connectiontimezone", "utc" | "z" | "+00:00" | "00:00") => {}
+            | ("servertimezone" | "connectiontimezone", "utc" | "z" | "+00:00" | "00:00") => {}
+            ("timezone" | "servertimezone" | "connectiontimezone", zone) => {
+                // The driver for Go needs quotes, and an unescaped plus sign has been decoded as a space.
+                let value = if zone == "00:00" {
+                    "UTC".to_owned()
+                } else {
+                    value.trim_matches('\'').replace(' ', "+")
+                };
+                let zone = SessionZone::parse(&value)
+                    .map_err(|why| format!("the url's parameter {name:?}: {why}"))?;
+                self.time_zone = Some(zone);
+            }
             (normalized, _) if UNUSED.contains(&normalized) => self.unused.push(name.to_owned()),
             _ => return Ok(false),
         }

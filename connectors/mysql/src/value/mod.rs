@@ -53,8 +53,8 @@ pub(crate) fn encode(
         ColumnType::Date => time::date(value::date(raw, form)?, out)?,
         ColumnType::Time(digits) => time::time(raw, *digits, form, out)?,
         ColumnType::Datetime(digits) => time::datetime(value::wall(raw, *digits, form)?, *digits, out)?,
-        ColumnType::Timestamp { digits, until_2106 } => {
-            time::timestamp(value::instant(raw, *digits, form)?, *digits, *until_2106, out)?;
+        ColumnType::Timestamp { digits, until_2106, zone } => {
+            time::timestamp(value::instant(raw, *digits, form)?, *digits, *until_2106, zone.as_ref(), out)?;
         }
         ColumnType::Year => number::signed(number::year(raw)?, out),
         ColumnType::Enum(labels) => label::one(raw, labels, out)?,

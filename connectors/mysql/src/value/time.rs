@@ -2,6 +2,7 @@
 //! server never rounds.
 
 use oncesink_engine::Reason;
+use oncesink_sql::plan::time_zone::SessionZone;
 pub(super) use oncesink_sql::value::time_text::time_of_day;
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, time_text};
 
@@ -60,18 +61,20 @@ pub(super) fn datetime(micros: i64, digits: u8, out: &mut Vec<u8>) -> Result<(),
     time_text::date_and_time(micros, b' ', digits, out).ok_or_else(outside_calendar)
 }
 
-/// Appends a point in time in UTC, which is the time zone of every session.
+/// Appends a point in time as a local time of the session's zone, which is UTC by default. An offset would
+/// not help, because MariaDB does not accept one, and both servers compute with local times.
 pub(super) fn timestamp(
     micros: i64,
     digits: u8,
     until_2106: bool,
+    zone: Option<&SessionZone>,
     out: &mut Vec<u8>,
 ) -> Result<(), ConversionError> {
     let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
     if !(TIMESTAMP_MIN..beyond).contains(&micros) {
         return Err(out_of_range());
     }
-    datetime(micros, digits, out)
+    datetime(zone.map_or(Ok(micros), |zone| zone.local_time(micros))?, digits, out)
 }
 
 fn outside_calendar() -> ConversionError {
@@ -111,9 +114,9 @@ mod reports {
         for (until_2106, last) in [(false, "2038-01-19 03:14:07"), (true, "2106-02-07 06:28:15")] {
             let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
             let mut text = Vec::new();
-            timestamp(beyond - 1, 0, until_2106, &mut text).unwrap();
+            timestamp(beyond - 1, 0, until_2106, None, &mut text).unwrap();
             assert_eq!(std::str::from_utf8(&text).unwrap(), last);
-            assert!(timestamp(beyond, 0, until_2106, &mut text).is_err());
+            assert!(timestamp(beyond, 0, until_2106, None, &mut text).is_err());
         }
     }
 }

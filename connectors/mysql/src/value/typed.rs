@@ -45,8 +45,8 @@ pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>
         (TypedValue::Wall(micros), ColumnType::Datetime(digits)) => {
             time::datetime(cut(micros, *digits), *digits, out).ok()?
         }
-        (TypedValue::Instant(micros), ColumnType::Timestamp { digits, until_2106 }) => {
-            time::timestamp(cut(micros, *digits), *digits, *until_2106, out).ok()?
+        (TypedValue::Instant(micros), ColumnType::Timestamp { digits, until_2106, zone }) => {
+            time::timestamp(cut(micros, *digits), *digits, *until_2106, zone.as_ref(), out).ok()?
         }
         _ => return None,
     }

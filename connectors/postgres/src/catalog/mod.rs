@@ -12,6 +12,7 @@ mod objects;
 mod omission;
 mod read;
 mod syntax;
+mod time_zone;
 mod types;
 
 use std::sync::Arc;
@@ -33,6 +34,7 @@ pub(crate) use objects::read_objects;
 pub(crate) use omission::omissions;
 pub(crate) use read::{FINGERPRINTS, RequiredOperations, TableFingerprint, fingerprints, read, vacancy};
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
+pub(crate) use time_zone::with_time_zone;
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
 
 use crate::value;
@@ -73,7 +75,7 @@ pub struct Table {
     pub(crate) row_security: bool,
     /// Whether deleting a row can affect other rows of this table through foreign keys.
     pub(crate) cascades: bool,
-    /// The objects that can make a copy wrong. They are read only if the table is a copy.
+    /// The objects that can make a copy wrong, or can compute in the wrong time zone.
     pub(crate) objects: Vec<TableObject>,
     pub(crate) behaviour: TableBehaviour,
     pub(crate) triggers: behaviour::TriggerTypes,

@@ -14,6 +14,7 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
         "disabled action" => TableObject::DisabledAction { name },
         "trigger" => TableObject::Trigger { name },
         "persistent trigger" => TableObject::PersistentTrigger { name, fix: detail },
+        "unvalidated constraint" => TableObject::UnvalidatedConstraint { name, fix: detail },
         "unique index" => TableObject::UniqueIndex { name, columns, fix: Some(detail) },
         kind => TableObject::Ancestor { name, is_partitioned: kind == "partitioned table" },
     });

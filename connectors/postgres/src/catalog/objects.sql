@@ -51,6 +51,21 @@ SELECT 'unique index', (SELECT c.relname::text FROM pg_catalog.pg_class c WHERE 
    -- A deferrable constraint is checked by a trigger, which does not fire in replica mode.
    AND (i.indisunique OR i.indisexclusion) AND NOT i.indisprimary AND (i.indimmediate OR NOT is_replica)
 UNION ALL
+SELECT 'unvalidated constraint', k.conname::text,
+       format('ALTER TABLE %s DROP CONSTRAINT %I;', (pg_identify_object('pg_class'::regclass, k.conrelid, 0)).identity, k.conname),
+       '{}'
+  FROM pg_catalog.pg_constraint k
+ WHERE k.conrelid = ANY ((SELECT oids FROM tree)::oid[]) AND k.contype IN ('c', 'n') AND NOT k.convalidated
+   AND k.coninhcount = 0 AND pg_get_constraintdef(k.oid) NOT LIKE '% NOT ENFORCED'
+UNION ALL
+-- Several tables can have the same domain, and each of them gets this statement.
+SELECT 'unvalidated constraint', k.conname::text,
+       format('ALTER DOMAIN %s DROP CONSTRAINT IF EXISTS %I;', (pg_identify_object('pg_type'::regclass, k.contypid, 0)).identity, k.conname),
+       '{}'
+  FROM pg_catalog.pg_constraint k
+ WHERE k.contypid = ANY (ARRAY(SELECT a.atttypid FROM pg_catalog.pg_attribute a WHERE a.attrelid = $1 AND NOT a.attisdropped))
+   AND NOT k.convalidated
+UNION ALL
 SELECT CASE WHEN c.relkind = 'p' THEN 'partitioned table' ELSE 'parent table' END, n.nspname || '.' || c.relname, '', '{}'
   FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
  WHERE c.oid = ANY (ARRAY(SELECT oid FROM ancestors)) AND c.oid <> $1

@@ -99,6 +99,8 @@ impl Postgres {
             version: version.into(),
             role: row.try_get::<&str, _>("role")?.into(),
             is_replica: self.is_replica,
+            has_time_zone: self.settings.time_zone.is_some(),
+            database_zone: None,
             server,
             was_used: false,
         })

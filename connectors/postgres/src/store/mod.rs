@@ -25,6 +25,7 @@ mod encryption;
 mod replica;
 mod session;
 mod session_settings;
+mod time_zone;
 pub use session::{Session, SessionId};
 
 mod control_transaction;
@@ -66,6 +67,7 @@ use oncesink_engine::store::{
 use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition};
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
+use oncesink_sql::plan::time_zone::SessionZone;
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
@@ -107,7 +109,16 @@ impl Postgres {
     ///
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
-    pub fn new(mut config: PostgresConfig, group: &str) -> Result<Self, Failure> {
+    pub fn new(config: PostgresConfig, group: &str) -> Result<Self, Failure> {
+        Self::in_time_zone(config, group, None)
+    }
+
+    /// Does the same as [`Self::new`], with a time zone that takes precedence over one in the URL.
+    fn in_time_zone(
+        mut config: PostgresConfig,
+        group: &str,
+        zone: Option<SessionZone>,
+    ) -> Result<Self, Failure> {
         register_error_classifier();
         let table = OffsetsTableName::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
@@ -116,7 +127,7 @@ impl Postgres {
         let url = url::parse(&config)?;
         config.pooler |= url.is_pooled;
         config.timeouts.connect = url.connect_timeout.unwrap_or(config.timeouts.connect);
-        let settings = SessionSettings::new(&config);
+        let settings = SessionSettings::new(&config, time_zone::setting(&config, zone)?);
         Ok(Self {
             pooled_settings: if config.pooler {
                 settings.pooled(&config, group)?.into()

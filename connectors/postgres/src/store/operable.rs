@@ -11,6 +11,7 @@ use oncesink_sql::offsets;
 use oncesink_sql::outbox::SqlOutbox;
 use oncesink_sql::plan::capability::{self, Target};
 use oncesink_sql::plan::replica;
+use oncesink_sql::plan::time_zone::SessionZone;
 
 use super::{Postgres, PostgresConfig};
 
@@ -41,7 +42,8 @@ oncesink_sql::with_shared_methods! {
             config.durability = sink.target.durability;
             config.pooler = sink.target.pooler;
             let is_replica = replica::is_configured(sink, Target::Postgres.dialect());
-            Ok(Self::new(config, group)?.with_replica_mode(is_replica).acting_as(who))
+            let store = Self::in_time_zone(config, group, SessionZone::configured(sink)?)?;
+            Ok(store.with_replica_mode(is_replica).acting_as(who))
         }
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {

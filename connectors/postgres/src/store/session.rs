@@ -100,6 +100,10 @@ pub struct Session {
     pub(super) role: Arc<str>,
     /// Whether the store is in replica mode.
     pub(super) is_replica: bool,
+    /// Whether the user has named the session's time zone.
+    pub(super) has_time_zone: bool,
+    /// The default time zone of other clients, once it has been read.
+    pub(super) database_zone: Option<String>,
     /// The index of the session's server among the hosts of the URL.
     pub(super) server: usize,
     /// Whether a connector has had a transaction on this session, and may rely on its mode.

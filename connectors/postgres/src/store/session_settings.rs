@@ -37,18 +37,21 @@ pub(super) struct SessionSettings {
     durability: Durability,
     /// With a pooler, the statements that apply the settings that a direct session would get at startup.
     session: Option<String>,
+    /// The argument of SET TIME ZONE, if the user has named a zone.
+    pub(super) time_zone: Option<String>,
     /// Whether the server must reject every write.
     pub(super) is_read_only: bool,
 }
 
 impl SessionSettings {
     /// Returns the settings for direct sessions.
-    pub(super) fn new(config: &PostgresConfig) -> Self {
+    pub(super) fn new(config: &PostgresConfig, time_zone: Option<String>) -> Self {
         Self {
             timeouts: config.timeouts,
             timeout_of_sink: Arc::default(),
             durability: config.durability,
             session: None,
+            time_zone,
             is_read_only: false,
         }
     }
@@ -58,6 +61,7 @@ impl SessionSettings {
         Ok(Self {
             session: Some(session(config, group)?),
             timeout_of_sink: Arc::clone(&self.timeout_of_sink),
+            time_zone: self.time_zone.clone(),
             ..*self
         })
     }
@@ -125,13 +129,14 @@ impl SessionSettings {
              SET LOCAL statement_timeout = {}; \
              SET LOCAL idle_in_transaction_session_timeout = {}; \
              {commit}; \
-             SET LOCAL timezone = 'UTC'; \
+             SET LOCAL TIME ZONE {}; \
              SET LOCAL client_encoding = 'UTF8'; \
              SET LOCAL standard_conforming_strings = on",
             self.session.as_deref().unwrap_or_default(),
             lock.as_millis(),
             self.timeout_of_sink.get().unwrap_or(&self.timeouts.statement).as_millis(),
             self.timeouts.idle_in_transaction.as_millis(),
+            self.time_zone.as_deref().unwrap_or("'UTC'"),
         )
     }
 }
@@ -146,9 +151,14 @@ fn session(config: &PostgresConfig, group: &str) -> Result<String, Failure> {
         .to_owned();
     let name = ("application_name".to_owned(), names::application_name(group));
     for (name, value) in url::settings(config)?.into_iter().chain([name]) {
-        let [name, value] = [name, value].map(|text| text.replace('\\', "\\\\").replace('\'', "''"));
+        let [name, value] = [name, value].map(|text| literal(&text));
         // `set_config` parses a value like a startup option does, including lists.
-        let _ = write!(text, "SELECT set_config(E'{name}', E'{value}', true); ");
+        let _ = write!(text, "SELECT set_config({name}, {value}, true); ");
     }
     Ok(text)
+}
+
+/// Quotes a string in a way that does not depend on `standard_conforming_strings`.
+pub(super) fn literal(text: &str) -> String {
+    format!("E'{}'", text.replace('\\', "\\\\").replace('\'', "''"))
 }

@@ -4,11 +4,13 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
+use oncesink_engine::store::Store;
+use oncesink_engine::{Failure, Statements};
 use oncesink_sql::bookkeeping::Migrations;
 use oncesink_sql::offsets::inbox::InboxSql;
 use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
+use oncesink_sql::plan::time_zone::DatabaseZone;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{Column, Executor, Row as _, TypeInfo};
@@ -118,6 +120,13 @@ impl SqlStore for Postgres {
 
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
         tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn other_time_zone(&self) -> Result<Option<DatabaseZone>, Failure> {
+        let mut tx = self.begin(self.connect().await?, Statements::Known).await?;
+        let zone = tx.other_time_zone().await;
+        self.rollback(tx).await;
+        Ok(zone?)
     }
 
     async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {

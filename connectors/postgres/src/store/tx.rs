@@ -21,7 +21,7 @@ type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 /// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, and the server rolls it back.
 pub struct Tx {
-    session: Session,
+    pub(super) session: Session,
     savepoint: String,
     /// Whether a statement may have failed, ended the transaction or deferred a check. Every use of the
     /// connection sets this. Only code that knows all effects of its statements restores the earlier value.

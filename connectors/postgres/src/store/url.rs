@@ -84,10 +84,7 @@ pub fn check_url(url: &str) -> Result<(), String> {
 
 /// Returns the session settings from the URL's `options`. With a pooler, each transaction applies them.
 pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>, Failure> {
-    // The driver adds the options from the environment.
-    let direct = servers_in_mode(config, "", false)?;
-    let options = direct.first().and_then(PgConnectOptions::get_options).unwrap_or_default();
-    listed(options).ok_or_else(|| {
+    listed(&options(config)?).collect::<Option<_>>().ok_or_else(|| {
         Failure::fatal(
             "the url's options are not of the form -c name=value, which is the only form supported with a \
              pooler",
@@ -95,14 +92,25 @@ pub(super) fn settings(config: &PostgresConfig) -> Result<Vec<(String, String)>,
     })
 }
 
-/// Parses `-c name=value --other-name=value` as the server does.
-fn listed(options: &str) -> Option<Vec<(String, String)>> {
-    let settings = words(options).filter(|word| word != "-c" && !is_routing(word)).map(|word| {
+/// Returns the time zone in the URL's `options`. The driver overrides it with UTC when it connects.
+pub(super) fn time_zone(config: &PostgresConfig) -> Result<Option<String>, Failure> {
+    let zones = listed(&options(config)?).flatten().filter(|(name, _)| name.eq_ignore_ascii_case("timezone"));
+    Ok(zones.last().map(|(_, zone)| zone))
+}
+
+fn options(config: &PostgresConfig) -> Result<String, Failure> {
+    // The driver adds the options from the environment.
+    let direct = servers_in_mode(config, "", false)?;
+    Ok(direct.first().and_then(PgConnectOptions::get_options).unwrap_or_default().to_owned())
+}
+
+/// Parses `-c name=value --other-name=value` as the server does. An option of another form gives `None`.
+fn listed(options: &str) -> impl Iterator<Item = Option<(String, String)>> + use<> {
+    words(options).filter(|word| word != "-c" && !is_routing(word)).map(|word| {
         let word = word.strip_prefix("--").or_else(|| word.strip_prefix("-c")).unwrap_or(&word);
         let (name, value) = word.split_once('=')?;
         Some((name.replace('-', "_"), value.to_owned()))
-    });
-    settings.collect()
+    })
 }
 
 /// Splits command-line options at spaces. A backslash escapes the next character.

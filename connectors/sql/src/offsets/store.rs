@@ -12,6 +12,7 @@ use oncesink_engine::tables::TableAlteration;
 
 use super::inbox::InboxSql;
 use super::{Dialect, OwnTableNames, QueryParameter, ResultRow};
+use crate::plan::time_zone::DatabaseZone;
 
 /// A store that keeps its offsets in SQL tables.
 #[async_trait]
@@ -78,6 +79,11 @@ pub trait SqlStore: Store {
     /// Returns whether the server refuses tables without a primary key. It is called before the migrations.
     async fn requires_primary_key(&self) -> Result<bool, Failure> {
         Ok(false)
+    }
+
+    /// Returns the database's default time zone, unless it is UTC or the store has a zone of its own.
+    async fn other_time_zone(&self) -> Result<Option<DatabaseZone>, Failure> {
+        Ok(None)
     }
 
     /// Inserts these event ids in order, each with its topic id. A duplicate must fail the statement. Returns
@@ -160,6 +166,16 @@ pub trait SqlTransaction: Sized + Send {
     /// Makes the following statements fail if the database would hide rows from them.
     async fn forbid_hidden_rows(&mut self) -> Result<(), Failure> {
         Ok(())
+    }
+
+    /// Does the same as [`Self::execute`] for a statement on a target table, whose triggers need the sink's
+    /// time zone.
+    async fn execute_on_target(
+        &mut self,
+        statement: &str,
+        values: &[QueryParameter<'_>],
+    ) -> Result<u64, Failure> {
+        self.execute(statement, values).await
     }
 
     /// Applies the store's replica mode before rows of a sink are changed, unless every session already has it.

@@ -139,7 +139,7 @@ async fn delete(
 ) -> Result<(), CommandError> {
     let (condition, values) = condition(table, topic, ranges);
     let selection = format!("FROM {} WHERE {condition}", verbatim(&table.origin.table));
-    let deleted = transaction.execute(&format!("DELETE {selection}"), &values).await;
+    let deleted = transaction.execute_on_target(&format!("DELETE {selection}"), &values).await;
     let deleted = deleted.map_err(|failure| failure.context(&format!("deleting from {}", table.name)))?;
     // A lower count is not an error in itself, because rows that a foreign key deletes are not counted.
     let remaining = format!("SELECT 1 {selection} LIMIT 1");

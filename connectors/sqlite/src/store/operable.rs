@@ -8,6 +8,7 @@ use oncesink_engine::{Failure, OperableStore};
 use oncesink_sql::offsets;
 use oncesink_sql::plan::capability::{self, Target};
 use oncesink_sql::plan::replica;
+use oncesink_sql::plan::time_zone::SessionZone;
 
 use super::{Sqlite, SqliteConfig};
 
@@ -31,6 +32,13 @@ oncesink_sql::with_shared_methods! {
             let refused = Self::refuses(OptionalFeature::Password);
             if let Some(why) = refused.filter(|_| sink.target.password.is_some()) {
                 return Err(Failure::fatal(why));
+            }
+            if SessionZone::configured(sink)?.is_some_and(|zone| !zone.is_utc()) {
+                return Err(Failure::configuration(format!(
+                    "sinks.{}.target.session_time_zone: SQLite sessions have no time zone. Remove this \
+                     option. The modifier 'localtime' uses the environment variable TZ",
+                    sink.name
+                )));
             }
             let url = sink.target.url.current().map_err(Failure::fatal)?;
             let mut config = SqliteConfig::new(url).with_offsets(&sink.target.offsets);

@@ -32,6 +32,7 @@ pub(crate) use section::{TruncateAction, WriteMode};
 pub(crate) use when::RecordFilter;
 
 use crate::config::table_config::Config;
+use crate::value::session_zone::SessionZone;
 
 /// The reference for the options in `[sinks.<name>.table]`, which is appended to that of the engine.
 pub const REFERENCE: &str = include_str!("../reference.toml");
@@ -69,6 +70,9 @@ struct RawTableMappings {
     /// This option is only validated here. The store applies it.
     #[serde(default, rename = "replica")]
     _replica: bool,
+    /// The store applies this option too.
+    #[serde(default, rename = "session_time_zone")]
+    _session_time_zone: Option<SessionZone>,
 }
 
 impl From<ConfigWithTopics<RawTableMappings>> for ConfiguredTableMappings {

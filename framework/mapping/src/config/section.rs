@@ -42,6 +42,8 @@ pub struct TableMappingSection {
     pub(crate) times: Option<EpochUnitOption>,
     /// Whether `non_finite = "null"` is set.
     pub(crate) nulls_non_finite: bool,
+    /// Whether `null_characters = "remove"` is set.
+    pub(crate) removes_null_characters: bool,
     /// Whether numbers are rounded to fit their columns.
     pub(crate) rounds: bool,
     pub(crate) convert_like: Option<JdbcSink>,
@@ -200,8 +202,8 @@ impl TryFrom<TableMappingSection> for TableConfig {
         let columns =
             section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
         let columns = columns.collect::<Result<_, Self::Error>>()?;
-        if section.rounds || section.convert_like.is_some() {
-            return Err("this connector does not support round or convert_like");
+        if section.rounds || section.removes_null_characters || section.convert_like.is_some() {
+            return Err("this connector does not support null_characters, round or convert_like");
         }
         let has_lists = !(section.ignored_key_fields.is_empty()
             && section.excluded.is_empty()

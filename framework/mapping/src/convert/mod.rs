@@ -35,7 +35,7 @@ use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::capability::Class;
 use crate::table::column::{AcceptedValueKind, ColumnTypeDetail, NonFinite, Table};
 use crate::value::{
-    self, ColumnReadOptions, ConversionError, TimeKind, Value, ValueInterpretation, unscaled,
+    self, ColumnReadOptions, ConversionError, TimeKind, Value, ValueInterpretation, Zone, unscaled,
 };
 
 /// Converts values for one column. It holds the type of the column and the options that apply to it.
@@ -56,6 +56,8 @@ pub(crate) struct ColumnConverter {
     pub(crate) timestamp_converter: Option<Box<TimestampConverter>>,
     /// The suffix of an instant that is written as text.
     utc_suffix: &'static str,
+    /// The time zone in which that text is written, unless it is UTC.
+    session_zone: Option<Zone>,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
     has_long_times: bool,
     /// For a column of times with an offset, the statement that changes it to take times without one.
@@ -111,7 +113,7 @@ impl ColumnConverter {
     pub(crate) fn new<T: Table>(
         table: &T,
         column: usize,
-        form: ColumnReadOptions,
+        mut form: ColumnReadOptions,
         times: Option<EpochUnitOption>,
     ) -> Self {
         let (detail, takes) = (table.detail(column), table.columns()[column].takes);
@@ -128,7 +130,13 @@ impl ColumnConverter {
             let brackets = if detail.element.is_some() { "[]" } else { "" };
             format!("ALTER TABLE {} ALTER COLUMN {name} TYPE time{brackets}", table.sql())
         });
+        let session_zone = table.session_zone(column).map(|session| session.zone().clone());
+        // The user's SQL may store a parameter as an instant, which the database reads in the session's zone.
+        if class == Class::WallTime && session_zone.is_some() {
+            form.zone.clone_from(&session_zone);
+        }
         Self {
+            session_zone,
             utc_suffix: if class == Class::Untyped && is_unzoned { "" } else { "Z" },
             has_long_times: types.is_some_and(|types| types.has_long_times),
             is_idle: times.is_none() && without_offset.is_none(),
@@ -157,6 +165,7 @@ impl ColumnConverter {
             jdbc: None,
             timestamp_converter: None,
             utc_suffix: "Z",
+            session_zone: None,
             has_long_times: false,
             without_offset: None,
             is_idle: true,

@@ -79,7 +79,10 @@ impl ColumnConverter {
             }
             (TimeKind::LocalTimestamp(unit), _) => arena.string(&timestamp(unit)?),
             (TimeKind::Instant(unit), _) if self.is_moment() => with_unit(unit, true),
-            (TimeKind::Instant(unit), _) => arena.string(&(timestamp(unit)? + self.utc_suffix)),
+            (TimeKind::Instant(unit), _) => match &self.session_zone {
+                Some(zone) => arena.string(&iso::timestamp(zone.wall(value::micros(count, unit)?)?)),
+                None => arena.string(&(timestamp(unit)? + self.utc_suffix)),
+            },
         })
     }
 

@@ -32,7 +32,7 @@ pub static MYSQL: SqlDialect = SqlDialect {
         parameter: |class, _| (class == Class::Untyped).then_some("any"),
         // The type json may change the last digit of a number.
         has_exact_json: false,
-        // The server rejects `Z`, and our sessions use UTC.
+        // The server rejects `Z`, and reads a time in the session's zone.
         has_unzoned_instants: true,
         has_long_times: true,
         jdbc: Some(&super::jdbc::MYSQL),

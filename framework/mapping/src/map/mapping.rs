@@ -202,6 +202,7 @@ impl<T: Table> Mapping<T> {
         mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = MergeRules::from_mapping(&mapping)?;
         mapping.identity = mapping.find_identity();
+        mapping.check_session_zone()?;
         Ok(mapping)
     }
 

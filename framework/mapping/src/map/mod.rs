@@ -10,12 +10,14 @@ mod key_fields;
 pub(crate) mod mapping;
 pub(crate) mod matcher;
 mod messages;
+mod null_characters;
 pub(crate) mod projection;
 pub(crate) mod row;
 pub(crate) mod row_fields;
-mod snapshot;
+pub(crate) mod snapshot;
 pub(crate) mod source;
 #[cfg(test)]
 mod tests;
+mod time_zone;
 mod unkeyed;
 mod value_options;

@@ -106,6 +106,9 @@ impl<'b> RowBuilder<'b> {
         if writes {
             self.fill_implied_cells(step, is_first).map_err(reject)?;
         }
+        if mapping.section.removes_null_characters {
+            self.remove_null_characters(mapping);
+        }
         if is_first && mapping.reads_key {
             step.check_key_fields()?;
         }

@@ -17,6 +17,9 @@ use crate::value::Value;
 const FULL_SNAPSHOT: [&str; 5] =
     ["true", "first", "first_in_data_collection", "last_in_data_collection", "last"];
 
+/// The fields or headers that replace `source.snapshot` in a flattened event.
+pub(crate) const FLATTENED_MARKS: [&str; 2] = ["__source_snapshot", "__snapshot"];
+
 /// What a snapshot event does to the version of its row. The event is written whatever that version is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SnapshotVersion {
@@ -114,12 +117,17 @@ impl<T: Table> RowStep<'_, '_, T> {
             && self.operation().or_else(|| self.snapshot_mark()).is_none()
     }
 
+    /// Returns whether this is the first event of its table in an initial or a blocking snapshot.
+    pub(crate) fn begins_snapshot(&self) -> bool {
+        matches!(self.snapshot_mark(), Some("first" | "first_in_data_collection"))
+    }
+
     fn operation(&self) -> Option<&str> {
         self.metadata(&["op"], &["__op"])
     }
 
     fn snapshot_mark(&self) -> Option<&str> {
-        self.metadata(&["source", "snapshot"], &["__source_snapshot", "__snapshot"])
+        self.metadata(&["source", "snapshot"], &FLATTENED_MARKS)
     }
 
     /// Returns a field of a whole event, or the field or header that replaces it in a flattened event.

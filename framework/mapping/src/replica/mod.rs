@@ -2,6 +2,7 @@
 //! itself.
 
 pub(crate) mod new_columns;
+mod repeated_snapshot;
 pub(crate) mod source;
 mod target;
 

@@ -37,7 +37,7 @@ pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) 
         )
     };
     Some(format!(
-        "table {}: {}. If the source has since set such a column to NULL, take a new snapshot instead",
+        "table {}: {}. If the source has since set such a column to NULL, copy the table again instead",
         table.display(),
         Vec::from_iter(added.iter().map(describe)).join("; ")
     ))

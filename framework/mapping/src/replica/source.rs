@@ -7,7 +7,7 @@ use crate::table::column::Table;
 use crate::table::object::TableObject;
 
 /// Each setting, with the only source that needs it.
-const SETTINGS: [(Option<SourceDatabase>, &str); 5] = [
+const SETTINGS: [(Option<SourceDatabase>, &str); 6] = [
     (None, "skipped.operations=none, or a TRUNCATE is not copied"),
     (
         None,
@@ -21,7 +21,14 @@ const SETTINGS: [(Option<SourceDatabase>, &str); 5] = [
     ),
     (
         Some(SourceDatabase::Postgres),
-        "REPLICA IDENTITY FULL on tables with large values, or a changed key or a resent event stops the sink",
+        "a publication of only the copied tables. Debezium's default publishes all tables, and Postgres then \
+         rejects UPDATE and DELETE on those without a primary key",
+    ),
+    (
+        Some(SourceDatabase::Postgres),
+        "REPLICA IDENTITY FULL on tables with large values, or a changed key or a resent event stops the sink. \
+         Set it with the script in docs/guides/copying-a-database.md, because Postgres 18 can otherwise reject \
+         UPDATE and DELETE on a table with a generated column",
     ),
     (
         Some(SourceDatabase::Mysql),

@@ -20,6 +20,11 @@ impl<T: Table> TopicMappings<T> {
     /// See [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
     pub(crate) fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
         let (mappings, mut warnings) = (self.all_of(topic).unwrap_or_default(), Vec::new());
+        for mapping in &mappings {
+            let message = mapping.time_zone_warning();
+            warnings
+                .extend(message.map(|message| TableWarning::new(&mapping.table.display(), message, false)));
+        }
         for mapping in mappings.iter().filter(|mapping| mapping.mode.folds() && mapping.absent.is_none()) {
             let table = mapping.table.display();
             // The objects of a partition are already listed for its table, if the sink writes that too.
@@ -102,6 +107,11 @@ fn describe<T: Table>(
         ),
         // This depends on the source, which only the records show.
         TableObject::DisabledAction { .. } => return None,
+        // This applies to every mapping, and has its own warning.
+        TableObject::OtherTimeZone { .. } => return None,
+        TableObject::UnvalidatedConstraint { name, fix } => format!(
+            "constraint {name} is NOT VALID, so old rows of the source can violate it and stop the sink. Run: {fix}"
+        ),
         TableObject::Trigger { name } => {
             format!("trigger {name} fires for copied rows, and can change the copy. {USE_REPLICA_MODE}")
         }

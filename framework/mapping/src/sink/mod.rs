@@ -122,7 +122,7 @@ impl<D: Database, C> TableSink<D, C> {
         if let Err(SinkError::Bad(bad)) = &mut written {
             self.mappings.explain_missing_rows(batch, bad);
         }
-        written
+        written.inspect(|_| self.mappings.warn_about_repeated_snapshots(batch))
     }
 }
 

@@ -12,6 +12,7 @@ use super::quote;
 use super::typed::TypedValue;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{Class, Target};
+use crate::value::session_zone::SessionZone;
 use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
 
 /// The properties of a column that a mapping needs.
@@ -214,6 +215,14 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
     /// Returns the server's default time zone, if other clients write instants in it and it is not UTC.
     #[doc(hidden)]
     fn server_zone(&self) -> Option<&str> {
+        None
+    }
+
+    /// Returns the session's time zone, if instants for this column are sent as local times of that zone and
+    /// it is not UTC.
+    #[doc(hidden)]
+    fn session_zone(&self, column: usize) -> Option<&SessionZone> {
+        let _ = column;
         None
     }
 

@@ -1,4 +1,6 @@
-//! The objects of a table that can make it a wrong copy of its source.
+//! The objects of a table that can make it a wrong copy of its source, or can compute in the wrong time zone.
+
+use crate::value::session_zone::DatabaseZone;
 
 /// An object from the catalog. A connector lists only those that matter in the store's current mode. A `fix`
 /// consists of complete statements.
@@ -18,6 +20,31 @@ pub enum TableObject {
     HiddenTriggers { fix: String },
     /// An enforced unique index or exclusion constraint. Rows conflict only if they agree in `columns`.
     UniqueIndex { name: String, columns: Vec<String>, fix: Option<String> },
+    /// A constraint that old rows of the source may violate.
+    UnvalidatedConstraint { name: String, fix: String },
+    /// The session uses UTC only because no zone is configured, and the database's other clients do not.
+    OtherTimeZone { zone: DatabaseZone, computations: Vec<Computation> },
     /// A table that contains the rows of this one, by partitioning or by inheritance.
     Ancestor { name: String, is_partitioned: bool },
+}
+
+/// SQL that the database evaluates when a row is written.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Computation {
+    /// The default of a column. `is_instant` says that the column stores a point in time.
+    Default {
+        column: String,
+        sql: String,
+        is_instant: bool,
+    },
+    Check {
+        name: String,
+        sql: String,
+    },
+    Trigger {
+        name: String,
+        sql: String,
+    },
 }

@@ -20,6 +20,8 @@ mod scaled;
 pub use scaled::ScaledDecimal;
 mod string;
 pub use string::{TextColumnLimits, characters, null_character, unescape, unescape_into, unicode};
+pub(crate) mod session_zone;
+
 mod time;
 pub use time::{DAY, Zone, cut, date, instant, time_of_day, time_with_offset, wall, written};
 mod bytes;

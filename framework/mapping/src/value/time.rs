@@ -18,42 +18,59 @@ pub const DAY: i64 = 86_400 * MICROS;
 
 /// The time zone that is assumed for timestamps without one.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Zone(TimeZone);
+pub struct Zone {
+    rules: TimeZone,
+    /// Whether an instant is converted to a local time only if that time identifies it.
+    rejects_repeated_times: bool,
+}
 
 impl Zone {
+    fn new(rules: TimeZone) -> Self {
+        Self { rules, rejects_repeated_times: false }
+    }
+
+    /// Returns the same zone for local times that a database converts back to instants.
+    pub(super) fn rejecting_repeated_times(self) -> Self {
+        Self { rejects_repeated_times: true, ..self }
+    }
+
+    pub(super) fn rules(&self) -> &TimeZone {
+        &self.rules
+    }
+
     /// Finds a zone by IANA name, or reads an offset such as `+02:00`.
     ///
     /// # Errors
     /// Returns a message for the user if there is no such zone.
     pub fn find(name: &str) -> Result<Self, String> {
         if name == "UTC" || name == "Z" {
-            return Ok(Self(TimeZone::UTC));
+            return Ok(Self::new(TimeZone::UTC));
         }
         if name.starts_with(['+', '-']) {
             let probe = ParsedTimestamp::parse(&format!("2000-01-01T00:00:00{name}"));
             let offset =
                 probe.and_then(|wall| wall.offset).and_then(|seconds| Offset::from_seconds(seconds).ok());
             return offset
-                .map(|offset| Self(TimeZone::fixed(offset)))
+                .map(|offset| Self::new(TimeZone::fixed(offset)))
                 .ok_or(format!("zone = {name:?} is not an offset such as \"+02:00\""));
         }
         // The system's time zone database is preferred because it may be newer. The bundled one is used if
         // the system has none or lacks this name.
         let found = TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name));
-        found.map(Self).map_err(|_| {
+        found.map(Self::new).map_err(|_| {
             format!("zone = {name:?} is not known; write a name such as \"Europe/Berlin\", or an offset such as \"+02:00\"")
         })
     }
 
     /// Returns the zone's offset in seconds east of Greenwich, if it never changes.
     pub(crate) fn fixed_offset(&self) -> Option<i32> {
-        self.0.to_fixed_offset().ok().map(Offset::seconds)
+        self.rules.to_fixed_offset().ok().map(Offset::seconds)
     }
 
     /// Converts a local time in this zone to an instant. Both are in microseconds since 1970-01-01.
     fn instant(&self, local: i64) -> Result<i64, ConversionError> {
         let civil = Offset::UTC.to_datetime(with_same_rules(local)?);
-        let offset = match self.0.to_ambiguous_timestamp(civil).offset() {
+        let offset = match self.rules.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => offset,
             AmbiguousOffset::Fold { before, .. } => before,
             AmbiguousOffset::Gap { .. } => return Err(nonexistent_local_time()),
@@ -62,8 +79,19 @@ impl Zone {
     }
 
     /// Converts an instant to the local time in this zone. Both are in microseconds since 1970-01-01.
-    fn wall(&self, instant: i64) -> Result<i64, ConversionError> {
-        shifted(instant, self.0.to_offset(with_same_rules(instant)?).seconds())
+    pub(crate) fn wall(&self, instant: i64) -> Result<i64, ConversionError> {
+        let time = with_same_rules(instant)?;
+        let offset = self.rules.to_offset(time);
+        if self.rejects_repeated_times
+            && self.rules.to_ambiguous_timestamp(offset.to_datetime(time)).is_ambiguous()
+        {
+            return Err(ConversionError::new(
+                Reason::Inexact,
+                "an instant whose local time occurs twice in the session's time zone (set session_time_zone \
+                 to an offset to write it)",
+            ));
+        }
+        shifted(instant, offset.seconds())
     }
 }
 

@@ -1,6 +1,7 @@
 //! Replica mode, and the warnings about tables that copy a source table.
 
 mod mode;
+mod null_characters;
 mod warnings;
 
 use oncesink_test_support::kafka::Record;

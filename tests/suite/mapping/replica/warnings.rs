@@ -153,3 +153,39 @@ async fn a_new_column_comes_with_the_update_for_existing_rows() {
     pipeline.schema.execute(rename.split_once(". If").unwrap().0).await;
     assert_eq!(pipeline.schema.texts("SELECT mail FROM t ORDER BY id").await, ["old", "new"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn constraints_that_are_not_valid_are_named_on_postgres() {
+    let mut pipeline = pipeline::<Schema>().await;
+    pipeline.target_keys = REPLICA.into();
+    let ddl = "CREATE DOMAIN price AS integer;
+               ALTER TABLE t ADD price price, ADD CHECK (id > 0), ADD CONSTRAINT a CHECK (email <> '') NOT VALID;
+               ALTER DOMAIN price ADD CONSTRAINT b CHECK (VALUE > 0) NOT VALID";
+    pipeline.schema.execute(ddl).await;
+    fix_warnings(&pipeline, &["constraint a is NOT VALID", "constraint b is NOT VALID"]).await;
+    pipeline.kafka.produce(&pipeline.topic, [event(&json!({ "id": 1, "email": "", "price": 0 }))]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_that_starts_again_is_logged() {
+    let pipeline = pipeline::<Sqlite>().await;
+    let whole = |mark: &str| json!({ "op": "r", "after": { "id": 1, "email": "first" }, "source": { "snapshot": mark } });
+    let values = [
+        whole("first"),
+        whole("true"),
+        whole("first"),
+        whole("incremental"),
+        whole("first_in_data_collection"),
+        json!({ "id": 1, "__op": "r", "__source_snapshot": "first" }),
+        whole("last"),
+    ];
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, values.map(|value| tombstone(&json!(1)).value(value.to_string())))
+        .await;
+    let log = pipeline.cli("run --until-end").await.err;
+    let offsets = log.split("a new snapshot starts at offset ").skip(1).map(|rest| &rest[..1]);
+    assert_eq!(Vec::from_iter(offsets), ["2", "4", "5"], "{log}");
+}

@@ -21,6 +21,14 @@ use crate::decode::text::TextFormat;
 use crate::table::mode::Mode;
 use oncesink_engine::path::Path;
 
+/// The values of `null_characters`.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum NullCharacterOption {
+    Keep,
+    Remove,
+}
+
 /// The values of `non_finite`.
 #[derive(Clone, Copy, PartialEq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -120,6 +128,7 @@ pub(super) struct RawSection {
     delete_events: Option<DeleteEventAction>,
     times: Option<EpochUnitOption>,
     non_finite: Option<NonFiniteOption>,
+    null_characters: Option<NullCharacterOption>,
     #[serde(default)]
     round: bool,
     convert_like: Option<JdbcSink>,
@@ -262,6 +271,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },
             times,
             nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
+            removes_null_characters: written.null_characters == Some(NullCharacterOption::Remove),
             rounds: written.round,
             convert_like: written.convert_like,
             schema_defaults: written.schema_defaults,

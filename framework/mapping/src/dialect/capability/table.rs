@@ -197,7 +197,9 @@ pub const fn written(class: Class) -> CapabilityRow {
         ),
         Class::Instant => row(
             Yes,
-            With("the range ends on 2038-01-19. oncesink uses UTC regardless of the server's time zone"),
+            With(
+                "the range ends on 2038-01-19. The stored instant does not depend on the server's time zone",
+            ),
             With("values are stored as ISO 8601 text in UTC. The year must be between 0001 and 9999"),
         ),
         Class::Year => row(

@@ -1,0 +1,139 @@
+//! The time zone in which a database session computes defaults, triggers and the user's SQL.
+//!
+//! Invariant: the name of a [`SessionZone`] is `UTC`, an IANA name or an offset, so it needs no escaping.
+
+use jiff::Timestamp;
+use oncesink_engine::Failure;
+use oncesink_engine::config::SinkSection;
+use serde::Deserialize;
+
+use super::{ConversionError, Zone};
+
+/// The names of UTC.
+const UTC: [&str; 7] = ["UTC", "Etc/UTC", "Etc/GMT", "Z", "+00:00", "-00:00", "Coordinated Universal Time"];
+
+/// A valid value of the target option `session_time_zone`.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct SessionZone {
+    name: String,
+    zone: Zone,
+}
+
+impl Eq for SessionZone {}
+
+impl TryFrom<String> for SessionZone {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        Self::parse(&name)
+    }
+}
+
+impl SessionZone {
+    /// Reads an IANA name or an offset. The error does not quote the text, which may be part of a URL.
+    pub fn parse(name: &str) -> Result<Self, String> {
+        let name = if is_utc(name) { "UTC" } else { name };
+        let invalid = || {
+            "the time zone is not known; write a name such as \"Europe/Berlin\", or an offset such as \"+02:00\"".to_owned()
+        };
+        let zone = Zone::find(name).map_err(|_| invalid())?.rejecting_repeated_times();
+        let name = match name.as_bytes() {
+            [b'+' | b'-', _, _, b':', _, _] => name,
+            _ => zone.rules().iana_name().ok_or_else(invalid)?,
+        };
+        Ok(Self { name: name.to_owned(), zone })
+    }
+
+    /// Returns the zone that a section names for its store. A relay always uses UTC, so that the text of its
+    /// events does not depend on a URL that it shares with a sink.
+    pub fn configured(sink: &SinkSection) -> Result<Option<Self>, Failure> {
+        #[derive(Deserialize)]
+        struct TargetOptions {
+            session_time_zone: Option<SessionZone>,
+        }
+        if sink.relay().is_some() {
+            return Self::parse("UTC").map(Some).map_err(Failure::fatal);
+        }
+        let options: TargetOptions =
+            sink.sink_config().map_err(|error| Failure::configuration(error.to_string()))?;
+        Ok(options.session_time_zone)
+    }
+
+    /// Returns the name in its canonical spelling.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns whether this is UTC, by whichever name it was given.
+    pub fn is_utc(&self) -> bool {
+        self.name == "UTC"
+    }
+
+    /// Returns whether the name has the form `+02:00`.
+    pub fn is_offset(&self) -> bool {
+        self.name.starts_with(['+', '-'])
+    }
+
+    pub(crate) fn zone(&self) -> &Zone {
+        &self.zone
+    }
+
+    /// Converts an instant to the local time, both in microseconds. It fails if that time occurs twice.
+    pub fn local_time(&self, instant: i64) -> Result<i64, ConversionError> {
+        self.zone.wall(instant)
+    }
+
+    /// Returns whether the zone's clocks are going to be changed, as they are for daylight saving time.
+    pub(crate) fn changes_clocks(&self) -> bool {
+        self.zone.rules().following(Timestamp::now()).next().is_some()
+    }
+
+    /// Returns instants between 1970 and `end`, each with its offset, all in seconds. They lie on both sides
+    /// of every change of the offset and in every season, so they reveal a database that has other rules.
+    pub fn sample_offsets(&self, end: i64) -> Vec<(i64, i32)> {
+        const SEASON: usize = 90 * 86_400;
+        let rules = self.zone.rules();
+        let changes = rules.following(Timestamp::UNIX_EPOCH).map(|change| change.timestamp().as_second());
+        changes
+            .take_while(|second| *second < end)
+            .flat_map(|second| [second - 1, second])
+            .chain((1..end).step_by(SEASON))
+            .filter_map(|second| {
+                Some((second, rules.to_offset(Timestamp::from_second(second).ok()?).seconds()))
+            })
+            .collect()
+    }
+}
+
+fn is_utc(name: &str) -> bool {
+    UTC.iter().any(|utc| utc.eq_ignore_ascii_case(name))
+}
+
+/// The default time zone of a database's other clients, which is not UTC.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DatabaseZone {
+    /// The name that the server uses.
+    pub name: String,
+    /// The equivalent value of `session_time_zone`, if it is known.
+    pub option: Option<SessionZone>,
+}
+
+impl DatabaseZone {
+    /// Returns `None` for UTC. `is_portable` says that the name means the same to the server as it would in
+    /// the option, which is not true of an abbreviation, for example.
+    pub fn new(name: String, is_portable: bool) -> Option<Self> {
+        let option = SessionZone::parse(&name).ok().filter(|_| is_portable);
+        (!is_utc(&name)).then_some(Self { name, option })
+    }
+
+    /// Returns the sentence that says how to give a sink this zone.
+    pub fn advice(&self) -> String {
+        let value = match &self.option {
+            Some(zone) => format!("= {:?}", zone.name()),
+            None => "to the IANA name or the offset of that zone".to_owned(),
+        };
+        format!("Set session_time_zone {value} in the sink's target, or set it to \"UTC\" to keep UTC")
+    }
+}
