@@ -18,7 +18,8 @@ use oncesink_test_support::watched::Watched;
 use self::replica::Replica;
 
 const PATIENCE: Duration = Duration::from_secs(600);
-const TABLES: [&str; 6] = ["customer", "purchase", "payment", "basket", "audit", "mark"];
+const TABLES: [&str; 8] =
+    ["customer", "purchase", "payment", "basket", "audit", "mark", "payment_method", "sales.voucher"];
 /// Each round kills the sinks, and every second round also kills Connect.
 const ROUNDS: i64 = 6;
 
@@ -26,7 +27,7 @@ const ROUNDS: i64 = 6;
 pub(crate) async fn run() -> Result<Vec<String>, String> {
     let (kafka, postgres, mysql) = tokio::join!(
         KafkaCluster::start(KafkaOptions::one().heap_mb(256)),
-        PostgresServer::start_with(&[("wal_level", "logical")]),
+        PostgresServer::start_with_extensions(&[("wal_level", "logical")]),
         MysqlServer::start_with(&[]),
     );
     let (server, address) = (Database::connect(postgres.url()).await, postgres.address());
@@ -41,11 +42,15 @@ pub(crate) async fn run() -> Result<Vec<String>, String> {
     // Unique values move between the partitions of this topic.
     kafka.create_topic("shop.public.customer", 3, &[]).await;
 
-    guide::run_commands("pg_dump", &source_url, &copy_url).await?;
+    println!("the source is Postgres {}", postgres.version().await);
+    let programs = server.lines("SELECT setting FROM pg_config WHERE name = 'BINDIR'").await.remove(0);
+    let shell = guide::Shell { source: &source_url, copy: &copy_url, programs };
+    source.execute(&guide::block("sql", "CREATE TABLE")).await;
+    shell.run("--schema-only").await?;
     server.execute(&guide::block("sql", "GRANT SET")).await;
-    source.execute(&guide::block("sql", "REPLICA IDENTITY")).await;
+    let excluded = shell.run("publish.sql").await?;
     let connector = guide::replace(
-        &guide::block("properties", "connector.class"),
+        &format!("{}\n{excluded}", guide::block("properties", "connector.class")),
         "localhost\ndatabase.port=5432",
         &address.replace(':', "\ndatabase.port="),
     );
@@ -54,6 +59,8 @@ pub(crate) async fn run() -> Result<Vec<String>, String> {
         Replica::new(&kafka, "mysql", mysql_copy.url()).await,
     ];
 
+    interrupt_snapshot(&kafka, &source, &connector).await?;
+
     let (is_done, folder) = (Cell::new(false), tempfile::tempdir().expect("a folder"));
     let start = || {
         Connect::with_offsets_file(&kafka, std::slice::from_ref(&connector), &folder.path().join("offsets"))
@@ -61,6 +68,9 @@ pub(crate) async fn run() -> Result<Vec<String>, String> {
     let ((), (connect, sinks)) = tokio::try_join!(change_source(&source, &is_done), async {
         copy_with_kills(&source, &replicas, start).await.inspect(|_| is_done.set(true))
     })?;
+    copy_table_again(&source, &replicas, &sinks)
+        .await
+        .map_err(|why| format!("{why}\n{:.6000}", connect.log()))?;
     send_mark(&source, &replicas, &sinks).await?;
     connect.stop().await;
     sinks.iter().for_each(Watched::kill9);
@@ -70,11 +80,50 @@ pub(crate) async fn run() -> Result<Vec<String>, String> {
         replica.run("run --until-end").await?;
         faults.extend(replica.differences(&source_url).await);
     }
+    if !shell.run("counts.sql").await.is_err_and(|output| output.contains("sales.visit|0")) {
+        faults.push("the row counts do not reveal the table that was not published".to_owned());
+    }
+    shell.run("--data-only").await?;
+    faults.extend(shell.run("counts.sql").await.err());
     // After the cutover, the application must be able to insert rows.
-    guide::run_commands("sequences.sql", &source_url, &copy_url).await?;
+    shell.run("sequences.sql").await?;
     replicas[0].database.execute("CALL change(1000000)").await;
     replicas[1].database.execute("INSERT INTO customer (email) VALUES ('new@example.com')").await;
     Ok(faults)
+}
+
+/// Has the effect of killing Connect after the first table of its snapshot: the rows are in Kafka, but no
+/// position is kept. The source then deletes ten of these rows.
+async fn interrupt_snapshot(kafka: &Kafka, source: &Database, connector: &str) -> Result<(), String> {
+    const TOPIC: &str = "shop.sales.voucher";
+    kafka.create_topic(TOPIC, 1, &[]).await;
+    let only_one_table =
+        "snapshot.mode=initial_only\nsnapshot.include.collection.list=sales.voucher\nslot.name=first";
+    let connect = Connect::start(kafka, &[format!("{connector}\n{only_one_table}")]);
+    let look = async || match connect.works() {
+        true => (kafka.high_watermark(TOPIC, 0).await >= 40).then_some(Ok(())),
+        false => Some(Err(format!("Debezium has failed:\n{:.6000}", connect.log()))),
+    };
+    eventually(PATIENCE, look).await?;
+    connect.kill9();
+    source.execute("DELETE FROM sales.voucher WHERE id > 30").await;
+    Ok(())
+}
+
+/// Removes the rows that the interrupted snapshot has left in the copies.
+async fn copy_table_again(source: &Database, replicas: &[Replica], sinks: &[Watched]) -> Result<(), String> {
+    let rows = source.integers("SELECT count(*) FROM sales.voucher").await[0];
+    for (replica, sink) in replicas.iter().zip(sinks) {
+        replica.wait_for_rows(sink, "sales.voucher", rows + 10).await?;
+        replica.empty_table().await;
+    }
+    source.execute(&guide::block("sql", "execute-snapshot")).await;
+    source.execute("UPDATE sales.voucher SET euros = 8 WHERE id = 2").await;
+    for (replica, sink) in replicas.iter().zip(sinks) {
+        replica.wait_for_rows(sink, "sales.voucher", rows).await?;
+    }
+    println!("copying a table again removed the 10 rows that an interrupted snapshot had left");
+    Ok(())
 }
 
 async fn change_source(source: &Database, is_done: &Cell<bool>) -> Result<(), String> {
@@ -100,8 +149,12 @@ async fn copy_with_kills(
 ) -> Result<(Connect, Vec<Watched>), String> {
     let mut connect = start_connect();
     wait_for_snapshot(source, &connect).await?;
+    source.execute("CALL change_unusual_tables()").await;
     try_join_all(replicas.iter().map(Replica::prepare)).await?;
     let mut sinks = Vec::from_iter(replicas.iter().map(Replica::start));
+    for sink in &sinks {
+        sink.until(async |_| sink.complaints("a new snapshot starts").contains("voucher")).await?;
+    }
     for round in 1..=ROUNDS {
         send_mark(source, replicas, &sinks).await.map_err(|why| format!("{why}\n{:.6000}", connect.log()))?;
         if round % 2 == 1 {
@@ -138,7 +191,7 @@ async fn wait_for_snapshot(source: &Database, connect: &Connect) -> Result<(), S
 /// Inserts a row into the source, and waits until every copy has it.
 async fn send_mark(source: &Database, replicas: &[Replica], sinks: &[Watched]) -> Result<(), String> {
     let mark = source.integers("INSERT INTO mark DEFAULT VALUES RETURNING id::bigint").await[0];
-    try_join_all(replicas.iter().zip(sinks).map(|(replica, sink)| replica.wait_for_mark(sink, mark)))
+    try_join_all(replicas.iter().zip(sinks).map(|(replica, sink)| replica.wait_for_rows(sink, "mark", mark)))
         .await
         .map(drop)
 }

@@ -1,7 +1,7 @@
 //! Takes the commands and settings from the guide, so that the test does what a reader does.
 
 use oncesink_test_support::documents::Page;
-use oncesink_test_support::process::Launch;
+use oncesink_test_support::process::{Launch, Stream};
 
 use super::PATIENCE;
 
@@ -18,14 +18,32 @@ pub(super) fn replace(block: &str, example: &str, actual: &str) -> String {
     block.replace(example, actual)
 }
 
-/// Runs the shell commands of the block that contains `text`.
-pub(super) async fn run_commands(text: &str, source: &str, copy: &str) -> Result<(), String> {
-    let shell =
-        Launch::new("bash").args(["-eo", "pipefail", "-c", &block("console", text).replace("$ ", "")]);
-    let shell =
-        shell.env("SOURCE", source).env("COPY", copy).file("sequences.sql", &block("sql", "pg_sequences"));
-    match shell.run(PATIENCE).await {
-        (0, _) => Ok(()),
-        (code, lines) => Err(format!("the commands with {text} ended with {code}: {lines:#?}")),
+/// The environment of the guide's shell commands.
+pub(super) struct Shell<'s> {
+    pub(super) source: &'s str,
+    pub(super) copy: &'s str,
+    /// The folder with the `psql` and `pg_dump` of the server's version.
+    pub(super) programs: String,
+}
+
+impl Shell<'_> {
+    /// Runs the commands of the block that contains `text`, and returns their output.
+    pub(super) async fn run(&self, text: &str) -> Result<String, String> {
+        let shell = Launch::new("bash")
+            .args(["-eo", "pipefail", "-c", &block("console", text).replace("$ ", "")])
+            .env("PATH", &format!("{}:{}", self.programs, std::env::var("PATH").unwrap_or_default()))
+            .env("SOURCE", self.source)
+            .env("COPY", self.copy)
+            .file("publish.sql", &block("sql", "CREATE PUBLICATION"))
+            .file("counts.sql", &block("sql", "count(*)"))
+            .file("sequences.sql", &block("sql", "pg_sequences"));
+        match shell.run(PATIENCE).await {
+            (0, lines) => Ok(lines
+                .into_iter()
+                .filter(|line| line.stream == Stream::Out)
+                .map(|line| line.text + "\n")
+                .collect()),
+            (code, lines) => Err(format!("the commands with {text} ended with {code}: {lines:#?}")),
+        }
     }
 }

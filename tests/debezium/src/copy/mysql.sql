@@ -32,3 +32,6 @@ CREATE TABLE basket (
 CREATE TABLE audit (id integer AUTO_INCREMENT PRIMARY KEY, action text NOT NULL);
 CREATE TABLE mark (id integer AUTO_INCREMENT PRIMARY KEY);
 CREATE TRIGGER audit AFTER INSERT ON payment FOR EACH ROW INSERT INTO audit (action) VALUES ('INSERT');
+CREATE TABLE payment_method (id integer PRIMARY KEY, fee integer, double_fee integer, terms mediumtext);
+CREATE TABLE voucher (id integer PRIMARY KEY, euros integer, cents integer AS (euros * 100));
+CREATE TABLE debezium_signal (id varchar(64) PRIMARY KEY, type varchar(32), data text);

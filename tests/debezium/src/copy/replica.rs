@@ -25,7 +25,10 @@ impl Replica {
         let file = guide::replace(&guide::block("toml", "replica = true"), "\"localhost:9092\"", &brokers);
         let example = r#"target = { kind = "postgres", url = "postgres://app@localhost/replica""#;
         let target = format!("group = {kind:?}\ntarget = {{ kind = {kind:?}, url = {url:?}");
-        let configuration = guide::replace(&file, example, &target);
+        let mut configuration = guide::replace(&file, example, &target);
+        if kind == "mysql" {
+            configuration = guide::replace(&configuration, "${topic[1]}.", "");
+        }
         Self { kind, url: url.to_owned(), configuration, database: Database::connect(url).await }
     }
 
@@ -69,10 +72,31 @@ impl Replica {
         Watched::start(self.command("run"))
     }
 
-    /// Waits until the copy has this many marks. No partition may have stopped.
-    pub(super) async fn wait_for_mark(&self, process: &Watched, marks: i64) -> Result<(), String> {
-        let arrived =
-            process.until(async |_| self.database.integers("SELECT count(*) FROM mark").await == [marks]);
+    /// Returns the name that a table of the source has in this copy.
+    fn table<'n>(&self, name: &'n str) -> &'n str {
+        if self.kind == "mysql" { name.trim_start_matches("sales.") } else { name }
+    }
+
+    /// Empties the table that the guide copies again.
+    pub(super) async fn empty_table(&self) {
+        let statements = match self.kind {
+            "mysql" => {
+                "SET foreign_key_checks = 0; DELETE FROM voucher; SET foreign_key_checks = 1".to_owned()
+            }
+            _ => guide::block("sql", "DELETE FROM sales.voucher"),
+        };
+        self.database.execute(&statements).await;
+    }
+
+    /// Waits until a table of the copy has this many rows. No partition may have stopped.
+    pub(super) async fn wait_for_rows(
+        &self,
+        process: &Watched,
+        table: &str,
+        rows: i64,
+    ) -> Result<(), String> {
+        let count = format!("SELECT count(*) FROM {}", self.table(table));
+        let arrived = process.until(async |_| self.database.integers(&count).await == [rows]);
         arrived.await.map_err(|why| format!("{}: {why}", self.kind))?;
         match self.database.integers("SELECT count(*) FROM kafka_offsets WHERE state = 'stopped'").await[..] {
             [0] => Ok(()),
@@ -84,7 +108,7 @@ impl Replica {
     pub(super) async fn differences(&self, source: &str) -> Vec<String> {
         let (mut differences, mut equal) = (Vec::new(), 0);
         for table in TABLES {
-            let (expected, found) = (rows(source, table).await, rows(&self.url, table).await);
+            let (expected, found) = (rows(source, table).await, rows(&self.url, self.table(table)).await);
             equal += expected.intersection(&found).count();
             for (what, one, other) in [("lacks", &expected, &found), ("has the extra", &found, &expected)] {
                 differences.extend(

@@ -78,3 +78,33 @@ END $$;
 
 INSERT INTO customer (email) VALUES ('first@example.com'), ('second@example.com');
 DO $$ BEGIN FOR n IN 1..300 LOOP CALL change(n); END LOOP; END $$;
+
+-- This is an ordinary table, although its name begins like those of the partitions.
+CREATE TABLE payment_method (
+    id integer PRIMARY KEY,
+    fee integer,
+    double_fee integer GENERATED ALWAYS AS (fee * 2) STORED,
+    terms text
+);
+-- An update of this row makes an event of more than 1 MB.
+INSERT INTO payment_method (id, fee, terms) SELECT 1, 1, string_agg(md5(i::text), '') FROM generate_series(1, 19000) i;
+INSERT INTO payment_method (id, fee) VALUES (2, -1), (3, 3);
+ALTER TABLE payment_method ADD CHECK (fee >= 0) NOT VALID;
+
+CREATE SCHEMA sales;
+CREATE TABLE sales.voucher (id integer PRIMARY KEY, euros integer, cents integer GENERATED ALWAYS AS (euros * 100) VIRTUAL);
+INSERT INTO sales.voucher SELECT i, i FROM generate_series(1, 40) i;
+-- These two tables cannot be published.
+CREATE TABLE sales.visit (page integer);
+INSERT INTO sales.visit VALUES (1), (2);
+CREATE UNLOGGED TABLE sales.cache (id integer PRIMARY KEY);
+
+-- These statements fail in the source or in Debezium if the tables are published carelessly.
+CREATE PROCEDURE change_unusual_tables() LANGUAGE sql AS $$
+    UPDATE public.payment_method SET fee = 7 WHERE id = 1;
+    DELETE FROM public.payment_method WHERE id = 3;
+    UPDATE sales.voucher SET euros = 7 WHERE id = 1;
+    DELETE FROM sales.voucher WHERE id = 3;
+    UPDATE sales.visit SET page = 7 WHERE page = 1;
+    DELETE FROM sales.visit WHERE page = 2;
+$$;
