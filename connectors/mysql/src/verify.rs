@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::{Batch, Failure, FailureCause, SinkError};
+use oncesink_engine::{Batch, Class, Failure, FailureCause, SinkError};
 use oncesink_sql::plan::dialect::MYSQL;
+use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{AcceptedValueKind, Changes};
 use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
 use sqlx::mysql::MySqlRow;
@@ -30,6 +31,14 @@ const COLUMNS: &str = "
 
 const TRIGGERS: &str = "
     SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
+
+/// A query for the triggers on the other tables of a database.
+const OTHER_TRIGGERS: &str = "
+    SELECT TRIGGER_NAME, ACTION_STATEMENT FROM information_schema.TRIGGERS
+     WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE <> ?";
+
+/// The SQL modes of a script. They accept every value that a table can hold, such as a zero date.
+const SCRIPT_MODE: &str = "STRICT_ALL_TABLES,ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO";
 
 #[async_trait]
 impl VerifiableDatabase for Mysql {
@@ -68,12 +77,38 @@ impl VerifiableDatabase for Mysql {
                 item = format!("{item} COLLATE {}", quote::identifier(collation));
             }
             let default = definition::word_after(words, "DEFAULT");
-            let is_generated = ["AUTO_INCREMENT", "UPDATE"].iter().any(|word| words.contains(word))
+            // Our session cannot create a column whose default has a zero month or day.
+            let has_zero_date = (declared.starts_with("date") || declared.starts_with("timestamp"))
+                && default.is_some_and(|default| default.contains("-00"));
+            let is_generated = has_zero_date
+                || ["AUTO_INCREMENT", "UPDATE"].iter().any(|word| words.contains(word))
                 || default.is_some_and(|default| !definition::is_constant(default, &MYSQL));
             rules.add_column(item + " NULL", default, is_generated);
             rules.set_on_update.extend(words.contains(&"UPDATE").then_some(index));
         }
         Ok(rules)
+    }
+
+    async fn objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, Failure> {
+        let mut objects = catalog::read_objects(tx, table).await?;
+        objects.extend(catalog::hidden_triggers(tx, table).await?);
+        for trigger in ask(tx, OTHER_TRIGGERS, table).await? {
+            if definition::writes_table(&trigger[1], &table.name) {
+                objects.push(TableObject::Trigger { name: trigger[0].clone() });
+            }
+        }
+        Ok(objects)
+    }
+
+    async fn script_start(tx: &mut Tx) -> Result<String, Failure> {
+        let zone: Vec<u8> = tx.sql().fetch_one("SELECT @@session.time_zone").await?.try_get_unchecked(0)?;
+        Ok(format!(
+            "SET NAMES utf8mb4;\nSET sql_mode = '{SCRIPT_MODE}';\n\
+             SET time_zone = _utf8mb4 {}, foreign_key_checks = {}, sql_safe_updates = 0, sql_auto_is_null = 0;\n\
+             START TRANSACTION;\n",
+            string(&zone),
+            u8::from(!tx.is_replica())
+        ))
     }
 
     async fn create(
@@ -89,8 +124,10 @@ impl VerifiableDatabase for Mysql {
         items.push("`oncesink row` bigint NOT NULL AUTO_INCREMENT PRIMARY KEY".to_owned());
         items.extend((!indexed.is_empty()).then(|| index_on(&table, indexed)));
         (table.schema, table.name) = (tx.database().to_owned(), name.to_owned());
+        // A comparison that has failed leaves its table behind.
         let create = format!(
-            "CREATE TEMPORARY TABLE {} ({}) ENGINE = InnoDB ROW_FORMAT = DYNAMIC",
+            "DROP TEMPORARY TABLE IF EXISTS {0}; \
+             CREATE TEMPORARY TABLE {0} ({1}) ENGINE = InnoDB ROW_FORMAT = DYNAMIC",
             table.sql(),
             items.join(", ")
         );
@@ -146,7 +183,7 @@ impl VerifiableDatabase for Mysql {
     }
 
     fn text_literal(text: &[u8]) -> String {
-        format!("_binary X'{}'", hex::encode(text))
+        format!("_binary {}", string(text))
     }
 
     fn value_literal(table: &Table, column: usize, text: &[u8]) -> String {
@@ -165,7 +202,7 @@ impl VerifiableDatabase for Mysql {
                 | Year,
             ) if is_number => String::from_utf8_lossy(text).into_owned(),
             Some(Binary(_) | Bytes(_)) | None => Self::text_literal(text),
-            Some(_) => format!("_utf8mb4 X'{}'", hex::encode(text)),
+            Some(_) => format!("_utf8mb4 {}", string(text)),
         }
     }
 
@@ -183,6 +220,16 @@ impl VerifiableDatabase for Mysql {
     fn order(columns: &[String]) -> String {
         // The server sorts by only the first max_sort_length bytes of a value.
         format!("UNHEX({})", hash(columns, 0))
+    }
+}
+
+/// Returns a literal that has these bytes in every SQL mode. Ordinary text stays readable.
+fn string(bytes: &[u8]) -> String {
+    match std::str::from_utf8(bytes) {
+        Ok(text) if !text.contains(|next: char| next == '\\' || next.is_control()) => {
+            format!("'{}'", text.replace('\'', "''"))
+        }
+        _ => format!("X'{}'", hex::encode(bytes)),
     }
 }
 
@@ -220,6 +267,7 @@ async fn ask(tx: &mut Tx, query: &str, table: &Table) -> Result<Vec<Vec<String>>
 fn with_grant(error: sqlx::Error, database: &str) -> Failure {
     let mut failure = Failure::from(error);
     if failure.has_cause(FailureCause::ErrorNumber(DENIED)) {
+        failure.class = Class::Fatal;
         let database = quote::identifier(database);
         failure.message =
             format!("{}. Run: GRANT CREATE TEMPORARY TABLES ON {database}.* TO ...", failure.message);

@@ -7,14 +7,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
-use oncesink_engine::{Failure, SinkError};
+use oncesink_engine::{Class, Failure, SinkError};
 use oncesink_sql::plan::Changes;
+use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::sink::BatchChanges;
-use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
+use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
 use sqlx::postgres::types::Oid;
 use sqlx::{Executor, Row};
 
-use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions};
+use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions, read_objects};
 use crate::encode::EncodedBatch;
 use crate::sink::Postgres;
 use crate::store::{self, Tx};
@@ -66,6 +67,25 @@ const RULES: &str = r"
                OR EXISTS (SELECT FROM pg_catalog.pg_trigger t WHERE t.tgrelid = $1 AND NOT t.tgisinternal)
                OR EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhparent = $1) AS has_others";
 
+/// A query for the rules of a table, and for the triggers that may write it. The latter come with their bodies.
+const WRITERS: &str = r"
+    SELECT r.rulename::text, NULL::text FROM pg_catalog.pg_rewrite r
+     WHERE r.ev_class = $1 AND r.ev_type <> '1' AND r.ev_enabled::text IN ('A', $2)
+    UNION
+    SELECT t.tgname::text, p.prosrc
+      FROM pg_catalog.pg_class own JOIN pg_catalog.pg_namespace n ON n.oid = own.relnamespace,
+           pg_catalog.pg_trigger t JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid
+      JOIN pg_catalog.pg_class c ON c.oid = t.tgrelid
+     WHERE own.oid = $1 AND NOT t.tgisinternal AND t.tgenabled::text IN ('A', $2)
+       AND strpos(lower(p.prosrc), lower(own.relname::text)) > 0
+       AND (c.relnamespace = n.oid OR n.nspname = 'public' OR strpos(lower(p.prosrc), lower(n.nspname::text)) > 0)";
+
+/// A query for the settings that decide how values are read, printed and compared.
+const VALUE_SETTINGS: &str = "
+    SELECT name, current_setting(name)
+      FROM unnest(ARRAY['timezone', 'datestyle', 'intervalstyle', 'extra_float_digits', 'bytea_output',
+                        'lc_monetary', 'array_nulls', 'xmloption', 'search_path']) AS s (name)";
+
 #[async_trait]
 impl VerifiableDatabase for Postgres {
     type Store = store::Postgres;
@@ -107,6 +127,40 @@ impl VerifiableDatabase for Postgres {
             rules.has_other_constraints |= row.try_get::<bool, _>("has_rules")?;
         }
         Ok(rules)
+    }
+
+    async fn objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, Failure> {
+        let mut objects = read_objects(tx, table).await?;
+        let enabled = if tx.is_replica() { "R" } else { "O" };
+        let writers: Vec<(String, Option<String>)> = sqlx::query_as(WRITERS)
+            .persistent(false)
+            .bind(table.oid)
+            .bind(enabled)
+            .fetch_all(tx.sql())
+            .await?;
+        for (name, body) in writers {
+            if body.is_none_or(|body| definition::writes_table(&body, &table.name)) {
+                objects.push(TableObject::Trigger { name });
+            }
+        }
+        Ok(objects)
+    }
+
+    async fn script_start(tx: &mut Tx) -> Result<String, Failure> {
+        let mut settings = Vec::new();
+        for row in tx.sql().fetch_all(VALUE_SETTINGS).await? {
+            let name: &str = row.try_get(0)?;
+            let value = Self::text_literal(row.try_get::<&str, _>(1)?.as_bytes());
+            settings.push(format!("set_config('{name}', {value}, true)"));
+        }
+        let mut start =
+            format!("BEGIN;\nSET LOCAL client_encoding = 'UTF8';\nSELECT {};\n", settings.join(",\n       "));
+        if tx.is_replica() {
+            // Setting the parameter needs a privilege even if it has this value already.
+            start += "SELECT set_config('session_replication_role', 'replica', true)\n \
+                      WHERE current_setting('session_replication_role') <> 'replica';\n";
+        }
+        Ok(start)
     }
 
     async fn create(
@@ -166,7 +220,15 @@ impl VerifiableDatabase for Postgres {
 
     fn text_literal(text: &[u8]) -> String {
         // An escape string means the same whatever standard_conforming_strings is.
-        format!("E'{}'", String::from_utf8_lossy(text).replace('\\', "\\\\").replace('\'', "''"))
+        let mut literal = "E'".to_owned();
+        for character in String::from_utf8_lossy(text).chars() {
+            match character {
+                '\\' | '\'' => literal.extend([character; 2]),
+                _ if character.is_ascii_control() => literal += &format!("\\x{:02x}", u32::from(character)),
+                _ => literal.push(character),
+            }
+        }
+        literal + "'"
     }
 
     fn value_literal(_: &Table, _: usize, text: &[u8]) -> String {
@@ -189,6 +251,7 @@ impl VerifiableDatabase for Postgres {
 fn with_grant(error: sqlx::Error) -> Failure {
     let mut failure = Failure::from(error);
     if failure.sql_state.as_deref() == Some(DENIED) {
+        failure.class = Class::Fatal;
         failure
             .message
             .push_str(". The role needs the TEMPORARY privilege: GRANT TEMPORARY ON DATABASE ... TO ...");

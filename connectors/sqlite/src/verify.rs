@@ -8,11 +8,12 @@ use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Batch, Failure, SinkError};
 use oncesink_sql::plan::dialect::SQLITE;
+use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{AcceptedValueKind, Changes, quote};
 use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
 use sqlx::{Executor, Row};
 
-use crate::catalog::{ColumnType, Table};
+use crate::catalog::{ColumnType, Table, read_objects};
 use crate::sink::{BatchChanges, Sqlite};
 use crate::store::{self, HASH_FUNCTION, Tx};
 use crate::write;
@@ -30,6 +31,8 @@ const RULES: &str = "
       FROM main.sqlite_schema AS s WHERE s.type = 'table' AND s.name = ?1";
 
 const TYPES: &str = "SELECT name, type FROM pragma_table_xinfo(?1, 'main')";
+
+const TRIGGERS: &str = "SELECT name, sql FROM main.sqlite_schema WHERE type = 'trigger'";
 
 #[async_trait]
 impl VerifiableDatabase for Sqlite {
@@ -83,6 +86,25 @@ impl VerifiableDatabase for Sqlite {
         Ok(rules)
     }
 
+    async fn objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, Failure> {
+        let mut objects = read_objects(tx, table).await?;
+        if !tx.is_replica() {
+            let triggers: Vec<(String, String)> = sqlx::query_as(TRIGGERS).fetch_all(tx.sql()).await?;
+            let writers = triggers.into_iter().filter(|(_, sql)| definition::writes_table(sql, &table.name));
+            objects.extend(writers.map(|(name, _)| TableObject::Trigger { name }));
+        }
+        Ok(objects)
+    }
+
+    async fn script_start(tx: &mut Tx) -> Result<String, Failure> {
+        let mut start = format!("PRAGMA foreign_keys = {};\n", u8::from(!tx.is_replica()));
+        // SQL cannot turn triggers off, so such a script needs the sqlite3 shell.
+        if tx.is_replica() && !tx.sql().fetch_all(TRIGGERS).await?.is_empty() {
+            start += ".dbconfig enable_trigger off\n";
+        }
+        Ok(start + "PRAGMA busy_timeout = 60000;\nBEGIN IMMEDIATE;\n")
+    }
+
     async fn create(
         tx: &mut Tx,
         mut table: Table,
@@ -126,34 +148,41 @@ impl VerifiableDatabase for Sqlite {
 
     fn text(table: &Table, column: usize) -> String {
         let name = format!("{}.{}", table.sql(), quote::list(table.names(&[column])));
-        // Without an affinity, a column can hold both the text '1' and the number 1.
-        let text = match table.kind(column) {
-            Some(ColumnType::Any) | None => format!("'''' || {name} || ''''"),
-            Some(_) => name.clone(),
+        // Text is put in quotes wherever it could be taken for a number or a blob.
+        let quoted = format!("'''' || {name} || ''''");
+        let text = match lacks_affinity(table, column) {
+            true => quoted,
+            false => format!("CASE WHEN ltrim({name}, '''') GLOB 'X''*' THEN {quoted} ELSE {name} END"),
         };
         format!("CASE typeof({name}) WHEN 'null' THEN NULL WHEN 'text' THEN {text} ELSE quote({name}) END")
     }
 
     fn text_literal(text: &[u8]) -> String {
         match std::str::from_utf8(text) {
-            Ok(text) => format!("('{}')", text.replace('\'', "''").replace('\0', "' || char(0) || '")),
+            Ok(text) => Vec::from_iter(text.split('\0').map(string)).join(" || char(0) || "),
             Err(_) => format!("CAST(X'{}' AS text)", hex::encode(text)),
         }
     }
 
     fn value_literal(table: &Table, column: usize, text: &[u8]) -> String {
         let is_number = !text.is_empty() && text.iter().all(|byte| b"0123456789.e+-".contains(byte));
-        let is_untyped = matches!(table.kind(column), Some(ColumnType::Any) | None);
-        let holds_bytes = is_untyped || matches!(table.kind(column), Some(ColumnType::Blob(_)));
+        let is_untyped = lacks_affinity(table, column);
+        let resembles_blob = text.iter().skip_while(|byte| **byte == b'\'').take(2).eq(b"X'");
         match text {
-            [b'X', b'\'', digits @ .., b'\''] if holds_bytes && digits.iter().all(u8::is_ascii_hexdigit) => {
+            [b'X', b'\'', digits @ .., b'\''] if digits.iter().all(u8::is_ascii_hexdigit) => {
                 String::from_utf8_lossy(text).into_owned()
             }
-            [b'\'', text @ .., b'\''] if is_untyped => Self::text_literal(text),
+            [b'\'', text @ .., b'\''] if is_untyped || resembles_blob => Self::text_literal(text),
             _ if is_untyped && is_number => String::from_utf8_lossy(text).into_owned(),
             // The affinity of the column turns the text of a number into that number.
             _ => Self::text_literal(text),
         }
+    }
+
+    fn has_value(table: &Table, column: usize, text: &[u8]) -> String {
+        // Versions of SQLite print floating-point numbers differently, so the values are compared.
+        let name = quote::list(table.names(&[column]));
+        format!("{name} COLLATE BINARY = {}", Self::value_literal(table, column, text))
     }
 
     fn checksum(table: &Table, columns: &[usize], seed: i32) -> String {
@@ -173,5 +202,19 @@ impl VerifiableDatabase for Sqlite {
 
     fn order(columns: &[String]) -> String {
         columns.iter().map(|column| format!("{column} COLLATE BINARY")).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// Returns whether a column can hold both the text '1' and the number 1.
+fn lacks_affinity(table: &Table, column: usize) -> bool {
+    matches!(table.kind(column), Some(ColumnType::Any | ColumnType::Blob(_)) | None)
+}
+
+/// Returns an expression for a text. Control characters are escaped, because the shell changes line breaks.
+fn string(text: &str) -> String {
+    let literal = |text: &str| format!("'{}'", text.replace('\'', "''"));
+    match text.contains(char::is_control) {
+        true => format!("json_extract({}, '$')", literal(&serde_json::Value::from(text).to_string())),
+        false => literal(text),
     }
 }

@@ -6,12 +6,14 @@
 mod text;
 
 use std::io::IsTerminal;
+use std::path::PathBuf;
 
 use clap::Args;
 use futures_util::future::LocalBoxFuture;
 use oncesink::config::SinkSection;
 use oncesink::verify::{
-    MismatchCounts, SinkReport, VerifiableDatabase, Verification, VerifyOutcome, VerifyRequest,
+    MismatchCounts, OffsetRange, RepairOptions, SinkReport, VerifiableDatabase, Verification, VerifyOutcome,
+    VerifyRequest,
 };
 use oncesink::{Failure, OperableStore};
 use serde::Serialize;
@@ -38,7 +40,7 @@ pub(crate) struct VerifyArgs {
     #[arg(long)]
     allow_unverified: bool,
 
-    /// Show how the proven differences would be corrected, and correct them after a confirmation
+    /// Show how the rows that contradict a record would be changed, and change them after a confirmation
     #[arg(long)]
     repair: bool,
 
@@ -49,6 +51,55 @@ pub(crate) struct VerifyArgs {
     /// The reason for the repair, which is recorded in its events
     #[arg(long, value_name = "TEXT", requires = "repair")]
     reason: Option<String>,
+
+    /// Repair only this table. The option can be repeated
+    #[arg(long, value_name = "TABLE", requires = "repair")]
+    table: Vec<String>,
+
+    /// Repair only the rows whose last record is in this range, such as orders/0@100-199. The option can be
+    /// repeated
+    #[arg(long, value_name = "RANGE", requires = "repair")]
+    offsets: Vec<OffsetRange>,
+
+    /// Save the repair as SQL in this new file, and do not run it
+    #[arg(long, value_name = "FILE", requires = "repair", conflicts_with = "yes")]
+    sql: Option<PathBuf>,
+
+    /// Save the SQL that reverses the repair in this directory. The default is the working directory
+    #[arg(long, value_name = "DIR", requires = "repair")]
+    reverse_dir: Option<PathBuf>,
+
+    /// Also repair tables that have triggers
+    #[arg(long, requires = "repair")]
+    allow_triggers: bool,
+}
+
+impl VerifyArgs {
+    fn repair_options(&self) -> Option<RepairOptions> {
+        let mut options = RepairOptions::default();
+        options.tables.clone_from(&self.table);
+        options.offsets.clone_from(&self.offsets);
+        options.reverse_directory.clone_from(&self.reverse_dir);
+        options.allows_triggers = self.allow_triggers;
+        self.repair.then_some(options)
+    }
+
+    /// Finds the mistakes that need no comparison.
+    fn check(&self, sinks: usize) -> Result<(), String> {
+        if sinks > 1 && (self.sql.is_some() || !self.table.is_empty() || !self.offsets.is_empty()) {
+            return Err(
+                "--table, --offsets and --sql apply to one sink. Give its name as the first argument"
+                    .to_owned(),
+            );
+        }
+        if let Some(path) = self.sql.as_ref().filter(|path| path.exists()) {
+            return Err(format!("--sql: {} already exists. Give the name of a new file", path.display()));
+        }
+        if let Some(path) = self.reverse_dir.as_ref().filter(|path| !path.is_dir()) {
+            return Err(format!("--reverse-dir: there is no directory {}. Create it first", path.display()));
+        }
+        Ok(())
+    }
 }
 
 #[derive(Serialize)]
@@ -60,8 +111,10 @@ struct VerifySummary<'s> {
 }
 
 pub(crate) async fn run(context: &CommandContext, arguments: &VerifyArgs) -> Result<Exit, CliError> {
+    let sinks = selected_sinks(context, arguments.sink.as_deref())?;
+    arguments.check(sinks.len()).map_err(CliError::configuration)?;
     let mut reports = Vec::new();
-    for sink in selected_sinks(context, arguments.sink.as_deref())? {
+    for sink in sinks {
         reports.push(verify_sink(context, sink, arguments).await?);
     }
     let mut summary =
@@ -109,11 +162,10 @@ async fn verify_sink(
     sink: &SinkSection,
     arguments: &VerifyArgs,
 ) -> Result<SinkReport, CliError> {
-    let report = match context.registry.sink_entry(sink).and_then(|entry| entry.verifier) {
+    match context.registry.sink_entry(sink).and_then(|entry| entry.verifier) {
         Some(verifier) => verifier(context, sink, arguments).await,
         None => Ok(SinkReport::unsupported(&sink.name, &sink.target.kind)),
-    };
-    report.map_err(|failure| sink_error(sink, failure.of_sink(&sink.name)))
+    }
 }
 
 /// [`verify_tables`] for one kind of database.
@@ -121,40 +173,70 @@ pub(crate) type Verifier = for<'a> fn(
     &'a CommandContext,
     &'a SinkSection,
     &'a VerifyArgs,
-) -> LocalBoxFuture<'a, Result<SinkReport, Failure>>;
+) -> LocalBoxFuture<'a, Result<SinkReport, CliError>>;
 
 pub(crate) async fn verify_tables<D>(
     context: &CommandContext,
     sink: &SinkSection,
     arguments: &VerifyArgs,
-) -> Result<SinkReport, Failure>
+) -> Result<SinkReport, CliError>
 where
     D: VerifiableDatabase<Store: OperableStore>,
 {
-    let store = <D::Store as OperableStore>::of(sink, &sink.group, &operator_name())?;
+    let failed = |failure: Failure| sink_error(sink, failure.of_sink(&sink.name));
+    let options = arguments.repair_options();
+    let store = <D::Store as OperableStore>::of(sink, &sink.group, &operator_name()).map_err(failed)?;
     let progress = ProgressReporter::start("verifying", "records", None);
     let request = VerifyRequest {
         kafka: &context.config.kafka,
         sink,
         examples: arguments.examples,
         shows_values: arguments.values,
-        plans_repair: arguments.repair,
+        repair: options.as_ref(),
         progress: &|read, total| {
             progress.set_total(total);
             progress.set_position(read);
         },
     };
     let compared = async {
-        let mut verification = Verification::<D>::new(&store, &request).await?;
-        verification.compare().await.map(|report| (verification, report))
+        let mut verification = Verification::<D>::new(&store, &request).await.map_err(failed)?;
+        verification.check_selection().map_err(CliError::configuration)?;
+        verification.compare().await.map(|report| (verification, report)).map_err(failed)
     };
     let compared = compared.await;
     progress.finish();
-    let (mut verification, report) = compared?;
-    if !report.is_repairable() || !confirm(&report, arguments.yes, context.output.json).await {
+    let (mut verification, mut report) = compared?;
+    if !may_repair(context, sink, &mut report).await? {
         return Ok(report);
     }
-    verification.repair(arguments.reason.as_deref().unwrap_or("verify --repair"), !arguments.yes).await
+    if let Some(path) = &arguments.sql {
+        return verification.save_repair(path, report).await.map_err(failed);
+    }
+    let has_waited = !arguments.yes;
+    if !confirm(&report, arguments.yes, context.output.json).await
+        || (has_waited && !may_repair(context, sink, &mut report).await?)
+    {
+        return Ok(report);
+    }
+    verification
+        .repair(arguments.reason.as_deref().unwrap_or("verify --repair"), has_waited)
+        .await
+        .map_err(failed)
+}
+
+/// Returns whether there is something to repair. If the startup checks of `run` fail, the report says so instead.
+async fn may_repair(
+    context: &CommandContext,
+    sink: &SinkSection,
+    report: &mut SinkReport,
+) -> Result<bool, CliError> {
+    if report.is_repairable() {
+        let connector = context.registry.connector(sink)?;
+        if let Err(failure) = connector.check_startup(&context.config.kafka, sink, &operator_name()).await {
+            report.refuse_repair(&failure.to_string());
+        }
+    }
+    Ok(report.is_repairable())
 }
 
 /// Shows the planned repair on standard error, and returns whether to carry it out.

@@ -13,12 +13,26 @@ use crate::output::counted;
 /// The number of characters that are shown of a value. The JSON has whole values.
 const SHOWN_MAX: usize = 200;
 
+/// What the user must know before a repair.
+const REPAIR_WARNING: &str = "a deliberate change looks the same as damage. A repair brings back rows that were \
+    purged or erased on request, and reverts values that were anonymized, converted to another unit or written \
+    with another mapping. Use --table and --offsets to limit it, and --sql to review it";
+
 /// Returns the lines for one sink. The last line has its verdict.
 pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
     let mut lines: Vec<String> = report.tables.iter().flat_map(table).collect();
     lines.extend(report.not_verified.iter().map(|one| format!("sink {}: {}", report.sink, limit(one))));
-    let repaired = report.repaired.map(|rows| format!("repaired {}", counted(rows, "row")));
-    lines.extend(repaired.into_iter().chain(next_step).map(|line| format!("sink {}: {line}", report.sink)));
+    let notes = [
+        (report.is_repairable() && report.repaired.is_none()).then(|| format!("warning: {REPAIR_WARNING}")),
+        report.repaired.map(|rows| format!("repaired {}", counted(rows, "row"))),
+        report
+            .repair_script
+            .as_ref()
+            .map(|path| format!("nothing was changed. The SQL of the repair is in {path}")),
+        report.reverse_script.as_ref().map(|path| format!("the SQL that reverses the repair is in {path}")),
+        next_step,
+    ];
+    lines.extend(notes.into_iter().flatten().map(|line| format!("sink {}: {line}", report.sink)));
     let (verdict, records) = (verdict(report.result, report.counts), records(report.records));
     lines.push(format!("sink {}: {verdict} ({records})", report.sink));
     lines.join("\n")
@@ -26,22 +40,24 @@ pub(super) fn render(report: &SinkReport, next_step: Option<String>) -> String {
 
 /// Says what to do about the differences, if there are any.
 pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> {
-    let repair = |flags: &str| command(format_args!("verify {} {flags}", report.sink));
-    Some(match (report.is_repairable(), report.repaired) {
-        _ if report.result != VerifyOutcome::Different => return None,
-        _ if !is_repair => format!("to see what a repair would change, run: {}", repair("--repair")),
-        (true, None) => format!("nothing was changed. To repair the rows, run: {}", repair("--repair --yes")),
+    if report.result != VerifyOutcome::Different || report.repair_script.is_some() {
+        return None;
+    }
+    if !is_repair {
+        let repair = command(format_args!("verify {} --repair", report.sink));
+        return Some(format!(
+            "the differences may be deliberate. To see what a repair would change, run: {repair}"
+        ));
+    }
+    let step = match (report.is_repairable(), report.repaired) {
+        (true, None) => "nothing was changed. To repair the rows, add --yes",
         (true, Some(_)) => {
-            "some rows remain. Fix what the warnings name, or pause the sink if it keeps writing \
-                            those rows, and run the command again"
-                .to_owned()
+            "some rows still differ. A constraint may have rejected them, or a trigger or another writer may \
+             have changed them again. Find the cause before you repeat the repair"
         }
-        (false, _) => {
-            "the records in Kafka do not show how to correct these rows. Correct them with SQL, or \
-                       restore them from a backup"
-                .to_owned()
-        }
-    })
+        (false, _) => "a repair leaves these rows. If they are wrong, correct them with SQL or from a backup",
+    };
+    Some(step.to_owned())
 }
 
 fn verdict(verdict: VerifyOutcome, counts: MismatchCounts) -> String {
@@ -92,6 +108,9 @@ fn table(table: &TableReport) -> Vec<String> {
             "  not compared, because no replayed record writes them: {}",
             table.unwritten_columns.join(", ")
         ));
+    }
+    for left in &table.not_repaired {
+        lines.push(format!("  not repaired ({}): {}", counted(left.rows, "row"), left.message));
     }
     if let Some(RepairCounts { insert, update, delete, .. }) =
         table.repairable.filter(|_| table.counts.differences() > 0)

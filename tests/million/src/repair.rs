@@ -91,12 +91,13 @@ impl Pipeline<'_> {
     }
 
     async fn repair_under_load(&self, workload: Workload) {
-        // A key forbids an exact duplicate, so the copy gets another one.
-        let (name, copy) = (&self.name, if workload == Workload::Inserts { "id" } else { "-id" });
-        let damage = format!(
-            "DELETE FROM {name} WHERE id = 1; UPDATE {name} SET amount = 0 WHERE id = 2;
-             INSERT INTO {name} SELECT {copy}, amount, note FROM {name} WHERE id = 3"
-        );
+        // A key forbids a duplicate, and without a key, an edited row cannot be told from an imported one.
+        let name = &self.name;
+        let change = match workload {
+            Workload::Inserts => format!("INSERT INTO {name} SELECT * FROM {name} WHERE id IN (2, 3)"),
+            _ => format!("UPDATE {name} SET amount = 0 WHERE id IN (2, 3)"),
+        };
+        let damage = format!("DELETE FROM {name} WHERE id = 1; {change}");
         self.database.execute(&damage).await;
         let offsets = format!("SELECT last_offset FROM kafka_offsets WHERE topic = '{name}'");
         let stored = async || self.database.integers(&offsets).await.into_iter().sum::<i64>();

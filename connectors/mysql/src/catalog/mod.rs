@@ -30,7 +30,7 @@ pub(crate) use charset::Collation;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
-pub(crate) use objects::read_objects;
+pub(crate) use objects::{hidden_triggers, read_objects};
 pub(crate) use read::{RequiredOperations, definition_commands, definition_in, read, vacancy};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use unique::UniqueIndex;

@@ -38,9 +38,8 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
         let fix = format!("DROP TRIGGER {}.{};", quote::identifier(&table.schema), quote::identifier(&name));
         objects.push(TableObject::PersistentTrigger { name, fix });
     }
-    if tx.is_replica() && triggers.is_empty() && !sees_triggers(tx, table).await? {
-        let fix = format!("GRANT TRIGGER ON {} TO {};", table.sql(), grantee(&tx.server().account));
-        objects.push(TableObject::HiddenTriggers { fix });
+    if tx.is_replica() && triggers.is_empty() {
+        objects.extend(hidden_triggers(tx, table).await?);
     }
     let secondary = table.unique.iter().filter(|index| index.name != "PRIMARY");
     objects.extend(secondary.map(|index| unique_index(table, index)));
@@ -59,6 +58,15 @@ fn unique_index(table: &Table, index: &UniqueIndex) -> TableObject {
     });
     let columns = index.columns.iter().flatten().filter(|_| !index.has_prefix).cloned().collect();
     TableObject::UniqueIndex { name: index.name.clone(), columns, fix }
+}
+
+/// Returns the object that stands for the table's triggers if our account cannot list them.
+pub(crate) async fn hidden_triggers(tx: &mut Tx, table: &Table) -> Result<Option<TableObject>, sqlx::Error> {
+    if sees_triggers(tx, table).await? {
+        return Ok(None);
+    }
+    let fix = format!("GRANT TRIGGER ON {} TO {};", table.sql(), grantee(&tx.server().account));
+    Ok(Some(TableObject::HiddenTriggers { fix }))
 }
 
 /// Returns whether our account has the TRIGGER privilege, without which the server lists no triggers. Unlike

@@ -10,7 +10,7 @@ use oncesink_engine::Failure;
 use super::doubts::{Cause, Causes, Doubts, Evidence, Scope};
 use super::model::{RecordId, RowDoubts, RowNotes, TableModel};
 use super::query::{ComparisonLayout, Identity, LEADING_COLUMNS};
-use super::repair::CORRECTIONS_MAX;
+use super::repair::{COPIES_MAX, CORRECTIONS_MAX, Restraint};
 use super::report::MismatchKind;
 use super::scratch::read_notes;
 use super::sources::{SourcePartition, Sources};
@@ -52,6 +52,17 @@ struct Group {
     absent: Vec<(RowNotes, RowValues)>,
     /// The number of keys that the database considers equal.
     keys: usize,
+    /// The notes of the record that has deleted all rows of the key, apart from the expected ones.
+    deletion: Option<RowNotes>,
+}
+
+impl Group {
+    /// Returns whether there are several ways to pair the remaining expected rows with the stored ones.
+    fn is_ambiguous(&self) -> bool {
+        let expected: u64 = self.expected.values().map(|copies| copies.unmatched).sum();
+        let stored: u64 = self.stored.values().map(|copies| copies.unmatched).sum();
+        expected.saturating_mul(stored) > 1
+    }
 }
 
 /// The comparison of one table.
@@ -62,6 +73,8 @@ pub(super) struct TableComparison<'c, T> {
     /// The causes that can explain any difference, and those that can explain a row without records.
     anywhere: Doubts,
     of_other_rows: Doubts,
+    /// The doubt about a row that may stand in for a skipped record.
+    of_skipped_rows: Doubts,
     /// The causes that make a row unverified even if it matches.
     certain: Doubts,
     identity: RowValues,
@@ -86,6 +99,10 @@ impl<'c, T: Table> TableComparison<'c, T> {
             partitions: sources.of_topics(&model.destination.topics),
             anywhere: causes.select(|reach| reach.scope == Scope::AllRows),
             of_other_rows: causes.select(|reach| reach.scope >= Scope::OtherRows),
+            of_skipped_rows: Doubts::when(
+                causes.0.contains_key(&Cause::SkippedOffsets),
+                Cause::SkippedOffsets,
+            ),
             certain: causes.select(|reach| reach.evidence >= Evidence::Certain),
             identity: Vec::new(),
             group: Group::default(),
@@ -113,6 +130,9 @@ impl<'c, T: Table> TableComparison<'c, T> {
         };
         let mut notes: RowNotes = read_notes(notes)?;
         self.group.keys += usize::from(notes.begins_key);
+        if notes.deletes_others {
+            self.group.deletion = Some(notes.clone());
+        }
         if notes.is_absent {
             self.group.absent.push((notes, owned(values)));
             return Ok(());
@@ -136,7 +156,8 @@ impl<'c, T: Table> TableComparison<'c, T> {
         let of_key = Doubts::when(group.keys > 1, Cause::EqualKeys);
         self.pair_matching(&mut group, of_key);
         let of_group = of_key | self.anywhere;
-        self.pair_differing(&mut group, of_group);
+        let ambiguity = group.is_ambiguous().then_some(Restraint::Ambiguous);
+        self.pair_differing(&mut group, of_group, ambiguity);
         for ((doubts, values), copies) in group.expected.iter().filter(|(_, copies)| copies.unmatched > 0) {
             if doubts.existence.has(Cause::NotOurs) {
                 self.rejected_rows += copies.unmatched;
@@ -149,7 +170,13 @@ impl<'c, T: Table> TableComparison<'c, T> {
                     &Finding { kind: MismatchKind::Matching, ..finding },
                     doubts.existence.within(self.certain),
                 ),
-                false => self.tally.add(&finding, doubts.existence | of_group),
+                false => {
+                    let copies = self.stored_copies(&group, doubts, values);
+                    self.tally.add(
+                        &Finding { copies, restraint: ambiguity, ..finding },
+                        doubts.existence | of_group,
+                    );
+                }
             }
         }
         for (notes, values) in group.absent.iter().filter(|_| group.stored.is_empty()) {
@@ -180,10 +207,52 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 found: Some(&found),
                 labels: copies.take(copies.unmatched),
                 columns: Vec::new(),
-                is_ambiguous: has_distinct_copies && original.is_some(),
+                deleted_by: group.deletion.as_ref().map(|notes| notes.record),
+                copies: Vec::new(),
+                restraint: match has_distinct_copies && original.is_some() {
+                    true => Some(Restraint::Ambiguous),
+                    false => ambiguity.or_else(|| self.restraint_on_delete(&group, &found)),
+                },
             };
-            self.tally.add(&finding, self.doubts_about_extra(&group, &found) | of_group);
+            let skipped = Doubts::when(group.keys == 0 && group.expected.is_empty(), self.of_skipped_rows);
+            self.tally.add(&finding, self.doubts_about_extra(&group, &found) | of_group | skipped);
         }
+    }
+
+    /// Returns the stored rows that match an expected one, but may differ from it in other columns.
+    fn stored_copies(&self, group: &Group, doubts: &RowDoubts, values: &RowValues) -> Vec<RowValues> {
+        if self.layout.identity_columns == self.layout.width() {
+            return Vec::new();
+        }
+        let matching =
+            group.stored.iter().filter(|(found, _)| self.differing(doubts, values, found).is_empty());
+        let rows = matching.flat_map(|(found, copies)| {
+            copies.labels.iter().map(move |labels| [&found[..], &labels[..]].concat())
+        });
+        rows.take(COPIES_MAX + 1).collect()
+    }
+
+    /// Returns why a stored row may be newer than the record that deletes its key.
+    fn restraint_on_delete(&self, group: &Group, found: &RowValues) -> Option<Restraint> {
+        if group.deletion.as_ref()?.doubts.repair.has_pending_write {
+            return Some(Restraint::LaterRecord);
+        }
+        let (_, deleted) = group.absent.first()?;
+        // A delete without a version applies to any row.
+        let mut versions =
+            self.model.destination.versions.iter().filter_map(|column| self.layout.position(*column));
+        let has_version = versions.any(|nth| deleted.get(nth).is_none_or(Option::is_some));
+        (has_version && self.may_have_higher_version(deleted, found)).then_some(Restraint::HigherVersion)
+    }
+
+    /// Returns whether two rows have the same primary key.
+    fn has_same_key(&self, expected: &RowValues, found: &RowValues) -> bool {
+        let is_same = |column: &usize| {
+            self.layout
+                .position(*column)
+                .is_some_and(|nth| nth < expected.len() && expected[nth] == found[nth])
+        };
+        !self.layout.unique.is_empty() && self.layout.unique.iter().all(is_same)
     }
 
     /// Pairs identical rows, and then those that match by the rules of their columns.
@@ -216,7 +285,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
     }
 
     /// Pairs each remaining expected row with the most similar stored row, unless that may be another row.
-    fn pair_differing(&mut self, group: &mut Group, of_group: Doubts) {
+    fn pair_differing(&mut self, group: &mut Group, of_group: Doubts, ambiguity: Option<Restraint>) {
         let is_same_row = matches!(self.layout.identity, Identity::Key | Identity::Unique);
         let left = group.stored.iter().filter(|(found, copies)| {
             copies.unmatched > 0
@@ -241,10 +310,20 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 let all = columns.iter().fold(Doubts::NONE, |all, nth| all | of_column(nth));
                 let count = expected.unmatched.min(stored.unmatched);
                 expected.unmatched -= count;
+                let restraint = match self.may_have_higher_version(values, found) {
+                    true => Some(Restraint::HigherVersion),
+                    false => ambiguity.filter(|_| !self.has_same_key(values, found)),
+                };
                 let finding =
                     Finding::expected(MismatchKind::Different, count, (doubts, values), expected.record);
                 self.tally.add(
-                    &Finding { found: Some(found), labels: stored.take(count), columns, ..finding },
+                    &Finding {
+                        found: Some(found),
+                        labels: stored.take(count),
+                        columns,
+                        restraint,
+                        ..finding
+                    },
                     all,
                 );
             }
@@ -263,6 +342,10 @@ impl<'c, T: Table> TableComparison<'c, T> {
 
     /// Returns the doubts that apply because the stored row may be newer than the known records.
     fn doubts_about_version(&self, doubts: &RowDoubts, expected: &RowValues, found: &RowValues) -> Doubts {
+        Doubts::when(self.may_have_higher_version(expected, found), doubts.newer_row)
+    }
+
+    fn may_have_higher_version(&self, expected: &RowValues, found: &RowValues) -> bool {
         let is_newer = |column: &usize| {
             let position = self.layout.position(*column).filter(|nth| *nth < expected.len());
             position.is_none_or(|nth| {
@@ -273,7 +356,7 @@ impl<'c, T: Table> TableComparison<'c, T> {
                 )
             })
         };
-        Doubts::when(self.model.destination.versions.iter().any(is_newer), doubts.newer_row)
+        self.model.destination.versions.iter().any(is_newer)
     }
 
     /// Returns the causes that can explain a stored row for which no expected row is left.

@@ -1,4 +1,4 @@
-//! Splits a CREATE TABLE statement, for the defaults and constraints that MySQL and SQLite show only there.
+//! Reads the definitions of tables and triggers, for the facts that the catalogs show only there.
 
 use oncesink_mapping::plan::dialect::{SqlDialect, SqlTokenKind};
 
@@ -69,6 +69,23 @@ pub fn is_constant(default: &str, dialect: &SqlDialect) -> bool {
                 SqlTokenKind::Symbol => "(),.+-*/|".contains(token.text),
                 _ => false,
             }))
+}
+
+/// Returns whether the body of a trigger appears to write a table. The body can be in any language, and can
+/// have its statements in strings.
+pub fn writes_table(body: &str, table: &str) -> bool {
+    const KEYWORDS: [&str; 5] = ["insert", "into", "update", "delete", "truncate"];
+    /// The most words from a keyword to its table, as in `DELETE FROM ONLY shop.orders`.
+    const DISTANCE_MAX: usize = 4;
+    let split = |text: &str| {
+        let words = text.split(|next: char| !next.is_alphanumeric() && next != '_');
+        Vec::from_iter(words.filter(|word| !word.is_empty()).map(str::to_lowercase))
+    };
+    let body = split(body);
+    let table = split(table);
+    (0..body.len()).filter(|nth| body[*nth..].starts_with(&table)).any(|nth| {
+        body[nth.saturating_sub(DISTANCE_MAX)..nth].iter().any(|word| KEYWORDS.contains(&word.as_str()))
+    })
 }
 
 fn words<'t>(text: &'t str, dialect: &SqlDialect) -> Vec<&'t str> {

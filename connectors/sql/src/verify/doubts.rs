@@ -30,6 +30,8 @@ pub(super) enum Cause {
     UniqueIndex,
     Cascade,
     RowSecurity,
+    SkippedOffsets,
+    OmittedField,
     /// The database or another program chooses the value. Any value is correct, so this is never reported.
     NotOurs,
 }
@@ -58,6 +60,8 @@ impl Cause {
             Self::UniqueIndex => "unique_index",
             Self::Cascade => "cascade",
             Self::RowSecurity => "row_security",
+            Self::SkippedOffsets => "skipped_offsets",
+            Self::OmittedField => "omitted_field",
         }
     }
 }

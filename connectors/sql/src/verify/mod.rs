@@ -23,6 +23,8 @@ mod scratch;
 mod sources;
 mod table;
 mod tally;
+mod topics;
+mod unwritten;
 mod values;
 mod writers;
 
@@ -33,6 +35,7 @@ use async_trait::async_trait;
 use oncesink_engine::config::{KafkaSection, SinkSection};
 use oncesink_engine::{Failure, SinkError};
 
+pub use self::repair::{OffsetRange, RepairOptions};
 pub use self::report::{
     MismatchCounts, MismatchExample, MismatchKind, RecordCounts, RepairCounts, SinkReport, TableReport,
     VerificationGap, VerifyOutcome,
@@ -40,6 +43,7 @@ pub use self::report::{
 pub use self::run::Verification;
 use crate::Database;
 use crate::offsets::SqlStore;
+use crate::plan::replica::TableObject;
 use crate::plan::{Changes, Column};
 
 /// What to verify, and how much to show.
@@ -52,8 +56,8 @@ pub struct VerifyRequest<'r> {
     pub examples: usize,
     /// Whether examples include the values of the rows, and not only their keys.
     pub shows_values: bool,
-    /// Whether to prepare for [`Verification::repair`].
-    pub plans_repair: bool,
+    /// The repair to prepare for, if any.
+    pub repair: Option<&'r RepairOptions>,
     /// Receives the number of offsets that have been read, and the number that will be read in total.
     pub progress: &'r dyn Fn(u64, u64),
 }
@@ -82,6 +86,13 @@ pub trait VerifiableDatabase: Database {
 
     /// Reads the defaults and constraints of a table.
     async fn rules(tx: &mut Self::Tx, table: &Self::Table) -> Result<TableRules, Failure>;
+
+    /// Reads the foreign keys of a table, and the triggers that fire on it or that write it.
+    async fn objects(tx: &mut Self::Tx, table: &Self::Table) -> Result<Vec<TableObject>, Failure>;
+
+    /// Returns the first statements of a script. They begin a transaction, and make any session read and
+    /// print values as this one does.
+    async fn script_start(tx: &mut Self::Tx) -> Result<String, Failure>;
 
     /// Creates an empty scratch table for `table`, whose last column exists only in the scratch table. It has
     /// the columns of [`TableRules::definitions`], no constraints, and an index on `indexed` unless that is empty.
@@ -115,6 +126,11 @@ pub trait VerifiableDatabase: Database {
 
     /// Returns an expression for the value that has this [`Self::text`] in a column.
     fn value_literal(table: &Self::Table, column: usize, text: &[u8]) -> String;
+
+    /// Returns the condition that a column has exactly this [`Self::text`].
+    fn has_value(table: &Self::Table, column: usize, text: &[u8]) -> String {
+        format!("({}) = {}", Self::text(table, column), Self::text_literal(text))
+    }
 
     /// Returns a query for the number of rows, followed by a checksum of some columns that does not depend on
     /// the order of the rows. A part of the checksum is NULL if it cannot be computed.

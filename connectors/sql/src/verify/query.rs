@@ -7,8 +7,8 @@ use oncesink_engine::Failure;
 use super::model::TableModel;
 use super::values::{ColumnMatchRule, number};
 use super::{RowVisitor, VerifiableDatabase};
-use crate::plan::Table;
 use crate::plan::capability::Class;
+use crate::plan::{AcceptedValueKind, Table};
 
 /// The number of columns before the values in a row of the comparison. They have the rank of its key, its
 /// notes if it is an expected row, and whether it violates a check constraint.
@@ -42,12 +42,11 @@ pub(super) struct ComparisonLayout {
     pub(super) columns: Vec<ComparedColumn>,
     pub(super) identity: Identity,
     pub(super) identity_columns: usize,
-    /// The columns of the primary key that are not compared. They follow the compared ones.
+    /// The columns of the primary key that are not compared. They follow the compared ones. For a repair,
+    /// all other columns that can be written follow too, so that a deleted row can be restored.
     pub(super) labels: Vec<ComparedColumn>,
-    /// The further labels, by which a repair notices that another program has written one of two duplicates.
+    /// The labels by which a repair notices that another program has written one of two duplicates.
     pub(super) unwritten_labels: Range<usize>,
-    /// Whether the identity consists of all columns of the table.
-    pub(super) is_whole_row: bool,
     /// The columns that identify a stored row, if there are any.
     pub(super) unique: Vec<usize>,
     /// The system columns that follow the labels, and identify a stored row for a repair.
@@ -55,6 +54,16 @@ pub(super) struct ComparisonLayout {
 }
 
 impl ComparisonLayout {
+    /// Returns the column at a position in a row.
+    pub(super) fn column(&self, position: usize) -> &ComparedColumn {
+        self.columns.get(position).unwrap_or_else(|| &self.labels[position - self.columns.len()])
+    }
+
+    /// Returns the number of values in a stored row, without its address.
+    pub(super) fn width(&self) -> usize {
+        self.columns.len() + self.labels.len()
+    }
+
     /// Returns the position of a column's value in a row.
     pub(super) fn position(&self, column: usize) -> Option<usize> {
         self.columns.iter().chain(&self.labels).position(|compared| compared.index == column)
@@ -103,9 +112,16 @@ pub(super) fn layout<D: VerifiableDatabase>(
     let has_unique_key = primary.is_empty() && identity == Identity::Key && !destination.replaces;
     let unique = if has_unique_key { first.clone() } else { primary };
     let mut labels = Vec::from_iter(unique.iter().filter(|index| !written.contains(index)).map(column));
-    let key_labels = labels.len();
-    if plans_repair && identity != Identity::Unique && (identity != Identity::Key || destination.replaces) {
-        labels.extend(model.unwritten_columns().iter().filter(|index| !unique.contains(index)).map(column));
+    let mut unwritten_labels = labels.len()..labels.len();
+    if plans_repair {
+        let unwritten = model.unwritten_columns();
+        labels.extend(unwritten.iter().filter(|index| !unique.contains(index)).map(column));
+        unwritten_labels.end = labels.len();
+        let is_left = |index: &usize| {
+            real[*index].takes != AcceptedValueKind::Generated
+                && [&written, &unique, &unwritten].iter().all(|listed| !listed.contains(index))
+        };
+        labels.extend((0..real.len()).filter(is_left).map(|index| column(&index)));
     }
     ComparisonLayout {
         columns: first
@@ -115,9 +131,8 @@ pub(super) fn layout<D: VerifiableDatabase>(
             .collect(),
         identity,
         identity_columns: first.len(),
-        unwritten_labels: key_labels..labels.len(),
+        unwritten_labels,
         labels,
-        is_whole_row: first.len() == real.len(),
         address: if plans_repair && unique.is_empty() { D::ROW_ADDRESS } else { &[] },
         unique,
     }

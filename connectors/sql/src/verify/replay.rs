@@ -17,7 +17,7 @@ use super::VerifiableDatabase;
 use super::doubts::{Cause, Evidence, Scope};
 use super::history::length;
 use super::letters::{self, DeadLetterSummary, ReplayedContent};
-use super::model::{EntryKind, RecordFate, apply_records};
+use super::model::{EntryKind, RecordFate, UnwrittenKind, apply_records};
 use super::run::Verification;
 use super::sources::LogGaps;
 
@@ -82,7 +82,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             lookups.end_after(self.store, LOOKUP_TRANSACTION_MAX).await;
         }
         lookups.end_after(self.store, Duration::ZERO).await;
-        Ok(())
+        self.read_skipped_records().await
     }
 
     async fn replay_part(
@@ -130,6 +130,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
     async fn note_compaction(&mut self, source: usize, part: &Part) -> Result<Vec<i64>, Failure> {
         let (range, mut ends) = (part.interval(), vec![self.sources.partitions[source].gaps.compacted_until]);
         let absent = length(range) - part.read() as u64;
+        self.sources.partitions[source].has_empty_offsets |= absent > 0;
         if absent == 0 || !self.sources.may_be_compacted(&self.logs, source).await? {
             return Ok(ends);
         }
@@ -157,6 +158,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             (&self.sources.partitions[source], part.interval(), &self.request.sink.group);
         let mut letters = letters::letters::<D::Store>(tx, group, &partition.place, range).await?;
         letters.retain(|offset, letter| !partition.history.is_outdated(*offset, letter));
+        let mut rejected = part.clone();
         leave_out(part, |offset| {
             let is_left_out = partition.history.fate(offset, letters.get(&offset)).is_none();
             self.records.dead_letters += u64::from(is_left_out && letters.contains_key(&offset));
@@ -167,6 +169,14 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 letters::replayed_contents::<D::Store>(tx, group, &partition.place, range).await?;
             contents.retain(|offset, _| letters.contains_key(offset));
             *part = with_contents(part, &contents);
+        }
+        if self.request.repair.is_some() && !letters.is_empty() {
+            leave_out(&mut rejected, |offset| {
+                letters
+                    .get(&offset)
+                    .is_none_or(|letter| partition.history.fate(offset, Some(letter)).is_some())
+            });
+            self.note_unwritten(source, &rejected, UnwrittenKind::Pending).await?;
         }
         Ok(letters)
     }

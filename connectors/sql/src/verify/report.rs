@@ -11,7 +11,7 @@ use serde::Serialize;
 pub enum VerifyOutcome {
     /// Everything was compared, and nothing differs.
     Equal,
-    /// No difference was proven, but something could not be compared.
+    /// No difference was found, but something could not be compared.
     Incomplete,
     /// A row is missing, extra or different.
     Different,
@@ -77,7 +77,7 @@ pub struct RecordCounts {
     pub unread: u64,
 }
 
-/// Something that could not be compared.
+/// Something that could not be compared or repaired.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct VerificationGap {
@@ -85,7 +85,7 @@ pub struct VerificationGap {
     pub code: &'static str,
     /// The cause and its consequence.
     pub message: String,
-    /// The number of unverified rows that this cause accounts for.
+    /// The number of rows that this cause accounts for.
     pub rows: u64,
 }
 
@@ -166,6 +166,9 @@ pub struct TableReport {
     /// What a repair would do, if one was requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repairable: Option<RepairCounts>,
+    /// The differences that a repair would leave.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub not_repaired: Vec<VerificationGap>,
 }
 
 /// The numbers of rows that a repair would write.
@@ -200,6 +203,12 @@ pub struct SinkReport {
     /// The number of rows that a repair has written before this comparison.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repaired: Option<u64>,
+    /// The path of the file in which the repair was saved instead of being run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repair_script: Option<String>,
+    /// The path of the file with the SQL that reverses the repair.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reverse_script: Option<String>,
     /// What could not be compared, apart from the limits of single tables.
     pub not_verified: Vec<VerificationGap>,
 }
@@ -225,14 +234,23 @@ impl SinkReport {
             tables,
             stopped_partitions: Vec::new(),
             repaired: None,
+            repair_script: None,
+            reverse_script: None,
             not_verified: limits,
         }
     }
 
     /// Returns whether the sink has stopped or could not be compared at all, which an operator has to fix.
     pub fn needs_attention(&self) -> bool {
-        const CODES: [&str; 6] =
-            ["stopped", "expired_unread", "not_started", "no_table", "unsupported_target", "unreadable_log"];
+        const CODES: [&str; 7] = [
+            "stopped",
+            "expired_unread",
+            "not_started",
+            "no_table",
+            "unusable_table",
+            "unsupported_target",
+            "unreadable_log",
+        ];
         self.not_verified.iter().any(|gap| CODES.contains(&gap.code))
     }
 
@@ -241,6 +259,18 @@ impl SinkReport {
         self.tables
             .iter()
             .any(|table| table.repairable.is_some_and(|counts| counts != RepairCounts::default()))
+    }
+
+    /// Withdraws all corrections, because the sink would not start.
+    pub fn refuse_repair(&mut self, cause: &str) {
+        for table in &mut self.tables {
+            let counts = table.repairable.as_mut().map(std::mem::take).unwrap_or_default();
+            let rows = counts.insert + counts.update + counts.delete;
+            if rows > 0 {
+                let message = format!("the sink would refuse to run: {cause}");
+                table.not_repaired.push(VerificationGap { code: "sink_refused", message, rows });
+            }
+        }
     }
 
     /// Returns the report for a sink that does not write through the bundled table mappings.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use oncesink_engine::store::{Store, StoredSinkName};
 use oncesink_engine::tables::TableOwners;
 use oncesink_engine::verify::TopicRangeReader;
-use oncesink_engine::{Failure, SinkError, SinkSettings, Topics};
+use oncesink_engine::{Class, Failure, SinkSettings, Topics};
 
 use super::doubts::{Cause, Doubts, list};
 use super::history::{self, length};
@@ -14,8 +14,9 @@ use super::repair::{RepairPlan, count_repairs};
 use super::replay::Lookups;
 use super::report::{RecordCounts, SinkReport, VerificationGap};
 use super::sources::{SourceTopic, Sources};
+use super::topics::{is_outage, open, open_usable};
 use super::writers::{OtherWriters, note_shared_partitions};
-use super::{VerifiableDatabase, VerifyRequest};
+use super::{VerifiableDatabase, VerifyRequest, scratch};
 use crate::TableSink;
 use crate::offsets::SqlStore;
 use crate::plan::{ConfiguredTableMappings, Table};
@@ -42,6 +43,8 @@ pub struct Verification<'r, D: VerifiableDatabase> {
     pub(super) offsets_read: u64,
     /// The corrections that the last comparison has found.
     pub(super) plan: RepairPlan,
+    /// The topics that were named or had stored offsets at the start, including those that cannot be written.
+    known_topics: BTreeSet<String>,
     owners: TableOwners,
     /// Whether a reset, a replay of dead letters or a change of a table has made the replay useless.
     is_outdated: bool,
@@ -59,8 +62,9 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let topics = Topics::parse(&section.topics).map_err(Failure::fatal)?;
         let histories = history::read::<D::Store>(&mut tx, &section.group).await?;
         let stored = histories.keys().map(|place| &place.topic).filter(|topic| topics.select(topic));
-        let names = BTreeSet::from_iter(stored.chain(topics.names()).map(ToString::to_string));
-        let sink = open::<D>(&mut tx, request, Vec::from_iter(names.clone())).await?;
+        let known_topics = BTreeSet::from_iter(stored.chain(topics.names()).map(ToString::to_string));
+        let mut names = known_topics.clone();
+        let sink = open_usable::<D>(&mut tx, request, &mut names).await?;
         let mut tables = models::<D>(&mut tx, request, &sink, &names).await?;
         if !store.is_replica() {
             link_cascades::<D::Store, _>(&mut tx, &mut tables).await?;
@@ -101,6 +105,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             records: RecordCounts::default(),
             offsets_read: 0,
             plan: RepairPlan::default(),
+            known_topics,
             owners,
             is_outdated: false,
         })
@@ -118,6 +123,9 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             }
             self.tables.iter_mut().for_each(|table| table.recent = None);
             self.approach().await?;
+            if self.request.repair.is_some() {
+                self.read_backlog().await?;
+            }
             let mut tx = D::snapshot(self.store).await?;
             let is_current = self.read_history(&mut tx).await? && self.has_same_tables(&mut tx).await?;
             let report = if is_current { Some(self.compare_in(&mut tx).await?) } else { None };
@@ -163,7 +171,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let topics = Topics::parse(&self.request.sink.topics).map_err(Failure::fatal)?;
         // A pattern may have matched a new topic that writes one of the same tables.
         let has_new_topic = histories.iter().any(|(place, history)| {
-            let is_new = !self.sources.topics.contains_key(&place.topic) && topics.select(&place.topic);
+            let is_new = !self.known_topics.contains(&*place.topic) && topics.select(&place.topic);
             let sink = history.sink.as_deref().filter(|_| is_new).and_then(StoredSinkName::parse);
             sink.is_some_and(|sink| self.tables.iter().any(|model| sink.has_table(&model.table().display())))
         });
@@ -179,7 +187,12 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
 
     async fn has_same_tables(&mut self, tx: &mut D::Tx) -> Result<bool, Failure> {
         let names = self.sources.topics.keys().map(ToString::to_string).collect();
-        let now = open::<D>(tx, self.request, names).await?.mappings().destinations();
+        let now = match open::<D>(tx, self.request, names).await {
+            Ok(sink) => sink.mappings().destinations(),
+            Err(failure) if is_outage(&failure) => return Err(failure),
+            // A table has become unusable, which the next attempt reports.
+            Err(_) => Vec::new(),
+        };
         self.is_outdated |= now.len() != self.tables.len()
             || now.iter().zip(&self.tables).any(|(now, model)| !D::is_same(&now.table, model.table()));
         Ok(!self.is_outdated)
@@ -202,19 +215,32 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             ..self.records
         };
         let mut tables = Vec::new();
+        let mut gaps = self.uncovered_topics(tx).await?;
         for index in 0..self.tables.len() {
             let compared = self.compare_table(tx, index, &mut causes, &mut records).await;
             let model = &mut self.tables[index];
-            tables.push(
-                compared
-                    .map_err(|failure| failure.context(&format!("comparing {}", model.table().display())))?,
-            );
-            model.recent = self.request.plans_repair.then(RecentChanges::default);
+            model.recent = self.request.repair.map(|_| RecentChanges::default());
+            let name = model.table().display();
+            match compared {
+                Ok(report) => tables.push(report),
+                Err(failure) => {
+                    if is_outage(&failure)
+                        || failure.class == Class::Fatal
+                        || scratch::abandon::<D>(tx).await.is_err()
+                    {
+                        return Err(failure.context(&format!("comparing {name}")));
+                    }
+                    gaps.push(VerificationGap::new(
+                        "unusable_table",
+                        format!("table {name} was not compared: {failure}"),
+                    ));
+                }
+            }
         }
         tables.sort_by(|one, other| one.table.cmp(&other.table));
         let stopped = self.sources.partitions.iter().filter(|partition| partition.history.is_stopped);
         let stopped = Vec::from_iter(stopped.map(|partition| partition.place.to_string()));
-        let mut gaps = self.gaps(&stopped);
+        gaps.extend(self.gaps(&stopped));
         gaps.extend(writers.expired_before_start(section, &self.sources));
         Ok(SinkReport {
             stopped_partitions: stopped,
@@ -225,14 +251,6 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
     /// Returns what could not be compared and belongs to no existing table.
     fn gaps(&self, stopped: &[String]) -> Vec<VerificationGap> {
         let mut gaps = Vec::new();
-        if self.sources.partitions.is_empty() {
-            let message = format!(
-                "the consumer group {} has no stored offsets for these topics, so there are no records to \
-                 compare",
-                self.request.sink.group
-            );
-            gaps.push(VerificationGap::new("not_started", message));
-        }
         if let Some(stopped) = list(stopped) {
             let status = oncesink_engine::command_hints::command("status");
             let message = format!(
@@ -272,25 +290,6 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
     }
 }
 
-async fn open<D: VerifiableDatabase>(
-    tx: &mut D::Tx,
-    request: &VerifyRequest<'_>,
-    topics: Vec<String>,
-) -> Result<TableSink<D, ConfiguredTableMappings>, Failure> {
-    let keys = request
-        .sink
-        .sink_config::<ConfiguredTableMappings>()
-        .map_err(|error| Failure::fatal(error.to_string()))?;
-    // Rolling back to this savepoint releases the locks that reading the catalog has taken.
-    D::execute(tx, "SAVEPOINT oncesink_reading").await?;
-    let sink = TableSink::open(&keys, &topics, tx).await.map_err(|error| match error {
-        SinkError::Failed(failure) => failure,
-        SinkError::Bad(_) => Failure::fatal("the sink reported a bad record before it had read any"),
-    })?;
-    D::execute(tx, "ROLLBACK TO SAVEPOINT oncesink_reading; RELEASE SAVEPOINT oncesink_reading").await?;
-    Ok(sink)
-}
-
 async fn models<D: VerifiableDatabase>(
     tx: &mut D::Tx,
     request: &VerifyRequest<'_>,
@@ -302,6 +301,9 @@ async fn models<D: VerifiableDatabase>(
     for destination in mappings.destinations() {
         let rules = D::rules(tx, &destination.table).await?;
         let mut model = TableModel::new(models.len(), destination, rules, request.sink);
+        if request.repair.is_some() {
+            model.objects = D::objects(tx, model.table()).await?;
+        }
         statements.iter().for_each(|statement| model.note_statement(statement, D::DIALECT));
         // A record that a statement rejects has no row in this table either.
         if model.skips_bad_records

@@ -111,6 +111,14 @@ impl<D: VerifiableDatabase> ScratchTable<D> {
     }
 }
 
+/// Makes a transaction usable again after a statement has failed between the creation and the removal of a
+/// scratch table.
+pub(super) async fn abandon<D: VerifiableDatabase>(tx: &mut D::Tx) -> Result<(), Failure> {
+    D::execute(tx, "ROLLBACK TO SAVEPOINT oncesink_scratch; RELEASE SAVEPOINT oncesink_scratch")
+        .await
+        .map(drop)
+}
+
 /// Reads the notes of a row.
 pub(super) fn read_notes<N: DeserializeOwned>(text: &[u8]) -> Result<N, Failure> {
     hex::decode(text).ok().and_then(|bytes| postcard::from_bytes(&bytes).ok()).ok_or_else(invalid_notes)

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::kafka::TopicState;
 use oncesink_engine::position::{Interval, StartPolicy, after};
+use oncesink_engine::store::events::EventKind;
 use oncesink_engine::store::is_same_cluster;
 use oncesink_engine::verify::TopicRangeReader;
 use oncesink_engine::{Failure, TopicPartition};
@@ -39,14 +40,22 @@ pub(super) struct SourcePartition {
     pub(super) history: PartitionHistory,
     /// The offset up to which the partition has been replayed.
     pub(super) position: i64,
+    /// The offset up to which the keys of the skipped records have been read.
+    pub(super) skipped_position: i64,
     pub(super) gaps: LogGaps,
     /// The numbers of offsets that retention has removed, and that compaction may have.
     pub(super) expired: u64,
     pub(super) compacted: u64,
+    /// Whether some offsets have no record. The topic may have been compacted, whatever its policy is today.
+    pub(super) has_empty_offsets: bool,
     /// Whether the topic has gaps, and its cleanup policy could not be read.
     pub(super) is_policy_unknown: bool,
     pub(super) has_duplicates: bool,
     is_caught_up: bool,
+    /// Whether Kafka has deleted records before the sink read them.
+    has_lost_records: bool,
+    /// The committed records beyond the stored offset, without those whose keys a repair has read.
+    pub(super) backlog: Interval,
     /// Why the stored offset does not refer to the records that the partition has now.
     pub(super) mismatch: Option<String>,
     /// The sink did not start at the beginning, and the offset at which it started is not recorded.
@@ -60,12 +69,16 @@ impl SourcePartition {
             place,
             history,
             position: 0,
+            skipped_position: 0,
             gaps: LogGaps::default(),
             expired: 0,
             compacted: 0,
+            has_empty_offsets: false,
             is_policy_unknown: false,
             has_duplicates: false,
             is_caught_up: false,
+            has_lost_records: false,
+            backlog: Interval { from: 0, to: 0 },
             mismatch: None,
             has_unknown_start: false,
         }
@@ -79,6 +92,21 @@ impl SourcePartition {
     /// Returns whether the sink has written every record from its start to the end of the log.
     pub(super) fn is_fully_written(&self) -> bool {
         self.is_caught_up && !self.has_duplicates && !self.history.has_letters && self.history.skipped() == 0
+    }
+
+    /// Returns whether the sink cannot continue from the stored offset.
+    pub(super) fn is_stuck(&self) -> bool {
+        self.history.is_stopped || self.has_lost_records || self.mismatch.is_some()
+    }
+
+    /// Returns the ranges that the stored offset has jumped over. If it was moved with SQL, the records are
+    /// expected and replayed instead.
+    pub(super) fn skipped_ranges(&self) -> impl Iterator<Item = Interval> {
+        self.history
+            .jumped_over()
+            .into_iter()
+            .filter(|jump| jump.kind != EventKind::Moved)
+            .map(|jump| jump.range)
     }
 
     /// Returns the ranges that the sink has read and that have not been replayed.
@@ -194,6 +222,9 @@ impl Sources {
                 continue;
             };
             partition.is_caught_up = ends.last_stable <= stored;
+            partition.has_lost_records = stored < ends.log_start;
+            partition.backlog.from = partition.backlog.from.max(stored).max(ends.log_start);
+            partition.backlog.to = ends.last_stable;
             if partition.pending().last().is_some_and(|range| range.to > ends.last_stable) {
                 partition.mismatch =
                     Some(format!("the committed records of {place} end before an offset that was read"));

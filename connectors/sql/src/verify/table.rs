@@ -5,7 +5,7 @@ use oncesink_engine::Failure;
 use super::compare::TableComparison;
 use super::doubts::{Cause, Causes, Doubts, Evidence, Scope};
 use super::model::{ExpectedRow, ExpectedRows};
-use super::repair::TablePlan;
+use super::repair::TablePlanner;
 use super::report::{RecordCounts, TableReport, VerificationGap, VerifyOutcome};
 use super::run::Verification;
 use super::scratch::ScratchTable;
@@ -42,9 +42,12 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             );
         }
         let (model, causes) = (&self.tables[index], &causes[index]);
-        let layout = query::layout::<D>(model, self.request.plans_repair);
-        let mut plan = self.request.plans_repair.then(|| TablePlan::new(model, self.plan.room()));
-        let tally = Tally::new(&layout, causes, &self.sources, self.request, plan.as_mut());
+        let layout = query::layout::<D>(model, self.request.repair.is_some());
+        let mut planner = self
+            .request
+            .repair
+            .map(|options| TablePlanner::new(model, &self.sources, options, self.plan.room()));
+        let tally = Tally::new(&layout, causes, &self.sources, self.request, planner.as_mut());
         let mut comparison = TableComparison::new(model, &layout, causes, &self.sources, tally);
         let has_unverified =
             !loaded.doubts.within(causes.select(|reach| reach.evidence >= Evidence::Certain)).is_empty();
@@ -90,9 +93,10 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             examples,
             unverified_examples,
             not_verified: gaps,
-            repairable: plan.as_ref().map(TablePlan::counts),
+            repairable: planner.as_ref().map(TablePlanner::counts),
+            not_repaired: planner.as_ref().map(TablePlanner::left_rows).unwrap_or_default(),
         };
-        self.plan.tables.extend(plan.map(|plan| (layout, plan)));
+        self.plan.tables.extend(planner.map(|planner| planner.into_plan(layout)));
         Ok(report)
     }
 
@@ -108,8 +112,14 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         'attempts: loop {
             let (mut scratch, mut loaded) =
                 (ScratchTable::create(tx, &self.tables[index], &[]).await?, Loaded::default());
-            let mut expected =
-                ExpectedRows::new(&self.tables, causes, index, &self.sources, &mut self.storage)?;
+            let mut expected = ExpectedRows::new(
+                &self.tables,
+                causes,
+                index,
+                &self.sources,
+                &mut self.storage,
+                self.request.repair.is_some(),
+            )?;
             while let Some(chunk) = expected.next()? {
                 let mut rows = Vec::with_capacity(chunk.len());
                 for ExpectedRow { row, notes } in chunk {

@@ -9,7 +9,7 @@ use super::VerifyRequest;
 use super::doubts::{Cause, Causes, Doubts, Evidence};
 use super::model::{RecordId, RowDoubts};
 use super::query::{ComparedColumn, ComparisonLayout, Identity};
-use super::repair::TablePlan;
+use super::repair::{Restraint, TablePlanner};
 use super::report::{MismatchCounts, MismatchExample, MismatchKind, ValuesByColumn, VerificationGap};
 use super::sources::Sources;
 use super::values::RowValues;
@@ -26,8 +26,12 @@ pub(super) struct Finding<'r> {
     pub(super) labels: Vec<RowValues>,
     /// The positions at which the rows differ.
     pub(super) columns: Vec<usize>,
-    /// Whether the rows are duplicates that differ in columns which are not compared.
-    pub(super) is_ambiguous: bool,
+    /// The record that deletes an extra row.
+    pub(super) deleted_by: Option<RecordId>,
+    /// The stored rows that have the values of a missing row, each with its labels.
+    pub(super) copies: Vec<RowValues>,
+    /// What the comparison has noticed that rules out a correction.
+    pub(super) restraint: Option<Restraint>,
 }
 
 impl<'r> Finding<'r> {
@@ -45,7 +49,9 @@ impl<'r> Finding<'r> {
             found: None,
             labels: Vec::new(),
             columns: Vec::new(),
-            is_ambiguous: false,
+            deleted_by: None,
+            copies: Vec::new(),
+            restraint: None,
         }
     }
 
@@ -91,7 +97,7 @@ pub(super) struct Tally<'t> {
     unverified: BTreeMap<UnverifiedClass, Rows>,
     /// All causes of the limited classes.
     limited: Doubts,
-    plan: Option<&'t mut TablePlan>,
+    planner: Option<&'t mut TablePlanner>,
 }
 
 /// The result of a tally.
@@ -108,7 +114,7 @@ impl<'t> Tally<'t> {
         causes: &'t Causes,
         sources: &'t Sources,
         request: &VerifyRequest<'_>,
-        plan: Option<&'t mut TablePlan>,
+        planner: Option<&'t mut TablePlanner>,
     ) -> Self {
         let (differences, unverified) = Default::default();
         Self {
@@ -120,7 +126,7 @@ impl<'t> Tally<'t> {
             differences,
             unverified,
             limited: Doubts::NONE,
-            plan,
+            planner,
         }
     }
 
@@ -132,9 +138,10 @@ impl<'t> Tally<'t> {
         }
         let cause = self.causes.first(doubts);
         let rows = if doubts.is_empty() {
-            self.plan.iter_mut().for_each(|plan| plan.add(self.layout, finding));
+            self.planner.iter_mut().for_each(|planner| planner.add(self.layout, finding));
             self.differences.entry(kind).or_default()
         } else {
+            self.planner.iter_mut().for_each(|planner| planner.note_unverified(self.layout, finding));
             let is_limited = differs && cause.is_some() && self.causes.rows_max(doubts).is_some();
             self.limited |= Doubts::when(is_limited, doubts);
             self.unverified
@@ -159,6 +166,7 @@ impl<'t> Tally<'t> {
                 (surplus - moved, rows.count - moved, differences.count + moved);
             differences.examples.extend(rows.examples.drain(..rows.examples.len().min(moved as usize)));
             differences.examples.truncate(self.examples_max);
+            self.planner.iter_mut().for_each(|planner| planner.note_surplus(class.kind, moved));
         }
     }
 
@@ -168,9 +176,10 @@ impl<'t> Tally<'t> {
         let count: u64 = extra.clone().map(|(_, rows)| rows.count).sum();
         let is_accounted_for = count == 0
             || (extra.clone().all(|(class, _)| class.is_limited)
+                && !self.limited.has(Cause::SkippedOffsets)
                 && self.causes.rows_max(self.limited) == Some(count));
-        self.plan.iter_mut().for_each(|plan| plan.pair_edited_rows(self.layout, is_accounted_for));
         self.enforce_limits();
+        self.planner.iter_mut().for_each(|planner| planner.leave_edited_rows(self.layout, is_accounted_for));
         let count = |kind| self.differences.get(&kind).map_or(0, |rows| rows.count);
         let counts = MismatchCounts {
             missing: count(MismatchKind::Missing),

@@ -54,6 +54,8 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) version: Option<RowVersion>,
     /// The row is a snapshot event that replaces the stored version, even if that is higher.
     pub(crate) clears_version: bool,
+    /// Fields without a column are accepted, whatever the option `unknown_fields` says.
+    pub(crate) accepts_unknown_fields: bool,
 }
 
 impl<'b> RowBuilder<'b> {
@@ -70,6 +72,7 @@ impl<'b> RowBuilder<'b> {
             omitted_required: None,
             version: None,
             clears_version: false,
+            accepts_unknown_fields: false,
         }
     }
 

@@ -30,6 +30,12 @@ pub struct DestinationTable<T> {
     pub computed: BTreeSet<usize>,
     /// The columns that a record can fill.
     pub mapped: BTreeSet<usize>,
+    /// The columns that some mapping can fill with a constant from the configuration.
+    pub constants: BTreeSet<usize>,
+    /// The columns that some mapping sets to NULL if a record lacks their field.
+    pub optional: BTreeSet<usize>,
+    /// Some mapping copies a table of another database.
+    pub is_copy: bool,
     /// The columns of the option `newer`.
     pub versions: BTreeSet<usize>,
     /// The most rows that one value can write or delete, or `None` if there is no limit.
@@ -83,6 +89,12 @@ impl<T: Table> DestinationTable<T> {
                 .clone()
                 .filter(|column| each().any(|mapping| mapping.sources[*column].is_some()))
                 .collect(),
+            constants: columns
+                .clone()
+                .filter(|column| each().any(|mapping| has_constant(mapping, *column)))
+                .collect(),
+            optional: each().flat_map(|mapping| mapping.optional.clone()).collect(),
+            is_copy: each().any(|mapping| mapping.section.is_copy()),
             versions: each().filter_map(|mapping| mapping.merge.version).collect(),
             rows_per_value: most_rows.filter(|_| each().all(|mapping| mapping.section.rows.is_none())),
             replaces: each().any(Mapping::replaces),
@@ -119,6 +131,11 @@ impl<T: Table> DestinationTable<T> {
         }
         Some(key)
     }
+}
+
+fn has_constant<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+    let mut sources = mapping.sources[column].iter().flat_map(ColumnSource::each);
+    sources.any(|source| matches!(source, ColumnSource::Constant(_)))
 }
 
 fn must_start_empty<T: Table>(mapping: &Mapping<T>) -> bool {

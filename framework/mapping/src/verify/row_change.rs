@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::{BadRecord, Failure, Record};
+use oncesink_engine::{BadRecord, Failure, Reason, Record};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
@@ -147,12 +147,15 @@ pub struct RowChange {
 pub struct RecordChanges {
     /// The changes in their order.
     pub changes: Vec<RowChange>,
-    /// The reason code, if the mappings reject the record.
+    /// The reason code, if the mappings reject the record for more than its unknown fields.
     pub rejection: Option<&'static str>,
     /// Whether the record may have further changes, because it could not be read to its end.
     pub is_incomplete: bool,
     /// Whether the record is an array or a sequence of values.
     pub has_several_values: bool,
+    /// Whether the mappings reject fields that have no column. The changes then have the other fields,
+    /// because the columns may have been dropped or renamed after the record was written.
+    pub has_unknown_fields: bool,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -187,7 +190,13 @@ impl<T: Table> TopicMappings<T> {
                 if is_first {
                     row.cells.fill(None);
                 }
-                let built = row.build(step);
+                let mut built = row.build(step);
+                if built.as_ref().is_err_and(|bad| bad.reason == Reason::UnknownField) {
+                    found.has_unknown_fields = true;
+                    row.accepts_unknown_fields = true;
+                    built = row.build(step);
+                    row.accepts_unknown_fields = false;
+                }
                 let encoded = buffers.encode(step, row);
                 let bad = built.and(encoded).err();
                 found.has_several_values |= step.input.nth.is_some();

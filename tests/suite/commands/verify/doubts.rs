@@ -9,8 +9,6 @@ use crate::harness::{Mysql, Sqlite, ended, on_all};
 
 on_all!(an_opening_balance_is_unverified, an_expired_record_explains_only_rows_with_higher_versions);
 
-const KEYLESS: &str = "CREATE TABLE t (id integer, n integer)";
-
 #[tokio::test(flavor = "multi_thread")]
 async fn one_expired_record_explains_one_row() {
     let pipeline = pipeline::<Schema>(1, KEYLESS, INSERT).await;
@@ -102,14 +100,10 @@ async fn versions_order_only_the_columns_of_the_newest_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_with_a_dropped_column_leaves_only_its_key_unverified() {
-    let pipeline = pipeline::<Schema>(1, &format!("{KEYED}; ALTER TABLE t ADD old integer"), UPSERT).await;
-    load(
-        &pipeline,
-        [numbered(0, 1, 1), numbered(0, 2, 2), Record::to(0).key("3").value(r#"{"n":3,"old":3}"#)],
-    )
-    .await;
-    pipeline.schema.execute("ALTER TABLE t DROP old").await;
+async fn a_record_that_a_narrowed_column_rejects_leaves_only_its_key_unverified() {
+    let pipeline = pipeline::<Schema>(1, KEYED, UPSERT).await;
+    load(&pipeline, [numbered(0, 1, 1), numbered(0, 2, 2), numbered(0, 3, 70_000)]).await;
+    pipeline.schema.execute("ALTER TABLE t ALTER n TYPE smallint USING least(n, 9)").await;
     verify(&pipeline, "exit 4, unverified 1, rejected_records").await;
     pipeline.schema.execute("DELETE FROM t").await;
     verify(&pipeline, "exit 1, missing 2, unverified 1, rejected_records").await;
@@ -132,6 +126,9 @@ async fn a_rebuilt_table_has_no_other_writer_but_may_lack_expired_records() {
     rebuild("'t2'", "verify").await.failed(4, "/0 before offset 3");
     pipeline.schema.execute("ALTER TABLE t RENAME TO t1; ALTER TABLE t2 RENAME TO t").await;
     rebuild("'t'", "reset @ --to stored --reason swapped").await.done();
+    pipeline.schema.execute("INSERT INTO t SELECT * FROM t1 WHERE id < 3").await;
+    rebuild("'t'", "verify --repair --yes").await.failed(1, "not repaired (3 rows): no record deletes");
+    assert_eq!(pipeline.schema.count("t").await, 5);
     pipeline.schema.execute("DELETE FROM t; INSERT INTO t VALUES (9, 9)").await;
     rebuild("'t'", "verify").await.failed(1, "2 missing, 1 extra, 0 different (");
 }

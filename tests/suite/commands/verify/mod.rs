@@ -2,23 +2,30 @@
 
 mod accounting;
 mod compaction;
+mod coverage;
 mod doubts;
 mod histories;
 mod limits;
+mod migrations;
 mod modes;
+mod other_writers;
 mod repair;
 mod running;
+mod scripts;
 mod snapshots;
 
+use oncesink_test_support::database::{Printed, Session};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Stream;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
+use crate::harness::{PATIENCE, TestDatabase, TestPipeline, ended};
 
 const EQUAL: &str = "exit 0";
 const KEYED: &str = "CREATE TABLE t (id integer PRIMARY KEY, n integer)";
 const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
+const KEYLESS: &str = "CREATE TABLE t (id integer, n integer)";
+const COPY: &str = "table = { table = 't', format = 'debezium' }";
 const INSERT: &str = "table = { table = 't' }";
 
 /// Returns a pipeline with these tables, and these lines in the section of its sink.
@@ -79,6 +86,48 @@ async fn verify<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &str) -> 
     }
     assert_eq!(summary.join(", "), expected);
     sink.clone()
+}
+
+/// Repairs the sink with some further flags. `expected` lists the exit code, the number of repaired rows, and
+/// the number of rows that were left for each reason.
+async fn repair<P: TestDatabase>(pipeline: &TestPipeline<P>, flags: &[&str], expected: &str) {
+    let launch = pipeline.command(&[&["verify", "--repair", "--yes", "--json"], flags].concat());
+    let output = ended(launch.run(PATIENCE).await);
+    let all: Value = serde_json::from_str(&output.out).expect(&output.err);
+    let sink = &all["sinks"][0];
+    let mut summary = vec![format!("exit {}", output.code)];
+    summary.extend(sink["repaired"].as_u64().map(|rows| format!("repaired {rows}")));
+    for table in sink["tables"].as_array().into_iter().flatten() {
+        let left = table["not_repaired"].as_array().into_iter().flatten();
+        summary.extend(left.map(|left| format!("{} {}", left["code"].as_str().unwrap(), left["rows"])));
+    }
+    assert_eq!(summary.join(", "), expected, "{}\n{}", output.err, output.out);
+}
+
+/// Returns the sorted rows of a table, with all columns as the database prints them.
+async fn contents<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str) -> Vec<Printed> {
+    let mut session = Session::open(pipeline.schema.url()).await.unwrap();
+    let mut rows = session.printed(&format!("SELECT * FROM {table}")).await;
+    rows.sort();
+    rows
+}
+
+/// Checks the result of a repair, and that it changes nothing in the table `t`.
+async fn repair_nothing<P: TestDatabase>(pipeline: &TestPipeline<P>, expected: &str) {
+    let before = contents(pipeline, "t").await;
+    repair(pipeline, &[], expected).await;
+    assert_eq!(contents(pipeline, "t").await, before);
+}
+
+/// Returns a record whose key is the field `id` of its value.
+fn keyed(value: Value) -> Record {
+    Record::to(0).key(value["id"].to_string()).value(value.to_string())
+}
+
+/// Returns a Debezium event that writes a row.
+fn change_event(row: Value) -> Record {
+    let value = json!({ "op": "u", "before": null, "after": row, "source": { "lsn": 1 } });
+    Record::to(0).key(json!({ "id": row["id"] }).to_string()).value(value.to_string())
 }
 
 #[tokio::test(flavor = "multi_thread")]

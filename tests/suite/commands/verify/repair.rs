@@ -1,4 +1,4 @@
-//! `verify --repair` corrects proven differences, and nothing else.
+//! `verify --repair` corrects the rows that a record contradicts, and nothing else.
 
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
@@ -12,13 +12,10 @@ on_pooler!(a_table_without_a_key_is_repaired_after_a_confirmation);
 async fn a_table_without_a_key_is_repaired_after_a_confirmation<P: TestDatabase>() {
     let pipeline = pipeline::<P>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;
     load(&pipeline, [1, 2, 2, 3].map(|id| numbered(0, id, id))).await;
-    pipeline
-        .schema
-        .execute("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (2, 2); UPDATE t SET n = 0 WHERE id = 3")
-        .await;
-    pipeline.cli("verify --repair").await.failed(1, "a repair would insert 1 row, update 1 and delete 1");
-    assert_eq!(pairs(&pipeline).await, ["2=2", "2=2", "2=2", "3=0"]);
-    pipeline.cli("verify --repair --yes --reason ticket-7").await.failed(0, "repaired 3 rows");
+    pipeline.schema.execute("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (2, 2)").await;
+    pipeline.cli("verify --repair").await.failed(1, "a repair would insert 1 row, update 0 and delete 1");
+    assert_eq!(pairs(&pipeline).await, ["2=2", "2=2", "2=2", "3=3"]);
+    pipeline.cli("verify --repair --yes --reason ticket-7").await.failed(0, "repaired 2 rows");
     assert_eq!(pairs(&pipeline).await, ["1=1", "2=2", "2=2", "3=3"]);
     let events = pipeline.cli("events").await.done();
     assert!(events.contains("repaired") && events.contains("t: ticket-7"), "{events}");
@@ -28,7 +25,7 @@ async fn no_cascade_or_constraint_spoils_other_rows<P: TestDatabase>() {
     let tables = "CREATE TABLE t (id integer PRIMARY KEY, n integer UNIQUE);
                   CREATE TABLE notes (id integer, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)";
     let pipeline = pipeline::<P>(1, tables, UPSERT).await;
-    load(&pipeline, [numbered(0, 1, 1), numbered(0, 2, 2)]).await;
+    load(&pipeline, [numbered(0, 1, 1), numbered(0, 2, 2), tombstone(0, 8), tombstone(0, 9)]).await;
     pipeline
         .schema
         .execute("DELETE FROM t; INSERT INTO t VALUES (8, 8), (9, 1); INSERT INTO notes VALUES (9)")
@@ -46,13 +43,14 @@ async fn a_terminal_is_asked_for_the_confirmation() {
     let folder = Folder::new();
     folder.write("oncesink.toml", pipeline.config());
     for (answer, code, rows) in [("no", 1, 0), ("yes", 0, 1)] {
-        folder
+        let said = folder
             .says(
                 &format!("echo {answer} | script -qec 'oncesink verify --repair' /dev/null"),
                 code,
                 "Type yes",
             )
             .await;
+        assert!(said.split("Type yes").next().unwrap().contains("erased on request"), "{said}");
         assert_eq!(pipeline.schema.count("t").await, rows);
     }
 }
@@ -67,18 +65,20 @@ async fn what_other_programs_have_written_survives_in_a_table_without_a_key() {
         assert_eq!(command(&pipeline, "verify --repair --yes").await.0, code, "{damage}");
         pipeline.schema.texts("SELECT concat(nr, ':', n, note) FROM t ORDER BY nr").await.join(" ")
     };
-    assert_eq!(repair("UPDATE t SET n = 9, note = 'x' WHERE id < 3", 0).await, "1:1x 2:2x 3:3 4:4");
+    // Inserting the missing rows would duplicate the edited ones.
+    assert_eq!(repair("UPDATE t SET n = 9, note = 'x' WHERE id < 3", 1).await, "1:9x 2:9x 3:3 4:4");
+    pipeline.schema.execute("UPDATE t SET n = id").await;
     // Only the copies of row 4 are interchangeable.
     assert_eq!(
         repair("INSERT INTO t VALUES (5, 3, 3, 'y'), (6, 4, 4, NULL)", 1).await,
         "1:1x 2:2x 3:3 4:4 5:3y"
     );
-    let rejected =
-        "DELETE FROM t WHERE nr = 5; UPDATE t SET n = 0 WHERE id = 4; ALTER TABLE t ADD CHECK (n < 4)";
-    assert_eq!(repair(rejected, 1).await, "1:1x 2:2x 3:3 4:0");
     // The edited row cannot be told from that of the expired record.
     pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
-    assert_eq!(repair("ALTER TABLE t DROP CONSTRAINT t_n_check", 1).await, "1:1x 2:2x 3:3 4:0");
+    assert_eq!(
+        repair("DELETE FROM t WHERE nr = 5; UPDATE t SET n = 0 WHERE id = 4", 1).await,
+        "1:1x 2:2x 3:3 4:0"
+    );
     assert_eq!(repair("DELETE FROM t WHERE id = 4", 4).await, "1:1x 2:2x 3:3 5:4");
 }
 
@@ -90,14 +90,14 @@ async fn a_row_is_not_inserted_if_an_expired_record_may_have_had_more() {
         load(&pipeline, [numbered(0, 1, 5), Record::to(0).key("1").value(last)]).await;
         pipeline.kafka.delete_records(&pipeline.topic, 0, 1).await;
         pipeline.schema.execute("DELETE FROM t").await;
-        pipeline.cli("verify --repair --yes").await.failed(1, "do not show how to correct");
+        repair_nothing(&pipeline, "exit 1, incomplete_row 1").await;
     }
 }
 
 /// Damages every row, and writes a newer record for each one after the repair has been planned.
-async fn with_newer_records<P: TestDatabaseServer>(lines: &str, records: Vec<Record>, expected: &[&str]) {
-    let mut pipeline = pipeline::<P>(1, KEYED, lines).await;
-    load(&pipeline, (1..4).map(|id| numbered(0, id, 1))).await;
+async fn with_newer_records<P: TestDatabaseServer>(records: Vec<Record>, expected: &[&str]) {
+    let mut pipeline = pipeline::<P>(1, KEYED, UPSERT).await;
+    load(&pipeline, (1..4).map(|id| numbered(0, id, 1)).chain([tombstone(0, 9)])).await;
     pipeline.schema.execute("DELETE FROM t; INSERT INTO t VALUES (1, 7), (3, 7), (9, 7)").await;
     let proxy = Proxy::start(&pipeline.url);
     proxy.arm(Point::Statement("ORDER BY partition_id FOR".into()), Action::Hold);
@@ -117,10 +117,55 @@ async fn with_newer_records<P: TestDatabaseServer>(lines: &str, records: Vec<Rec
 async fn a_newer_record_is_never_overwritten() {
     // These records have the damaged values, so the rows themselves do not show that they were written.
     let records = || vec![numbered(0, 1, 7), tombstone(0, 2), numbered(0, 9, 7)];
-    let sums = UPSERT.replace(" }", ", columns.n.add = true }");
     tokio::join!(
-        with_newer_records::<Schema>(UPSERT, records(), &["1=7", "3=1", "9=7"]),
-        with_newer_records::<Mysql>(UPSERT, records(), &["1=7", "3=1", "9=7"]),
-        with_newer_records::<Schema>(&sums, vec![numbered(0, 1, 10)], &["1=11", "2=1", "3=1"]),
+        with_newer_records::<Schema>(records(), &["1=7", "3=1", "9=7"]),
+        with_newer_records::<Mysql>(records(), &["1=7", "3=1", "9=7"]),
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repair_is_limited_to_the_chosen_tables_and_offsets() {
+    let tables = format!("{KEYED}; CREATE TABLE u (id integer, n integer)");
+    let pipeline = pipeline::<Schema>(2, &tables, "table = [{ table = 't' }, { table = 'u' }]").await;
+    load(&pipeline, (0..8).map(|id| numbered((id / 4) as i32, id, id))).await;
+    pipeline.schema.execute("DELETE FROM t; DELETE FROM u").await;
+    let range = |text: &str| format!("--offsets={}/{text}", pipeline.topic);
+    for (flag, message) in [
+        ("--table=v".to_owned(), "no usable table"),
+        (range("2@0-"), "has not read"),
+        (range("0@2-1"), "lower than the first"),
+        (range("0"), "FIRST-LAST"),
+        ("--sql=oncesink.toml".to_owned(), "already exists"),
+        ("--reverse-dir=absent".to_owned(), "no directory"),
+    ] {
+        ended(pipeline.command(&["verify", "--repair", &flag]).run(PATIENCE).await).failed(2, message);
+    }
+    let flags = ["--table=t", &range("0@1-2"), &range("1@3-")];
+    repair(&pipeline, &flags, "exit 1, repaired 3, not_selected 5, not_selected 8").await;
+    assert_eq!(pairs(&pipeline).await, ["1=1", "2=2", "7=7"]);
+    assert_eq!(pipeline.schema.count("u").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dropped_table_partition_does_not_keep_a_lost_row_out() {
+    let tables = format!(
+        "{KEYED} PARTITION BY RANGE (id); CREATE TABLE old PARTITION OF t FOR VALUES FROM (0) TO (3);
+         CREATE TABLE recent PARTITION OF t FOR VALUES FROM (3) TO (9)"
+    );
+    let pipeline = pipeline::<Schema>(1, &tables, INSERT).await;
+    load(&pipeline, (0..5).map(|id| numbered(0, id, id))).await;
+    pipeline.schema.execute("DROP TABLE old; DELETE FROM t WHERE id = 4").await;
+    pipeline.cli("verify --repair --yes").await.failed(1, "exclude it with --offsets");
+    assert_eq!(pairs(&pipeline).await, ["3=3", "4=4"]);
+
+    // With a default partition, the purged rows would come back.
+    pipeline.schema.execute("CREATE TABLE rest PARTITION OF t DEFAULT; DELETE FROM t WHERE id = 4").await;
+    pipeline.cli("verify --repair").await.failed(1, "brings back rows that were purged");
+    repair(
+        &pipeline,
+        &["--offsets", &format!("{}/0@4", pipeline.topic)],
+        "exit 1, repaired 1, not_selected 3",
+    )
+    .await;
+    assert_eq!(pairs(&pipeline).await, ["3=3", "4=4"]);
 }

@@ -98,7 +98,7 @@ async fn the_table_can_be_altered_and_written_after_the_snapshot() {
     }
     // The server may refuse to read an altered table in an older snapshot. That must not count as a
     // difference.
-    let expected = if rebuilt.0 == 0 { (0, "equal (5 records") } else { (3, "Table definition has changed") };
+    let expected = if rebuilt.0 == 0 { (0, "equal (5 records") } else { (4, "Table definition has changed") };
     assert!(rebuilt.0 == expected.0 && rebuilt.1.contains(expected.1), "{rebuilt:?}");
 }
 

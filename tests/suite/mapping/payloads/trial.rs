@@ -192,7 +192,7 @@ impl<'a> Trial<'a> {
                 assert!(error.to_string().to_lowercase().contains("foreign key"), "{error}");
             }
         }
-        self.verify(way, &["--repair", "--yes"]).await.map(drop)
+        self.verify(way, &["--repair", "--yes", "--allow-triggers"]).await.map(drop)
     }
 
     /// Returns the results of the tables, or an error if one of them is different.

@@ -165,7 +165,6 @@ impl PartitionHistory {
     }
 
     /// Returns the offsets of the current log that the sink jumped over after its start, and has not read.
-    #[cfg_attr(not(test), expect(dead_code))]
     pub(crate) fn jumped_over(&self) -> Vec<JumpedRange> {
         let mut jumped = Vec::new();
         for (index, jump) in self.jumps.iter().enumerate() {

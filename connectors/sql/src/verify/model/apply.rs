@@ -6,9 +6,9 @@ use oncesink_engine::{Failure, Record};
 use oncesink_mapping::internal::{ChangeAction, EncodedCell, EncodedRow, RecordChanges, RowChange};
 use serde::{Deserialize, Serialize};
 
-use super::TableModel;
 use super::key_state::{KeyState, RecordId};
 use super::storage::{EntryKind, Storage};
+use super::{TableModel, UnwrittenKind};
 use crate::plan::Table;
 use crate::verify::doubts::{Cause, Doubts, Evidence, Scope};
 use crate::verify::report::RecordCounts;
@@ -37,6 +37,7 @@ pub(super) struct AppendedRow {
     pub(super) row: EncodedRow,
     pub(super) record: RecordId,
     pub(super) doubts: Doubts,
+    pub(super) has_unknown_fields: bool,
 }
 
 /// The record that a change belongs to.
@@ -44,6 +45,7 @@ struct Origin {
     id: RecordId,
     timestamp: i64,
     fate: RecordFate,
+    has_unknown_fields: bool,
 }
 
 /// Applies some records of one partition to the tables of its topic.
@@ -61,12 +63,17 @@ pub(crate) fn apply_records<T: Table>(
     let skips = tables.iter().any(|table| table.skips_bad_records);
     for ((record, mut fate), found) in records {
         let keys = keys.by_ref().take(found.changes.len());
-        if let Some(code) = found.rejection {
-            if skips {
-                keys.for_each(drop);
-                counts.bad += 1;
-                continue;
+        let id = RecordId { source: source.index, offset: record.offset() };
+        if skips && (found.rejection.is_some() || found.has_unknown_fields) {
+            keys.for_each(drop);
+            counts.bad += 1;
+            for change in &found.changes {
+                tables[change.table].seen.has_bad_records = true;
+                tables[change.table].note_unwritten(storage, change, id, UnwrittenKind::Pending)?;
             }
+            continue;
+        }
+        if let Some(code) = found.rejection {
             let cause = *fate.uncertain.get_or_insert(Cause::RejectedRecords);
             let place = format!("{}@{} ({code})", source.place, record.offset());
             for (nth, table) in tables.iter_mut().enumerate() {
@@ -82,8 +89,12 @@ pub(crate) fn apply_records<T: Table>(
         {
             found.changes.iter().for_each(|change| tables[change.table].note_untraced_rejections());
         }
-        let id = RecordId { source: source.index, offset: record.offset() };
-        let origin = Origin { id, timestamp: record.timestamp().unwrap_or(0), fate };
+        let origin = Origin {
+            id,
+            timestamp: record.timestamp().unwrap_or(0),
+            fate,
+            has_unknown_fields: found.has_unknown_fields,
+        };
         let mut is_bad = false;
         for (change, key) in found.changes.into_iter().zip(keys) {
             let (table, appended) = (&mut *tables[change.table], &mut appended[change.table]);
@@ -164,7 +175,12 @@ impl<T: Table> TableModel<T> {
                     self.note_untraced_conflicts(Evidence::Possible);
                 }
                 let doubts = uncertain.map_or(Doubts::NONE, Doubts::from);
-                appended.push(AppendedRow { row: change.row, record: origin.id, doubts });
+                appended.push(AppendedRow {
+                    row: change.row,
+                    record: origin.id,
+                    doubts,
+                    has_unknown_fields: origin.has_unknown_fields,
+                });
                 return Ok(true);
             }
             (ChangeAction::Truncate, None) => {
@@ -220,6 +236,7 @@ impl<T: Table> TableModel<T> {
             state.forget(Cause::UniqueIndex.into());
         }
         if action != ChangeAction::Delete {
+            state.has_unknown_fields |= origin.has_unknown_fields;
             self.add_parents(&change.row, &mut state.parents);
         }
         state.forget(fate.uncertain.map_or(Doubts::NONE, Doubts::from));
@@ -297,11 +314,8 @@ impl<T: Table> TableModel<T> {
         // A damaged version may have made the sink ignore the change, or apply it wrongly.
         let is_plain =
             matches!(change.action, ChangeAction::Upsert | ChangeAction::Update) && change.version.is_none();
-        let is_added =
-            |column: usize| change.amounts.iter().any(|amount| amount.column == column && amount.is_added);
         let cells = change.row.cells().enumerate();
-        let overwritten =
-            cells.filter(|(column, cell)| !is_plain || (*cell != EncodedCell::Omitted && !is_added(*column)));
+        let overwritten = cells.filter(|(_, cell)| !is_plain || *cell != EncodedCell::Omitted);
         let key_cells = self.key_cells(&change.row);
         let Some(recent) = &mut self.recent else { return };
         let (_, columns) = recent.keys.entry(key.to_vec()).or_insert((key_cells, BTreeSet::new()));

@@ -1,15 +1,17 @@
 //! Collects the causes that apply to a table, each with its reach and its message.
 
-use oncesink_mapping::plan::dialect::{SqlDialect, SqlTokenKind};
+use oncesink_mapping::internal::statement_access;
+use oncesink_mapping::plan::dialect::SqlDialect;
 
 use super::TableModel;
 use crate::plan::Table;
 use crate::verify::doubts::Evidence::{Certain, Possible, Untraceable};
 use crate::verify::doubts::{Cause, Causes, Doubts, Evidence, Scope, list};
+use crate::verify::history::length;
 use crate::verify::sources::{SourcePartition, Sources};
 
 /// The causes that any expected row can carry, with the evidence that such a mark provides.
-const MARKS: [(Cause, Evidence); 11] = [
+const MARKS: [(Cause, Evidence); 12] = [
     (Cause::PartitionOrder, Certain),
     (Cause::EqualKeys, Certain),
     (Cause::MissingRow, Certain),
@@ -21,6 +23,7 @@ const MARKS: [(Cause, Evidence); 11] = [
     (Cause::SkippedRecords, Possible),
     (Cause::UniqueIndex, Possible),
     (Cause::Cascade, Possible),
+    (Cause::OmittedField, Possible),
 ];
 
 /// Returns the message for a cause that needs no details.
@@ -51,6 +54,12 @@ fn message(cause: Cause) -> &'static str {
         }
         Cause::UniqueIndex => "the rows depend on conflicts between several keys or unique indexes",
         Cause::Cascade => "a foreign key may have passed on the delete of a row that these rows refer to",
+        Cause::SkippedOffsets => {
+            "the sink has skipped offsets, and their changes may have reached the table in another way"
+        }
+        Cause::OmittedField => {
+            "the events of these rows lack a column, which a migration may have added, renamed or filled"
+        }
         Cause::RowSecurity => "row-level security may hide rows from this role",
         Cause::CustomSql => "the statement of a table mapping with sql may also write this table",
         Cause::DeletedDeadLetters => {
@@ -111,7 +120,7 @@ impl<T: Table> TableModel<T> {
 
     /// Notes a custom statement of the sink.
     pub(crate) fn note_statement(&mut self, statement: &str, dialect: &SqlDialect) {
-        if may_write(statement, &self.table().sql(), dialect) {
+        if statement_access(statement, dialect).may_write(&self.table().display()) {
             self.note(Cause::CustomSql, Scope::AllRows, Untraceable, None);
         }
     }
@@ -133,6 +142,13 @@ impl<T: Table> TableModel<T> {
         let has_claims = !self.claimed_indexes.is_empty();
         if (has_claims && has_unknown_rows) || (self.seen.has_keys && !self.is_keyed()) {
             causes.add(Cause::UniqueIndex, Scope::AllRows, Possible, None, message(Cause::UniqueIndex));
+        }
+        let skipped: u64 =
+            partitions.iter().flat_map(|partition| partition.skipped_ranges()).map(length).sum();
+        if skipped > 0 {
+            let cause = Cause::SkippedOffsets;
+            let rows_max = self.rows_of(skipped).filter(|_| !self.unwritten_records.has_truncate);
+            causes.add(cause, Scope::MarkedRows, Possible, rows_max, message(cause));
         }
         for (cause, evidence) in MARKS {
             causes.add(cause, Scope::MarkedRows, evidence, None, message(cause));
@@ -219,47 +235,6 @@ impl<T: Table> TableModel<T> {
         });
         if !self.key.is_empty() && (has_unknown_late_records || history.has_abandoned_pass()) {
             causes.add(Cause::LateRecords, Scope::AllRows, Possible, None, message(Cause::LateRecords));
-        }
-    }
-}
-
-/// Returns whether a statement may write a table. Only a plain INSERT, UPDATE or DELETE that does not name
-/// the table as its target is known not to.
-fn may_write(statement: &str, table: &str, dialect: &SqlDialect) -> bool {
-    let words = |text: &str| {
-        let names = dialect
-            .tokens(text)
-            .filter(|token| matches!(token.kind, SqlTokenKind::Word | SqlTokenKind::Quoted));
-        Vec::from_iter(names.map(|token| token.text.trim_matches(['"', '`', '[', ']']).to_lowercase()))
-    };
-    let (statement, table) = (words(statement), words(table).pop().unwrap_or_default());
-    let end: &[&str] = match statement.first().map(String::as_str) {
-        Some("insert" | "replace") => &["values", "select"],
-        Some("update") => &["set"],
-        Some("delete") => &["where"],
-        Some("with" | "merge") => &[],
-        _ => return true,
-    };
-    statement.iter().find(|word| **word == table || end.contains(&word.as_str())) == Some(&table)
-}
-
-#[cfg(test)]
-mod tests {
-    use oncesink_mapping::plan::dialect::SQLITE;
-
-    use super::may_write;
-
-    #[test]
-    fn a_statement_writes_only_its_target_unless_it_calls_something() {
-        for (statement, writes) in [
-            ("DELETE FROM main.T WHERE id = :id", true),
-            ("UPDATE \"t\" SET n = 1", true),
-            ("WITH gone AS (DELETE FROM t) INSERT INTO u VALUES (1)", true),
-            ("CALL apply(:id)", true),
-            ("INSERT INTO u SELECT n FROM t", false),
-            ("UPDATE u SET n = (SELECT n FROM t)", false),
-        ] {
-            assert_eq!(may_write(statement, "main.\"t\"", &SQLITE), writes, "{statement}");
         }
     }
 }

@@ -32,8 +32,22 @@ pub(crate) struct RowDoubts {
     pub(crate) newer_row: Doubts,
     /// Whether the known records do not create the row, and only determine some values in case it exists.
     pub(crate) is_optional: bool,
-    /// Whether the row may have values from unknown records in columns that are not compared.
+    pub(crate) repair: RepairLimits,
+}
+
+/// What a repair must not do to a row, even if the row is reported as a difference.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct RepairLimits {
+    /// The compared columns for which no record has a value.
+    pub(crate) omitted: Vec<usize>,
+    /// The compared columns whose expected values are inferred, such as defaults, constants and totals. No
+    /// record contradicts another value in them.
+    pub(crate) inferred: Vec<usize>,
+    /// Whether the row may have had values that the replay cannot produce.
     pub(crate) has_hidden_values: bool,
+    /// Whether a later bad or unread record writes the row, and whether one deletes it.
+    pub(crate) has_pending_write: bool,
+    pub(crate) has_pending_delete: bool,
 }
 
 impl RowDoubts {
@@ -54,6 +68,8 @@ pub(crate) struct RowNotes {
     pub(crate) record: RecordId,
     /// The entry says that its key has no row.
     pub(crate) is_absent: bool,
+    /// A record has deleted all other rows with the key.
+    pub(crate) deletes_others: bool,
     /// The entry is the first or only one for its key.
     pub(crate) begins_key: bool,
     /// A single record has written the row.
@@ -83,6 +99,7 @@ pub(crate) struct ExpectedRows<'e, T> {
     unsettled_until: i64,
     /// Whether the comparison needs to know which keys certainly have no row.
     lists_absent_keys: bool,
+    plans_repair: bool,
 }
 
 impl<'e, T: Table> ExpectedRows<'e, T> {
@@ -92,6 +109,7 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         index: usize,
         sources: &'e Sources,
         storage: &'e mut Storage,
+        plans_repair: bool,
     ) -> Result<Self, Failure> {
         let model = &tables[index];
         let partitions = sources.of_topics(&model.destination.topics);
@@ -115,7 +133,10 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             unwritten: model.unwritten_columns(),
             incomplete: incomplete.filter(|(_, doubts)| !doubts.is_empty()).collect(),
             unsettled_until: if moves_keys { i64::MAX } else { settled_at.unwrap_or(i64::MIN) },
-            lists_absent_keys: model.has_inexact_key()
+            plans_repair,
+            lists_absent_keys: plans_repair
+                || model.has_inexact_key()
+                || causes[index].0.contains_key(&Cause::SkippedOffsets)
                 || !causes[index].select(|reach| reach.scope > Scope::MarkedRows).is_empty(),
         })
     }
@@ -128,13 +149,15 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             return Ok(Some(rows));
         }
         let lists = self.storage.next::<Vec<AppendedRow>>(&mut self.appended)?;
-        for AppendedRow { row, record, mut doubts } in lists.into_iter().flatten() {
+        for AppendedRow { row, record, mut doubts, has_unknown_fields } in lists.into_iter().flatten() {
             doubts |= self.cascades(&row, BTreeSet::new(), None)?;
-            let doubts = RowDoubts {
+            let mut doubts = RowDoubts {
                 existence: doubts,
                 cells: self.cell_doubts(&row, |_| doubts),
                 ..RowDoubts::default()
             };
+            doubts.repair.has_hidden_values = has_unknown_fields;
+            self.note_inferred_values(&row, |_| true, &mut doubts.repair);
             let notes = RowNotes { record, doubts, is_from_one_record: true, ..RowNotes::default() };
             rows.push(ExpectedRow { row, notes });
         }
@@ -195,17 +218,21 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         {
             state.forget(Cause::SkippedRecords.into());
         }
+        let has_hidden_values = state.has_unknown_fields
+            || self.unwritten.iter().any(|column| !state.cells[*column].doubts.is_empty());
+        let may_move = state.history.has_several_sources || state.timestamp < self.unsettled_until;
+        let limits = model.apply_unwritten(self.storage, &mut state, may_move)?;
         let mut notes = RowNotes {
             record: state.record,
             is_absent,
+            deletes_others: state.history.was_deleted && !state.exists,
             begins_key: model.is_keyed(),
             is_from_one_record: state.history.changes == 1 && state.unknown_past.is_empty(),
             doubts: RowDoubts {
                 existence: state.existence,
                 cells: Vec::new(),
                 is_optional,
-                has_hidden_values: !is_absent
-                    && self.unwritten.iter().any(|column| !state.cells[*column].doubts.is_empty()),
+                repair: RepairLimits { has_hidden_values: has_hidden_values && !is_absent, ..limits },
                 newer_row: Doubts::when(!model.destination.versions.is_empty(), state.newer_row),
             },
         };
@@ -223,6 +250,11 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
                     true => Doubts::when(!is_creator_known, Cause::NotOurs),
                     false => state.cells[column].doubts,
                 });
+            self.note_inferred_values(
+                &row,
+                |column| state.cells[column].set_at.is_some(),
+                &mut notes.doubts.repair,
+            );
             rows.push(ExpectedRow { row, notes: notes.clone() });
             notes.begins_key = false;
         }
@@ -235,12 +267,41 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
             let mut doubts = of_column(column);
             if cell == EncodedCell::Omitted && self.model.rules.generated_defaults.contains(&column) {
                 doubts |= Cause::NotOurs;
+            } else if cell == EncodedCell::Omitted && self.model.destination.is_copy {
+                doubts |= Cause::OmittedField;
             }
             if !doubts.is_empty() && self.model.is_compared(column) {
                 all.push((column, doubts));
             }
         }
         all
+    }
+
+    /// Lists the columns whose values no record of a row contains. `is_set` returns whether the last record
+    /// with a value for a column has overwritten the column.
+    fn note_inferred_values(
+        &self,
+        row: &EncodedRow,
+        is_set: impl Fn(usize) -> bool,
+        limits: &mut RepairLimits,
+    ) {
+        if !self.plans_repair {
+            return;
+        }
+        let destination = &self.model.destination;
+        limits.omitted.clear();
+        limits.inferred.clear();
+        for (column, cell) in row.cells().enumerate().filter(|(column, _)| self.model.is_compared(*column)) {
+            let is_omitted = cell == EncodedCell::Omitted;
+            let is_from_mapping = destination.constants.contains(&column)
+                || (cell == EncodedCell::Null && destination.optional.contains(&column));
+            if is_omitted {
+                limits.omitted.push(column);
+            }
+            if is_omitted || is_from_mapping || !is_set(column) {
+                limits.inferred.push(column);
+            }
+        }
     }
 
     /// Replaces the last amounts in a row with its running totals.

@@ -28,6 +28,8 @@ pub(super) struct ColumnRules {
     pub(super) automatic: BTreeSet<usize>,
     /// The columns that have a default other than NULL.
     pub(super) with_default: BTreeSet<usize>,
+    /// Whether an insert that conflicts with an existing row is dropped without a trace.
+    pub(super) skips_conflicts: bool,
 }
 
 /// What is known about one column, apart from its value.
@@ -36,6 +38,8 @@ pub(super) struct CellState {
     pub(super) doubts: Doubts,
     /// The partition whose record last had a value for the column.
     source: Option<u32>,
+    /// The offset of the record that has set the value, whatever the column held before.
+    pub(super) set_at: Option<i64>,
     flags: u8,
 }
 
@@ -79,6 +83,10 @@ pub(super) struct KeyState {
     pub(super) members: Vec<EncodedRow>,
     pub(super) exists: bool,
     pub(super) existence: Doubts,
+    /// The offset of the last record that has written or deleted the row.
+    pub(super) changed_at: Option<i64>,
+    /// Whether a record of the row has fields for which the table has no column today.
+    pub(super) has_unknown_fields: bool,
     /// Whether `row` has the values of a soft delete, for a row that only unknown records can have created.
     has_mark: bool,
     version: Option<ChangeVersion>,
@@ -135,6 +143,8 @@ impl KeyState {
         }
         (self.row, self.version) = (change.row.clone(), None);
         (self.exists, self.existence, self.has_mark) = (false, Doubts::NONE, false);
+        self.changed_at = Some(self.record.offset);
+        self.has_unknown_fields = false;
         self.cells.fill(CellState::default());
         self.totals.clear();
         self.members.clear();
@@ -195,6 +205,10 @@ impl KeyState {
 
     fn set_cells(&mut self, change: &RowChange, rules: &ColumnRules, remaining: Doubts) {
         let (source, existed) = (self.record.source as u32, std::mem::replace(&mut self.exists, true));
+        self.changed_at = Some(self.record.offset);
+        // An insert may have yielded to an imported row, which then has other values.
+        let may_be_ignored = change.action == ChangeAction::InsertIgnore
+            || (change.action == ChangeAction::Insert && rules.skips_conflicts);
         let is_newer = change.version > self.version;
         if is_newer {
             self.version.clone_from(&change.version);
@@ -223,12 +237,14 @@ impl KeyState {
                         cell.doubts = Cause::UpdateMode.into();
                     }
                     cell.flags = (cell.flags | CellState::ADDED) & !CellState::CURRENT;
+                    cell.set_at = None;
                 } else {
                     let is_contested = cell.has(CellState::SHARED) && old != new;
                     cell.flags |= CellState::SET
                         | CellState::CURRENT
                         | if is_contested { CellState::CONTESTED } else { 0 };
                     cell.doubts = remaining;
+                    cell.set_at = self.changed_at.filter(|_| !may_be_ignored);
                 }
                 cell.doubts |=
                     Doubts::when(amount.is_some_and(|amount| !self.count(amount)), Cause::UnknownTotal);
@@ -281,7 +297,10 @@ impl KeyState {
         }
         let marked =
             self.cells.iter_mut().zip(self.row.cells()).filter(|(_, value)| *value != EncodedCell::Omitted);
-        marked.for_each(|(cell, _)| cell.doubts = Doubts::NONE);
+        for (cell, _) in marked {
+            cell.doubts = Doubts::NONE;
+            cell.set_at = Some(self.record.offset);
+        }
         self.exists = true;
         true
     }
@@ -289,6 +308,7 @@ impl KeyState {
     /// Adds a row to a key in `mode = "replace"`.
     pub(super) fn add_member(&mut self, change: &RowChange) {
         self.history.was_created = true;
+        self.cells.iter_mut().for_each(|cell| cell.set_at = Some(self.record.offset));
         self.members.push(change.row.clone());
     }
 }

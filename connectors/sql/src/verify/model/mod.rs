@@ -6,6 +6,7 @@ mod causes;
 mod expected;
 mod key_state;
 mod storage;
+mod unwritten;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +18,10 @@ pub(super) use self::cascades::{cascading_keys, link_cascades};
 pub(super) use self::expected::{ExpectedRow, ExpectedRows, RowDoubts, RowNotes};
 pub(super) use self::key_state::{RecordId, decimal};
 pub(super) use self::storage::{EntryKind, Storage};
+pub(super) use self::unwritten::UnwrittenKind;
 use super::TableRules;
 use super::doubts::{Causes, Doubts};
+use crate::plan::replica::TableObject;
 use crate::plan::{AcceptedValueKind, Table};
 
 /// One table of the sink, with what the records so far have shown about it.
@@ -27,6 +30,8 @@ pub(super) struct TableModel<T> {
     pub(super) index: usize,
     pub(super) destination: DestinationTable<T>,
     pub(super) rules: TableRules,
+    /// The triggers and foreign keys. They are read only for a repair.
+    pub(super) objects: Vec<TableObject>,
     column_rules: key_state::ColumnRules,
     /// The columns by which records find their row. If there are none, records only append rows.
     pub(super) key: Vec<usize>,
@@ -39,6 +44,7 @@ pub(super) struct TableModel<T> {
     /// The doubts about every row before its first record.
     pub(super) initial: Doubts,
     pub(super) seen: Observations,
+    unwritten_records: unwritten::UnwrittenRecords,
     /// What the records have changed since the comparison. It is collected only for a repair.
     pub(super) recent: Option<RecentChanges>,
 }
@@ -49,6 +55,8 @@ pub(super) struct Observations {
     /// For each column, whether some record had a value for it, and whether some record omitted it.
     pub(super) written: Vec<bool>,
     pub(super) omitted: Vec<bool>,
+    /// Whether a record was skipped as bad. The sink may have written it before the table changed.
+    pub(super) has_bad_records: bool,
     has_keys: bool,
     /// The number of stored lists of appended rows.
     appended_lists: u64,
@@ -100,6 +108,7 @@ impl<T: Table> TableModel<T> {
         let is_fixed = |column: &usize| key.contains(column) || columns[*column].insert_only;
         let column_rules = key_state::ColumnRules {
             fixed: (0..columns.len()).filter(is_fixed).collect(),
+            skips_conflicts: skips_bad_records,
             automatic: rules.set_on_update.clone(),
             with_default: rules.constant_defaults.union(&rules.generated_defaults).copied().collect(),
         };
@@ -108,6 +117,7 @@ impl<T: Table> TableModel<T> {
             index,
             destination,
             rules,
+            objects: Vec::new(),
             column_rules,
             key,
             claimed_indexes: indexes,
@@ -116,6 +126,7 @@ impl<T: Table> TableModel<T> {
             causes: Causes::default(),
             initial: Doubts::NONE,
             seen: Observations { written: none.clone(), omitted: none, ..Observations::default() },
+            unwritten_records: unwritten::UnwrittenRecords::default(),
             recent: None,
         };
         model.add_causes_of_the_definition();

@@ -33,6 +33,8 @@ pub(crate) enum EntryKind {
     Claim,
     /// An event ID that has been replayed.
     EventId,
+    /// The records of a key that the sink has not written.
+    Unwritten,
 }
 
 impl EntryKind {

@@ -1,57 +1,73 @@
-//! Writes the corrections for proven differences, while the sink may be running.
+//! Carries out the corrections that a comparison has planned, or saves them as SQL.
 //!
-//! Invariant: a transaction locks the sink's offsets and reads the records up to them before it changes a row.
-//! It therefore knows every record that is newer than the comparison, and leaves what those have written.
+//! Invariant: each confirmed correction is committed at most once, even if its difference remains.
 
+mod options;
 mod plan;
+mod restraint;
+mod scripts;
 mod statements;
+mod transaction;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::HashMap;
+use std::path::Path;
 
 use oncesink_engine::store::Store;
-use oncesink_engine::store::controls::ALL_PARTITIONS;
-use oncesink_engine::{Class, CommitFailure, Failure, Statements};
+use oncesink_engine::{Class, Failure};
 
-use self::plan::{Action, Correction};
-pub(super) use self::plan::{CORRECTIONS_MAX, RepairPlan, TablePlan};
+pub use self::options::{OffsetRange, RepairOptions};
+use self::plan::{Action, TablePlan};
+pub(super) use self::plan::{COPIES_MAX, CORRECTIONS_MAX, RepairPlan, TablePlanner};
+pub(super) use self::restraint::Restraint;
+use self::scripts::{ReverseScript, save_repair};
 use self::statements::{StatementBuilder, is_unaddressable};
+pub(super) use self::transaction::count_repairs;
+use self::transaction::{cascade_warning, referenced};
 use super::VerifiableDatabase;
-use super::model::{TableModel, cascading_keys};
-use super::query::{ComparisonLayout, Identity};
 use super::report::SinkReport;
 use super::run::Verification;
-use super::scratch::{ScratchTable, read_notes};
-use super::values::number;
-use crate::offsets::SqlStore;
 use crate::plan::Table;
-
-/// The kind of the event that each transaction of a repair records.
-const REPAIRED: &str = "repaired";
+use crate::plan::replica::TableObject;
 
 /// The number of corrections in one transaction, during which the sink has to wait. It is lower if each of
 /// them may scan the table.
 const TRANSACTION_ROWS: usize = 1_000;
 const TRANSACTION_SCANS: usize = 5;
-/// The approximate size of the statements that are sent together.
-const SCRIPT_BYTES: usize = 1 << 20;
 /// A correction can depend on others, or be postponed because of a newer record, so there are several rounds.
 const ROUNDS_MAX: usize = 5;
 /// The number of corrections that the database may reject before a round gives up on their table.
-const REJECTIONS_MAX: usize = 20;
+const REJECTIONS_MAX: usize = 100;
 
-/// Returns the number of transactions in which tables of a consumer group have been repaired.
-pub(super) async fn count_repairs<S: SqlStore>(tx: &mut S::Tx, group: &str) -> Result<i64, Failure> {
-    let query = format!("SELECT count(*) FROM @events@ WHERE consumer_group = $1 AND kind = '{REPAIRED}'");
-    S::fetch(tx, &query, &[group.into()]).await?.first().map_or(Ok(0), |row| row.int(0))
+/// The state of a repair that is being carried out.
+struct RepairProgress<'p> {
+    reason: &'p str,
+    /// For each ID, the number of confirmed corrections that have not been committed.
+    pending: HashMap<u64, usize>,
+    repaired: u64,
+    reverse: ReverseScript,
 }
 
-/// Some corrections of one table, for one transaction.
-#[derive(Clone, Copy)]
-struct RepairBatch<'b> {
-    table: usize,
-    layout: &'b ComparisonLayout,
-    corrections: &'b [Correction],
-    reason: &'b str,
+impl RepairProgress<'_> {
+    fn note_committed(&mut self, ids: &[u64]) {
+        self.repaired += ids.len() as u64;
+        for id in ids {
+            self.pending.entry(*id).and_modify(|count| *count -= 1);
+        }
+    }
+
+    /// Removes the corrections that were not confirmed, or that have been committed before.
+    fn retain_pending(&self, plan: &mut RepairPlan) {
+        let mut pending = self.pending.clone();
+        for table in &mut plan.tables {
+            table.corrections.retain(|correction| match pending.get_mut(&correction.id) {
+                Some(0) | None => false,
+                Some(count) => {
+                    *count -= 1;
+                    true
+                }
+            });
+        }
+    }
 }
 
 impl<D: VerifiableDatabase> Verification<'_, D> {
@@ -59,220 +75,146 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
     /// the command `has_waited` since that comparison, it first checks that the rows still differ.
     ///
     /// # Errors
-    /// Fails if Kafka or the database fails. The transactions that were committed before remain.
+    /// Fails if Kafka or the database fails, or if the reverse script cannot be saved. The transactions that
+    /// were committed before remain.
     pub async fn repair(&mut self, reason: &str, has_waited: bool) -> Result<SinkReport, Failure> {
-        let confirmed: HashSet<u64> = self.plan.corrections().map(|correction| correction.id).collect();
+        let mut pending = HashMap::new();
+        self.plan.corrections().for_each(|correction| *pending.entry(correction.id).or_default() += 1);
         if has_waited {
             self.compare().await?;
         }
-        let (mut repaired, mut round) = (0, 1);
+        let mut progress =
+            RepairProgress { reason, pending, repaired: 0, reverse: self.reverse_script().await? };
+        let result = self.run_rounds(&mut progress).await;
+        let (report, reverse_script) = progress.reverse.finish(result)?;
+        Ok(SinkReport { repaired: Some(progress.repaired), reverse_script, ..report })
+    }
+
+    /// Saves the corrections of the last comparison in a new file, and adds the paths of both scripts to the
+    /// report of that comparison.
+    ///
+    /// # Errors
+    /// Fails if the database fails, or if a file cannot be saved.
+    pub async fn save_repair(&mut self, path: &Path, report: SinkReport) -> Result<SinkReport, Failure> {
+        let mut tx = D::snapshot(self.store).await?;
+        let mut deletes = Vec::new();
+        let mut writes = Vec::new();
+        for plan in self.take_plans() {
+            let builder = StatementBuilder::<D>::new(&self.tables[plan.table], &plan.layout);
+            let referenced = referenced(&mut tx, &builder, &plan.corrections).await?;
+            if !referenced.is_empty() {
+                tracing::warn!("{}", cascade_warning(&builder.model.table().display()));
+            }
+            for (_, correction) in
+                plan.corrections.iter().enumerate().filter(|(nth, _)| !referenced.contains(nth))
+            {
+                let Some(mut statement) = builder.statement(correction, None) else { continue };
+                let place = &self.sources.partitions[correction.record.source].place;
+                statement.forward.insert_str(0, &format!("-- {place}@{}\n", correction.record.offset));
+                match correction.action {
+                    Action::Delete => deletes.push(statement),
+                    Action::Update | Action::Insert => writes.push(statement),
+                }
+            }
+        }
+        self.store.rollback(tx).await;
+        // A row is deleted before its parent, and written after it.
+        let statements = deletes.into_iter().rev().chain(writes);
+        let (forward, reverse): (Vec<_>, Vec<_>) =
+            statements.map(|statement| (statement.forward, statement.reverse)).unzip();
+        let mut script = self.reverse_script().await?;
+        let saved = save_repair(path, &script.start, &forward).and_then(|()| script.append(reverse));
+        let ((), reverse_script) = script.finish(saved)?;
+        Ok(SinkReport { repair_script: Some(path.display().to_string()), reverse_script, ..report })
+    }
+
+    async fn reverse_script(&self) -> Result<ReverseScript, Failure> {
+        let mut tx = D::snapshot(self.store).await?;
+        let start = D::script_start(&mut tx).await?;
+        self.store.rollback(tx).await;
+        ReverseScript::create(
+            self.request.repair.and_then(|options| options.reverse_directory.as_deref()),
+            start,
+        )
+    }
+
+    /// Takes the plans that have corrections. A table follows those to which its foreign keys refer.
+    fn take_plans(&mut self) -> Vec<TablePlan> {
+        let mut plans = std::mem::take(&mut self.plan.tables);
+        plans.retain(|plan| !plan.corrections.is_empty());
+        let refers_to = |child: &TablePlan, other: &TablePlan| {
+            let is_reference = |object: &TableObject| matches!(object, TableObject::ForeignKey { parent, .. } if *parent == self.tables[other.table].table().display());
+            child.table != other.table && self.tables[child.table].objects.iter().any(is_reference)
+        };
+        let mut ordered = Vec::new();
+        while !plans.is_empty() {
+            let next = plans.iter().position(|plan| !plans.iter().any(|other| refers_to(plan, other)));
+            ordered.push(plans.remove(next.unwrap_or(0)));
+        }
+        ordered
+    }
+
+    async fn run_rounds(&mut self, progress: &mut RepairProgress<'_>) -> Result<SinkReport, Failure> {
+        progress.retain_pending(&mut self.plan);
+        let mut round = 1;
         loop {
-            let before = repaired;
-            for (layout, mut plan) in std::mem::take(&mut self.plan.tables) {
-                plan.corrections.retain(|correction| confirmed.contains(&correction.id));
-                plan.corrections.sort_by_key(|correction| correction.action);
-                let batch = RepairBatch {
-                    table: plan.table,
-                    layout: &layout,
-                    corrections: &plan.corrections,
-                    reason,
-                };
-                repaired += self.repair_table(batch).await?;
+            let before = progress.repaired;
+            for plan in self.take_plans() {
+                self.repair_table(&plan, progress).await?;
             }
             let obstacles = std::mem::take(&mut self.plan.obstacles);
             let report = self.compare().await?;
-            let is_done = !self.plan.corrections().any(|correction| confirmed.contains(&correction.id));
-            if is_done || round == ROUNDS_MAX || (round > 1 && repaired == before) {
+            progress.retain_pending(&mut self.plan);
+            if self.plan.corrections().next().is_none() {
+                return Ok(report);
+            }
+            if round == ROUNDS_MAX || (round > 1 && progress.repaired == before) {
                 obstacles.iter().for_each(|obstacle| tracing::warn!("{obstacle}"));
-                return Ok(SinkReport { repaired: Some(repaired), ..report });
+                return Ok(report);
             }
             round += 1;
         }
     }
 
-    async fn repair_table(&mut self, all: RepairBatch<'_>) -> Result<u64, Failure> {
-        let scans = all
+    async fn repair_table(
+        &mut self,
+        plan: &TablePlan,
+        progress: &mut RepairProgress<'_>,
+    ) -> Result<(), Failure> {
+        let scans = plan
             .corrections
-            .partition_point(|one| is_unaddressable(all.layout) && one.action != Action::Insert);
-        let (scanning, others) = all.corrections.split_at(scans);
-        let mut pending =
+            .partition_point(|one| is_unaddressable(&plan.layout) && one.action != Action::Insert);
+        let (scanning, others) = plan.corrections.split_at(scans);
+        let mut batches =
             Vec::from_iter(scanning.chunks(TRANSACTION_SCANS).chain(others.chunks(TRANSACTION_ROWS)).rev());
-        let (name, mut repaired, mut rejections) = (self.tables[all.table].table().display(), 0, 0);
-        while let Some(corrections) = pending.pop().filter(|_| rejections < REJECTIONS_MAX) {
-            match self.run_transaction(RepairBatch { corrections, ..all }).await {
-                Ok(Some(rows)) => repaired += rows,
-                Ok(None) => break,
-                Err(failure) if failure.class != Class::BadRecord => {
+        let name = self.tables[plan.table].table().display();
+        let mut rejections = 0;
+        while let Some(corrections) = batches.pop().filter(|_| rejections < REJECTIONS_MAX) {
+            match self.run_transaction(plan, corrections, progress).await {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(failure) if !is_rejection(&failure) => {
                     return Err(failure.context(&format!("repairing {name}")));
                 }
                 Err(_) if corrections.len() > 1 => {
-                    pending.extend(corrections.chunks(corrections.len().div_ceil(2)).rev())
+                    batches.extend(corrections.chunks(corrections.len().div_ceil(2)).rev())
                 }
                 Err(failure) => {
-                    self.plan
-                        .obstacles
-                        .insert(format!("the database rejected a correction in {name}: {failure}"));
+                    self.plan.obstacles.insert(format!(
+                        "a row of {name} was not repaired: {failure}. If the row was changed or removed on \
+                         purpose, exclude it with --offsets"
+                    ));
                     rejections += 1;
                 }
             }
         }
-        Ok(repaired)
-    }
-
-    /// Returns the number of corrected rows, or `None` if the comparison has become outdated.
-    async fn run_transaction(&mut self, batch: RepairBatch<'_>) -> Result<Option<u64>, Failure> {
-        // Appended rows do not depend on later records, unless one of those can truncate the table.
-        let needs_records =
-            !self.tables[batch.table].key.is_empty() || !self.tables[batch.table].destination.only_creates;
-        if needs_records {
-            self.approach().await?;
-        }
-        let mut tx = self.store.begin(self.store.connect().await?, Statements::Known).await?;
-        let written = self.write(&mut tx, batch, needs_records).await;
-        if !matches!(written, Ok(Some(1..))) {
-            self.store.rollback(tx).await;
-            return written;
-        }
-        match self.store.commit(tx).await {
-            Ok(_) => self.plan.earlier_repairs += 1,
-            Err(CommitFailure::RolledBack(failure)) => return Err(failure),
-            Err(CommitFailure::InDoubt(failure)) => {
-                return Err(Failure::fatal(format!(
-                    "{failure}. The corrections may have been committed, so run the command again"
-                )));
-            }
-        }
-        written
-    }
-
-    async fn write(
-        &mut self,
-        tx: &mut D::Tx,
-        batch: RepairBatch<'_>,
-        needs_records: bool,
-    ) -> Result<Option<u64>, Failure> {
-        let group = self.request.sink.group.as_str();
-        let lock = "SELECT last_offset FROM @offsets@ WHERE consumer_group = $1 AND topic = $2 ORDER BY partition_id @lock@";
-        for topic in &self.tables[batch.table].destination.topics {
-            D::Store::fetch(tx, lock, &[group.into(), topic.as_str().into()]).await?;
-        }
-        if !self.read_history(tx).await?
-            || count_repairs::<D::Store>(tx, group).await? != self.plan.earlier_repairs
-        {
-            return Ok(None);
-        }
-        if needs_records {
-            self.replay_rest(tx).await?;
-        }
-        let model = &self.tables[batch.table];
-        let builder = StatementBuilder::<D> { table: model.table(), layout: batch.layout };
-        let Some(overwritten) = overwritten(tx, model, &builder, batch.corrections).await? else {
-            return Ok(None);
-        };
-        let referenced = referenced(tx, &builder, batch.corrections).await?;
-        if !referenced.is_empty() {
-            self.plan.obstacles.insert(format!(
-                "some extra rows in {} were not deleted, because a foreign key would delete or change the \
-                 rows that refer to them",
-                model.table().display()
-            ));
-        }
-        let corrections = batch.corrections.iter().enumerate().filter(|(nth, _)| !referenced.contains(nth));
-        let mut rows = 0;
-        for script in
-            scripts(corrections.filter_map(|(nth, one)| builder.statement(one, overwritten.get(&nth))))
-        {
-            rows += D::execute(tx, &script).await?;
-        }
-        let event = format!(
-            "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, reason)
-             VALUES ($1, $2, '', {ALL_PARTITIONS}, '{REPAIRED}', $3)"
-        );
-        let reason = format!("{rows} of the rows in {}: {}", model.table().display(), batch.reason);
-        D::Store::execute(tx, &event, &[self.store.who(), group, &reason].map(Into::into)).await?;
-        self.store.guard(tx).await?;
-        Ok(Some(rows))
+        Ok(())
     }
 }
 
-/// Returns the columns that newer records may have set, for each correction whose key has such records.
-/// Returns `None` if it is not known which rows the newer records have changed.
-async fn overwritten<D: VerifiableDatabase>(
-    tx: &mut D::Tx,
-    model: &TableModel<D::Table>,
-    builder: &StatementBuilder<'_, D>,
-    corrections: &[Correction],
-) -> Result<Option<BTreeMap<usize, BTreeSet<usize>>>, Failure> {
-    let Some(recent) = model.recent.as_ref().filter(|recent| !recent.is_unbounded) else { return Ok(None) };
-    let mut overwritten = BTreeMap::<_, BTreeSet<usize>>::new();
-    if recent.keys.is_empty() {
-        return Ok(Some(overwritten));
-    }
-    if builder.layout.identity != Identity::Key {
-        return Ok(None);
-    }
-    // Only the database can compare the key of a record with that of a stored row.
-    let mut scratch = ScratchTable::<D>::create(tx, model, &model.key).await?;
-    let rows = recent
-        .keys
-        .values()
-        .map(|(key, columns)| scratch.row(key, columns))
-        .collect::<Result<Vec<_>, _>>()?;
-    if !scratch.insert(tx, &rows).await? {
-        return Ok(None);
-    }
-    let (notes, table) = (D::text(&scratch.table, model.table().columns().len()), scratch.table.sql());
-    let query =
-        |(nth, correction)| format!("SELECT {nth}, {notes} FROM {table} WHERE {}", builder.key(correction));
-    let mut found = Vec::new();
-    for script in scripts(corrections.iter().enumerate().map(query)) {
-        D::scan(tx, &script, &mut |row| {
-            found.extend(number::<usize>(row[0]).zip(row[1].map(read_notes::<Vec<usize>>)))
-        })
-        .await?;
-    }
-    scratch.remove(tx).await?;
-    for (nth, columns) in found {
-        overwritten.entry(nth).or_default().extend(columns?);
-    }
-    Ok(Some(overwritten))
-}
-
-/// Returns the deletes that a foreign key would pass on to other rows, which are not proven to be wrong.
-async fn referenced<D: VerifiableDatabase>(
-    tx: &mut D::Tx,
-    builder: &StatementBuilder<'_, D>,
-    corrections: &[Correction],
-) -> Result<BTreeSet<usize>, Failure> {
-    let (table, mut referenced) = (builder.table, BTreeSet::new());
-    let deletes =
-        corrections.iter().enumerate().filter(|(_, correction)| correction.action == Action::Delete);
-    for key in cascading_keys::<D::Store>(tx, &table.display()).await? {
-        let ours = Vec::from_iter(key.columns.keys().map(|name| table.quoted(name))).join(", ");
-        let theirs = Vec::from_iter(key.columns.values().map(|name| table.quoted(name))).join(", ");
-        let has_children = format!("({ours}) IN (SELECT {theirs} FROM {} AS child)", key.child_sql);
-        let query = |(nth, one)| {
-            format!(
-                "SELECT {nth} FROM {} WHERE {} AND {has_children}",
-                table.sql(),
-                builder.row(one, &|_| false)
-            )
-        };
-        for script in scripts(deletes.clone().map(query)) {
-            D::scan(tx, &script, &mut |row| referenced.extend(number::<usize>(row[0]))).await?;
-        }
-    }
-    Ok(referenced)
-}
-
-/// Joins statements, so that they take few round trips.
-fn scripts(statements: impl Iterator<Item = String>) -> Vec<String> {
-    let mut scripts: Vec<String> = Vec::new();
-    for statement in statements {
-        match scripts.last_mut().filter(|script| script.len() + statement.len() < SCRIPT_BYTES) {
-            Some(script) => script.extend([";", &statement]),
-            None => scripts.push(statement),
-        }
-    }
-    scripts
+/// Returns whether a failure is due to one row. The class of integrity violations includes a row for which the
+/// table has no partition, although the sink would wait for that partition.
+fn is_rejection(failure: &Failure) -> bool {
+    failure.class == Class::BadRecord
+        || failure.sql_state.as_deref().is_some_and(|state| state.starts_with("23"))
 }

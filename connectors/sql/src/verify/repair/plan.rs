@@ -1,21 +1,28 @@
-//! The corrections that follow from the proven differences of a comparison.
+//! Decides which differences a repair corrects.
+//!
+//! Invariant: the absence of a record or a field proves nothing. A row is deleted only if it is a duplicate or
+//! if a record deletes it, and a value is overwritten only with one that a record of its row contains.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::RangeInclusive;
 
+use super::options::RepairOptions;
+use super::restraint::{Restraint, refusal};
 use crate::plan::Table;
 use crate::verify::doubts::Cause;
-use crate::verify::model::TableModel;
+use crate::verify::model::{RecordId, RowDoubts, TableModel};
 use crate::verify::query::{ComparisonLayout, Identity};
-use crate::verify::report::{MismatchKind, RepairCounts};
+use crate::verify::report::{MismatchKind, RepairCounts, VerificationGap};
+use crate::verify::sources::Sources;
 use crate::verify::tally::Finding;
 use crate::verify::values::RowValues;
 
 /// The number of rows that one command repairs. Their values are held in memory.
 pub(crate) const CORRECTIONS_MAX: usize = 100_000;
 
-/// The number of pairs of a missing row and an extra row that are examined.
-const COMPARISONS_MAX: usize = 10_000_000;
+/// The number of stored rows with the same values from which the reverse script can tell an inserted row.
+pub(crate) const COPIES_MAX: usize = 20;
 
 /// Corrections run in this order, so that a row gives up a unique value before another takes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,144 +32,266 @@ pub(super) enum Action {
     Insert,
 }
 
-/// The change of one row.
-#[derive(Debug)]
+/// The change of one row. All positions refer to the layout of the comparison.
+#[derive(Clone, Debug)]
 pub(super) struct Correction {
     pub(super) action: Action,
-    is_duplicate: bool,
-    /// Recognizes the row in a later comparison.
+    /// Recognizes the row in a later comparison. Identical rows share an ID.
     pub(super) id: u64,
-    /// The values that identify the row's group in the comparison.
-    pub(super) identity: RowValues,
-    /// The values to write, each with its position in the layout.
-    pub(super) values: Vec<(usize, Option<Vec<u8>>)>,
-    /// The stored row, followed by its labels and its address.
+    /// The last record of the row.
+    pub(super) record: RecordId,
+    /// The expected row, which a delete does not have.
+    pub(super) expected: RowValues,
+    /// The stored row with its labels and its address, which an insert does not have.
     pub(super) found: RowValues,
+    /// The positions of the values to write.
+    pub(super) written: Vec<usize>,
+    /// For an insert, the positions of the values that the new row is known to have.
+    pub(super) predictable: Vec<usize>,
+    /// For an insert, the stored rows that have the same values.
+    pub(super) copies: Vec<RowValues>,
+}
+
+impl Correction {
+    /// Returns the values that identify the row's group in the comparison.
+    pub(super) fn identity(&self, layout: &ComparisonLayout) -> &[Option<Vec<u8>>] {
+        let row = if self.action == Action::Delete { &self.found } else { &self.expected };
+        &row[..layout.identity_columns]
+    }
 }
 
 /// The corrections of all tables of a sink.
 #[derive(Default)]
 pub(crate) struct RepairPlan {
     /// The number of repair events that the comparison has seen.
-    pub(crate) earlier_repairs: i64,
+    pub(crate) earlier_repairs: usize,
     /// Why corrections were not carried out.
     pub(crate) obstacles: BTreeSet<String>,
-    pub(crate) tables: Vec<(ComparisonLayout, TablePlan)>,
+    pub(crate) tables: Vec<TablePlan>,
 }
 
 impl RepairPlan {
     pub(super) fn corrections(&self) -> impl Iterator<Item = &Correction> {
-        self.tables.iter().flat_map(|(_, plan)| &plan.corrections)
+        self.tables.iter().flat_map(|plan| &plan.corrections)
     }
 
     /// Returns the number of corrections that can still be added.
     pub(crate) fn room(&self) -> usize {
-        CORRECTIONS_MAX - self.tables.iter().map(|(_, plan)| plan.corrections.len()).sum::<usize>()
+        CORRECTIONS_MAX - self.tables.iter().map(|plan| plan.corrections.len()).sum::<usize>()
     }
 }
 
+/// The corrections of one table, in their order.
 pub(crate) struct TablePlan {
     pub(super) table: usize,
-    name: String,
-    /// False if a row has values that come from an expression or from another program.
-    can_insert: bool,
-    room: usize,
-    /// Whether any missing row lacks a correction, and whether any extra row that is not a duplicate does.
-    lacks_inserts: bool,
-    lacks_deletes: bool,
+    pub(super) layout: ComparisonLayout,
     pub(super) corrections: Vec<Correction>,
 }
 
-impl TablePlan {
-    pub(crate) fn new<T: Table>(model: &TableModel<T>, room: usize) -> Self {
-        let can_insert = model.destination.computed.is_empty() && !model.destination.only_updates;
+/// Collects the corrections of one table during its comparison.
+pub(crate) struct TablePlanner {
+    table: usize,
+    name: String,
+    /// The selected offsets, each range with the index of its partition. `None` selects all.
+    selection: Option<Vec<(usize, RangeInclusive<i64>)>>,
+    refusal: Option<VerificationGap>,
+    /// False if a row has values that come from an expression or from another program.
+    can_insert: bool,
+    /// The columns that the mappings fill with constants.
+    constants: BTreeSet<usize>,
+    /// Whether the table may have the rows of records that were not replayed.
+    lacks_records: bool,
+    /// Whether some stored row belongs to no record.
+    has_unexplained_rows: bool,
+    /// Whether some missing row has a value that its record does not contain.
+    lacks_inferred_rows: bool,
+    room: usize,
+    corrections: Vec<Correction>,
+    left: BTreeMap<Restraint, u64>,
+}
+
+impl TablePlanner {
+    pub(crate) fn new<T: Table>(
+        model: &TableModel<T>,
+        sources: &Sources,
+        options: &RepairOptions,
+        room: usize,
+    ) -> Self {
+        let partitions = sources.of_topics(&model.destination.topics);
+        let ranges = options
+            .offsets
+            .iter()
+            .filter_map(|range| Some((sources.index_of(&range.place).ok()?, range.offsets.clone())));
         Self {
             table: model.index,
             name: model.table().display(),
-            can_insert,
+            selection: match options.selects_table(&model.table().display()) {
+                true => (!options.offsets.is_empty()).then(|| ranges.collect()),
+                false => Some(Vec::new()),
+            },
+            refusal: refusal(model, &partitions, options),
+            can_insert: model.destination.computed.is_empty() && !model.destination.only_updates,
+            constants: model.destination.constants.clone(),
+            lacks_records: model.seen.has_bad_records
+                || partitions.iter().any(|partition| {
+                    partition.has_empty_offsets
+                        || partition.history.start() > 0
+                        || partition.history.skipped() > 0
+                }),
+            has_unexplained_rows: false,
+            lacks_inferred_rows: false,
             room,
-            lacks_inserts: false,
-            lacks_deletes: false,
             corrections: Vec::new(),
+            left: BTreeMap::new(),
         }
     }
 
-    /// Adds the corrections for a proven difference, if the records show what the rows must be.
+    /// Adds the corrections for a difference, or notes why it is left.
     pub(crate) fn add(&mut self, layout: &ComparisonLayout, finding: &Finding<'_>) {
-        let (action, row, positions) = match (finding.kind, finding.expected, finding.found) {
-            (MismatchKind::Missing, Some((doubts, row)), _)
-                if self.can_insert
-                    && (doubts.all() | doubts.newer_row).is_empty()
-                    && !doubts.has_hidden_values =>
-            {
-                let is_ours = |nth: &usize| {
-                    row[*nth].is_some() || !doubts.of_cell(layout.columns[*nth].index).has(Cause::NotOurs)
-                };
-                (Action::Insert, row, (0..row.len()).filter(is_ours).collect())
-            }
-            (MismatchKind::Different, Some((_, row)), _) => (Action::Update, row, finding.columns.clone()),
-            (MismatchKind::Extra, _, Some(row)) if !finding.is_ambiguous => (Action::Delete, row, Vec::new()),
-            (kind, ..) => {
-                self.lacks_inserts |= kind == MismatchKind::Missing;
-                return;
-            }
+        self.has_unexplained_rows |= finding.record.or(finding.deleted_by).is_none();
+        self.lacks_inferred_rows |= finding.kind == MismatchKind::Missing
+            && finding.expected.is_some_and(|(doubts, _)| !doubts.repair.inferred.is_empty());
+        let correction = match self.correction(layout, finding) {
+            Ok(correction) => correction,
+            Err(restraint) => return self.leave(restraint, finding.count),
         };
-        let (identity, mut hasher) = (&row[..layout.identity_columns], DefaultHasher::new());
-        (&self.name, identity, action == Action::Delete).hash(&mut hasher);
-        let count = if action == Action::Insert { finding.count as usize } else { finding.labels.len() };
-        if count > self.room - self.corrections.len() {
-            self.lacks_inserts |= action == Action::Insert;
-            self.lacks_deletes |= action == Action::Delete && !finding.is_duplicate();
-        }
-        for nth in 0..count.min(self.room - self.corrections.len()) {
-            self.corrections.push(Correction {
-                action,
-                is_duplicate: finding.is_duplicate(),
-                id: hasher.finish(),
-                identity: identity.to_vec(),
-                values: positions.iter().map(|nth| (*nth, row[*nth].clone())).collect(),
-                found: finding.found.into_iter().chain(finding.labels.get(nth)).flatten().cloned().collect(),
-            });
-        }
-    }
-
-    /// Without a key, an edited row appears as a missing row and an extra row. Turns each such pair into an
-    /// update, which keeps the other columns, and drops the corrections that may be half of an unclear pair.
-    pub(crate) fn pair_edited_rows(&mut self, layout: &ComparisonLayout, knows_extra_rows: bool) {
-        if layout.identity != Identity::Content {
+        if let Some(refusal) = &mut self.refusal {
+            refusal.rows += finding.count;
             return;
         }
-        let mut take = |action| {
-            Vec::from_iter(self.corrections.extract_if(.., |one| one.action == action && !one.is_duplicate))
+        let rows =
+            if correction.action == Action::Insert { finding.count as usize } else { finding.labels.len() };
+        let rows = rows.min(self.room - self.corrections.len());
+        self.leave(Restraint::Limit, finding.count - rows as u64);
+        for nth in 0..rows {
+            let mut correction = correction.clone();
+            correction.found.extend(finding.labels.get(nth).into_iter().flatten().cloned());
+            self.corrections.push(correction);
+        }
+    }
+
+    fn correction(&self, layout: &ComparisonLayout, finding: &Finding<'_>) -> Result<Correction, Restraint> {
+        let record = finding.record.or(finding.deleted_by).ok_or(Restraint::NoRecord)?;
+        if !self.is_selected(record) {
+            return Err(Restraint::NotSelected);
+        }
+        if let Some(restraint) = finding.restraint {
+            return Err(restraint);
+        }
+        let mut correction = Correction {
+            action: Action::Delete,
+            id: 0,
+            record,
+            expected: finding.expected.map(|(_, row)| row.clone()).unwrap_or_default(),
+            found: finding.found.cloned().unwrap_or_default(),
+            written: Vec::new(),
+            predictable: Vec::new(),
+            copies: finding.copies.clone(),
         };
-        let (inserts, deletes) = (take(Action::Insert), take(Action::Delete));
-        let partner = |(nth, insert): (usize, &Correction)| match layout.is_whole_row {
-            // It makes no difference which row gets which values.
-            true => (nth < deletes.len()).then_some(nth),
-            false if inserts.len() * deletes.len() > COMPARISONS_MAX => None,
-            false => most_similar(insert, &deletes)
-                .filter(|found| most_similar(&deletes[*found], &inserts) == Some(nth)),
-        };
-        let partners = Vec::from_iter(inserts.iter().enumerate().map(partner));
-        let (mut deletes, mut unpaired) = (Vec::from_iter(deletes.into_iter().map(Some)), Vec::new());
-        for (mut insert, partner) in inserts.into_iter().zip(partners) {
-            match partner.and_then(|nth| deletes[nth].take()) {
-                Some(delete) => {
-                    insert.values.retain(|(nth, value)| delete.found[*nth] != *value);
-                    self.corrections.push(Correction {
-                        action: Action::Update,
-                        values: insert.values,
-                        ..delete
+        match finding.expected {
+            // A record that was not replayed may have the same content as one that was.
+            None if layout.identity == Identity::Content && self.lacks_records => {
+                return Err(Restraint::Ambiguous);
+            }
+            None => {}
+            Some((doubts, _)) if finding.kind == MismatchKind::Missing => {
+                self.plan_insert(layout, doubts, &mut correction)?
+            }
+            Some((doubts, _)) => {
+                let is_contained =
+                    |nth: &usize| !doubts.repair.inferred.contains(&layout.columns[*nth].index);
+                correction.action = Action::Update;
+                correction.written = finding.columns.iter().copied().filter(is_contained).collect();
+                if correction.written.is_empty() {
+                    return Err(if doubts.repair.has_pending_write {
+                        Restraint::LaterRecord
+                    } else {
+                        Restraint::NoValue
                     });
                 }
-                None => unpaired.push(insert),
             }
         }
-        if unpaired.is_empty() && !self.lacks_inserts {
-            self.corrections.extend(deletes.into_iter().flatten());
-        } else if deletes.iter().all(Option::is_none) && knows_extra_rows && !self.lacks_deletes {
-            self.corrections.extend(unpaired);
+        let mut hasher = DefaultHasher::new();
+        (&self.name, correction.identity(layout), correction.action == Action::Delete).hash(&mut hasher);
+        Ok(Correction { id: hasher.finish(), ..correction })
+    }
+
+    fn plan_insert(
+        &self,
+        layout: &ComparisonLayout,
+        doubts: &RowDoubts,
+        correction: &mut Correction,
+    ) -> Result<(), Restraint> {
+        let column = |nth: &usize| layout.columns[*nth].index;
+        let is_predictable = |nth: &usize| {
+            correction.expected[*nth].is_some() || !doubts.of_cell(column(nth)).has(Cause::NotOurs)
+        };
+        let predictable = Vec::from_iter((0..layout.columns.len()).filter(is_predictable));
+        let is_determined = (doubts.all() | doubts.newer_row).without(Cause::OmittedField).is_empty();
+        if !self.can_insert || !is_determined || doubts.repair.has_hidden_values || predictable.is_empty() {
+            return Err(Restraint::IncompleteRow);
         }
+        if doubts.repair.has_pending_delete {
+            return Err(Restraint::LaterRecord);
+        }
+        if correction.copies.len() > COPIES_MAX {
+            return Err(Restraint::Ambiguous);
+        }
+        let contained = Vec::from_iter(
+            predictable.iter().copied().filter(|nth| !doubts.repair.omitted.contains(&column(nth))),
+        );
+        correction.action = Action::Insert;
+        // An INSERT needs a column, so the row of an empty record spells out its defaults.
+        correction.written = if contained.is_empty() { predictable.clone() } else { contained };
+        correction.predictable = predictable;
+        Ok(())
+    }
+
+    fn is_selected(&self, record: RecordId) -> bool {
+        self.selection.as_ref().is_none_or(|ranges| {
+            ranges
+                .iter()
+                .any(|(source, offsets)| *source == record.source && offsets.contains(&record.offset))
+        })
+    }
+
+    fn leave(&mut self, restraint: Restraint, rows: u64) {
+        *self.left.entry(restraint).or_default() += rows;
+    }
+
+    /// Notes an unverified row. If it lacks its offset, it may be older than the column for the offset.
+    pub(crate) fn note_unverified(&mut self, layout: &ComparisonLayout, finding: &Finding<'_>) {
+        self.has_unexplained_rows |= layout.identity == Identity::Record
+            && finding.found.is_some_and(|row| row[..layout.identity_columns].contains(&None));
+    }
+
+    /// Notes differences that are known only by their number.
+    pub(crate) fn note_surplus(&mut self, kind: MismatchKind, rows: u64) {
+        self.has_unexplained_rows |= kind == MismatchKind::Extra && rows > 0;
+        self.leave(Restraint::Ambiguous, rows);
+    }
+
+    /// Drops the corrections that may be one half of an edited row. Without a key, such a row appears as a
+    /// missing row and an extra row. `knows_extra_rows` says whether the unverified rows are accounted for.
+    pub(crate) fn leave_edited_rows(&mut self, layout: &ComparisonLayout, knows_extra_rows: bool) {
+        let planned = self.corrections.len();
+        let identity = &layout.columns[..layout.identity_columns];
+        let may_be_edited = match layout.identity {
+            Identity::Content => self.has_unexplained_rows || !knows_extra_rows,
+            Identity::Record => self.has_unexplained_rows,
+            _ => {
+                self.has_unexplained_rows
+                    && identity.iter().any(|column| self.constants.contains(&column.index))
+            }
+        };
+        // Filling a column can turn a row into the duplicate of another.
+        let has_duplicates = self.counts().delete > 0 || self.left.get(&Restraint::Ambiguous) > Some(&0);
+        if layout.identity == Identity::Content && self.lacks_inferred_rows && has_duplicates {
+            self.corrections.retain(|correction| correction.action == Action::Update);
+        } else if may_be_edited {
+            self.corrections.retain(|correction| correction.action != Action::Insert);
+        }
+        self.leave(Restraint::Ambiguous, (planned - self.corrections.len()) as u64);
     }
 
     pub(crate) fn counts(&self) -> RepairCounts {
@@ -173,15 +302,15 @@ impl TablePlan {
             delete: count(Action::Delete),
         }
     }
-}
 
-/// Returns the only candidate that shares the most values with a row, if it shares at least half of them.
-fn most_similar(row: &Correction, candidates: &[Correction]) -> Option<usize> {
-    let common = |other: &Correction| {
-        row.identity.iter().zip(&other.identity).filter(|(one, other)| one == other).count()
-    };
-    let counts = Vec::from_iter(candidates.iter().map(common));
-    let most = counts.iter().max().filter(|most| 2 * **most >= row.identity.len())?;
-    let mut best = (0..counts.len()).filter(|nth| counts[*nth] == *most);
-    best.next().filter(|_| best.next().is_none())
+    /// Returns the number of differences that are left for each reason.
+    pub(crate) fn left_rows(&self) -> Vec<VerificationGap> {
+        let left = self.left.iter().map(|(restraint, rows)| restraint.describe(*rows));
+        self.refusal.clone().into_iter().chain(left).filter(|gap| gap.rows > 0).collect()
+    }
+
+    pub(crate) fn into_plan(mut self, layout: ComparisonLayout) -> TablePlan {
+        self.corrections.sort_by_key(|correction| (correction.action, correction.record));
+        TablePlan { table: self.table, layout, corrections: self.corrections }
+    }
 }

@@ -1,120 +1,205 @@
-//! Builds the SQL of corrections.
+//! Builds the SQL of corrections, and the SQL that reverses them.
 //!
 //! Invariants: a value enters a statement only as a literal that the connector has built. A statement changes
-//! one row, and only if that still has the values which the comparison found wrong.
+//! at most one row, and only if that row still has the values which the statement replaces.
 
 use std::collections::BTreeSet;
 
 use super::plan::{Action, Correction};
-use crate::plan::Table;
+use super::restraint::trigger_warning;
 use crate::plan::capability::Class;
+use crate::plan::{AcceptedValueKind, Table};
 use crate::verify::VerifiableDatabase;
-use crate::verify::model::decimal;
-use crate::verify::query::{ComparedColumn, ComparisonLayout, Identity};
-use crate::verify::values::ColumnMatchRule;
+use crate::verify::model::TableModel;
+use crate::verify::query::{ComparisonLayout, Identity};
 
-pub(super) struct StatementBuilder<'s, D: VerifiableDatabase> {
-    pub(super) table: &'s D::Table,
-    pub(super) layout: &'s ComparisonLayout,
+/// Values in the order of the layout.
+type Row = [Option<Vec<u8>>];
+
+/// The statement of a correction, and the one that reverses it.
+pub(super) struct ReversibleStatement {
+    pub(super) forward: String,
+    pub(super) reverse: String,
 }
 
-impl<D: VerifiableDatabase> StatementBuilder<'_, D> {
-    fn value(&self, column: &ComparedColumn, text: Option<&[u8]>) -> String {
-        text.map_or("NULL".to_owned(), |text| D::value_literal(self.table, column.index, text))
+pub(super) struct StatementBuilder<'s, D: VerifiableDatabase> {
+    pub(super) model: &'s TableModel<D::Table>,
+    pub(super) layout: &'s ComparisonLayout,
+    has_triggers: bool,
+}
+
+impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
+    pub(super) fn new(model: &'s TableModel<D::Table>, layout: &'s ComparisonLayout) -> Self {
+        Self { model, layout, has_triggers: trigger_warning(&model.objects).is_some() }
     }
 
-    /// Returns a comparison that can use an index.
-    fn equals(&self, (column, text): (&ComparedColumn, &Option<Vec<u8>>)) -> String {
-        let operator = if text.is_some() { "=" } else { "IS" };
-        format!("{} {operator} {}", self.table.quoted(&column.name), self.value(column, text.as_deref()))
-    }
-
-    /// Returns the condition that selects the key of a correction.
-    pub(super) fn key(&self, correction: &Correction) -> String {
-        Vec::from_iter(self.layout.columns.iter().zip(&correction.identity).map(|cell| self.equals(cell)))
-            .join(" AND ")
-    }
-
-    /// Returns the condition that selects the stored row, if it has not changed at these positions.
-    pub(super) fn row(&self, correction: &Correction, unchanged: &dyn Fn(usize) -> bool) -> String {
-        let (layout, found) = (self.layout, &correction.found);
-        let may_be_indexed = |nth: usize, column: &ComparedColumn| match is_unaddressable(layout) {
-            true => {
-                nth < layout.identity_columns
-                    && (layout.identity == Identity::Key
-                        || self.table.class(column.index) == Some(Class::Integer))
-            }
-            false => layout.unique.contains(&column.index),
-        };
-        let cells = layout.columns.iter().chain(&layout.labels).zip(found).enumerate();
-        let indexed = cells.filter(|(nth, (column, _))| may_be_indexed(*nth, column));
-        let mut conditions = Vec::from_iter(indexed.map(|(_, cell)| self.equals(cell)));
-        let has_text = |expression: &str, text: &Option<Vec<u8>>| match text {
-            Some(text) => format!("({expression}) = {}", D::text_literal(text)),
-            None => format!("({expression}) IS NULL"),
-        };
-        let address = layout.address.iter().zip(&found[layout.columns.len() + layout.labels.len()..]);
-        conditions.extend(address.map(|(name, text)| has_text(name, text)));
-        for (nth, column) in
-            layout.columns.iter().enumerate().filter(|(nth, _)| unchanged(*nth) || layout.unique.is_empty())
-        {
-            conditions.push(has_text(&D::text(self.table, column.index), &found[nth]));
-        }
-        if conditions.is_empty() { "1 = 1".to_owned() } else { conditions.join(" AND ") }
-    }
-
-    /// Returns the statement of a correction, or `None` if newer records have made it obsolete. If records
+    /// Returns the statements of a correction, or `None` if newer records have made it obsolete. If records
     /// with its key were written after the comparison, `overwritten` has the columns that they may have set.
     pub(super) fn statement(
         &self,
         correction: &Correction,
         overwritten: Option<&BTreeSet<usize>>,
-    ) -> Option<String> {
-        let (table, limit) = (self.table.sql(), if is_unaddressable(self.layout) { " LIMIT 1" } else { "" });
-        let values =
-            correction.values.iter().map(|(nth, text)| (*nth, &self.layout.columns[*nth], text.as_deref()));
+    ) -> Option<ReversibleStatement> {
+        let Correction { expected, found, .. } = correction;
+        let table = self.model.table().sql();
+        let limit = if is_unaddressable(self.layout) { " LIMIT 1" } else { "" };
+        let all = Vec::from_iter(0..self.layout.width());
         match (correction.action, overwritten) {
-            (Action::Insert, None) => {
-                let (names, values): (Vec<_>, Vec<_>) = values
-                    .map(|(_, column, text)| (self.table.quoted(&column.name), self.value(column, text)))
-                    .unzip();
-                let (names, values) = (names.join(", "), values.join(", "));
-                (!names.is_empty())
-                    .then(|| format!("INSERT INTO {table} ({names}) {} VALUES ({values})", D::OVERRIDING))
-            }
-            (Action::Delete, None) => {
-                Some(format!("DELETE FROM {table} WHERE {}{limit}", self.row(correction, &|_| true)))
-            }
             (Action::Insert | Action::Delete, Some(_)) => None,
+            (Action::Insert, None) => {
+                let known = &correction.predictable;
+                let inserted = self.repaired_row(expected, known, known, &correction.copies);
+                Some(ReversibleStatement {
+                    forward: self.insert(expected, &correction.written),
+                    reverse: format!("DELETE FROM {table} WHERE {inserted}"),
+                })
+            }
+            (Action::Delete, None) => Some(ReversibleStatement {
+                forward: format!("DELETE FROM {table} WHERE {}{limit}", self.stored_row(found, &all)),
+                reverse: self.insert(found, &all),
+            }),
             (Action::Update, _) => {
-                let (mut assignments, mut unchanged) = (Vec::new(), Vec::new());
-                for (nth, column, text) in values {
-                    let name = self.table.quoted(&column.name);
-                    match overwritten {
-                        Some(columns) if columns.contains(&column.index) => {}
-                        // The newer records have only added to the total, so it is still wrong by the same amount.
-                        Some(_) if column.rule != ColumnMatchRule::Exact => {
-                            let number = |text: Option<&[u8]>| {
-                                decimal(std::str::from_utf8(text.unwrap_or(b"0")).ok()?)
-                            };
-                            let error = number(text)? - number(correction.found[nth].as_deref())?;
-                            assignments.push(format!(
-                                "{name} = COALESCE({name}, 0) + ({})",
-                                error.to_plain_string()
-                            ));
-                        }
-                        _ => {
-                            assignments.push(format!("{name} = {}", self.value(column, text)));
-                            unchanged.push(nth);
-                        }
-                    }
-                }
-                let row = self.row(correction, &|nth| unchanged.contains(&nth));
-                (!assignments.is_empty())
-                    .then(|| format!("UPDATE {table} SET {} WHERE {row}{limit}", assignments.join(", ")))
+                let mut written = correction.written.clone();
+                written.retain(|nth| overwritten.is_none_or(|columns| !columns.contains(&self.index(*nth))));
+                let mut updated = found.clone();
+                written.iter().for_each(|nth| updated[*nth].clone_from(&expected[*nth]));
+                (!written.is_empty()).then(|| ReversibleStatement {
+                    forward: self.update(&updated, &written, &(self.stored_row(found, &written) + limit)),
+                    reverse: self.update(found, &written, &self.repaired_row(&updated, &all, &written, &[])),
+                })
             }
         }
     }
+
+    fn insert(&self, row: &Row, positions: &[usize]) -> String {
+        let table = self.model.table();
+        let positions = positions
+            .iter()
+            .filter(|nth| table.columns()[self.index(**nth)].takes != AcceptedValueKind::Generated);
+        let names = Vec::from_iter(positions.clone().map(|nth| self.name(self.index(*nth)))).join(", ");
+        let values = Vec::from_iter(positions.map(|nth| self.value(row, *nth))).join(", ");
+        let head = format!("INSERT INTO {} ({names}) {}", table.sql(), D::OVERRIDING);
+        format!("{} VALUES ({values})", head.trim_end())
+    }
+
+    fn update(&self, row: &Row, positions: &[usize], condition: &str) -> String {
+        let assign = |nth: &usize| format!("{} = {}", self.name(self.index(*nth)), self.value(row, *nth));
+        let mut assignments = Vec::from_iter(positions.iter().map(assign));
+        // A column with ON UPDATE keeps its value only if the statement assigns it.
+        for column in &self.model.rules.set_on_update {
+            if positions.iter().all(|nth| self.index(*nth) != *column) {
+                assignments.push(format!("{0} = {0}", self.name(*column)));
+            }
+        }
+        format!("UPDATE {} SET {} WHERE {condition}", self.model.table().sql(), assignments.join(", "))
+    }
+
+    /// Returns the condition that selects the key of a correction.
+    pub(super) fn key(&self, correction: &Correction) -> String {
+        let key = correction.identity(self.layout);
+        all_of((0..key.len()).map(|nth| self.equals(key, nth)))
+    }
+
+    /// Returns the condition that selects a row of the comparison, if it is unchanged at some positions.
+    pub(super) fn stored_row(&self, row: &Row, unchanged: &[usize]) -> String {
+        let all = Vec::from_iter(0..self.layout.width());
+        self.by_key(row, &all, unchanged).unwrap_or_else(|| {
+            let address = self.layout.address.iter().zip(row[all.len()..].iter().flatten());
+            let address = address.map(|(name, text)| format!("{name} = {}", D::text_literal(text)));
+            all_of(address.chain([self.by_values(row, &all)]))
+        })
+    }
+
+    /// Returns the end of a statement that selects a row which the repair has written. `copies` are the rows
+    /// that had the same known values before.
+    fn repaired_row(
+        &self,
+        row: &Row,
+        known: &[usize],
+        written: &[usize],
+        copies: &[Vec<Option<Vec<u8>>>],
+    ) -> String {
+        // A trigger may have stored other values than those that were written.
+        if let Some(condition) = self.by_key(row, known, if self.has_triggers { &[] } else { written }) {
+            return condition;
+        }
+        let mut selection = self.by_values(row, known);
+        if !copies.is_empty() {
+            let all = Vec::from_iter(0..self.layout.width());
+            let is_copy = copies
+                .iter()
+                .map(|copy| self.by_key(copy, &all, &[]).unwrap_or_else(|| self.by_values(copy, &all)));
+            selection +=
+                &format!(" ORDER BY CASE WHEN {} THEN 1 ELSE 0 END", Vec::from_iter(is_copy).join(" OR "));
+        }
+        if D::ROW_ADDRESS.is_empty() {
+            return format!("{selection} LIMIT 1");
+        }
+        let address = match self.layout.unique.as_slice() {
+            [] => D::ROW_ADDRESS.join(", "),
+            unique => Vec::from_iter(unique.iter().map(|column| self.name(*column))).join(", "),
+        };
+        format!(
+            "({address}) IN (SELECT {address} FROM {} WHERE {selection} LIMIT 1)",
+            self.model.table().sql()
+        )
+    }
+
+    /// Returns the condition for a row's unique key and some of its values, or `None` if the key is not known.
+    fn by_key(&self, row: &Row, known: &[usize], checked: &[usize]) -> Option<String> {
+        let is_key = |nth: &&usize| self.layout.unique.contains(&self.index(**nth));
+        let key = Vec::from_iter(known.iter().filter(is_key).map(|nth| self.equals(row, *nth)));
+        let values = checked.iter().filter(|nth| !is_key(nth)).map(|nth| self.has_value(row, *nth));
+        (!key.is_empty() && key.len() == self.layout.unique.len())
+            .then(|| all_of(key.into_iter().chain(values)))
+    }
+
+    fn by_values(&self, row: &Row, known: &[usize]) -> String {
+        let has_index = matches!(self.layout.identity, Identity::Key | Identity::Unique);
+        let indexed = known.iter().filter(|nth| has_index && **nth < self.layout.identity_columns);
+        all_of(
+            indexed
+                .map(|nth| self.equals(row, *nth))
+                .chain(known.iter().map(|nth| self.has_value(row, *nth))),
+        )
+    }
+
+    /// Returns a comparison that can use an index.
+    fn equals(&self, row: &Row, position: usize) -> String {
+        let operator = if row[position].is_some() { "=" } else { "IS" };
+        format!("{} {operator} {}", self.name(self.index(position)), self.value(row, position))
+    }
+
+    /// Returns a comparison that is exact, whatever the type and the collation are.
+    fn has_value(&self, row: &Row, position: usize) -> String {
+        let table = self.model.table();
+        let column = self.index(position);
+        match &row[position] {
+            Some(text) if table.class(column) != Some(Class::Integer) => D::has_value(table, column, text),
+            _ => self.equals(row, position),
+        }
+    }
+
+    fn value(&self, row: &Row, position: usize) -> String {
+        match &row[position] {
+            Some(text) => D::value_literal(self.model.table(), self.index(position), text),
+            None => "NULL".to_owned(),
+        }
+    }
+
+    /// Returns the index in the table of the column at a position.
+    fn index(&self, position: usize) -> usize {
+        self.layout.column(position).index
+    }
+
+    fn name(&self, column: usize) -> String {
+        let table = self.model.table();
+        table.quoted(&table.columns()[column].name)
+    }
+}
+
+fn all_of(conditions: impl Iterator<Item = String>) -> String {
+    Vec::from_iter(conditions).join(" AND ")
 }
 
 /// Returns whether a stored row can be found only by its values, which may need a scan of the table.

@@ -21,7 +21,7 @@ impl<'b> RowBuilder<'b> {
     pub(super) fn check<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
         let (mapping, record, writes) = (step.mapping, step.input.record, step.action == RowAction::Write);
         self.omitted_required = None;
-        if writes && !self.fields.unmapped.is_empty() {
+        if writes && !self.fields.unmapped.is_empty() && !self.accepts_unknown_fields {
             self.check_unmapped(step)?;
         }
         for column in &mapping.key {

@@ -37,11 +37,20 @@ pub(super) enum Feature {
     ResetForward,
     RowsDeleted,
     DeletionRefused,
+    Backfill,
+    ChangedDefault,
+    ChangedMapping,
+    Import,
+    Reload,
+    Rename,
+    UpdatingSink,
+    Trigger,
     Equal,
     Damaged,
     DamageDetermined,
     DamageFound,
     Repaired,
+    Reversed,
 }
 
 pub(super) struct Produced {
@@ -57,9 +66,9 @@ pub(super) struct History<P> {
     pub(super) database: Target,
     pub(super) pipeline: TestPipeline<P>,
     pub(super) session: Session,
-    scenario: Scenario,
+    pub(super) scenario: Scenario,
     compacted: Option<CompactedTopic>,
-    stores_offsets: bool,
+    pub(super) stores_offsets: bool,
     /// The number of further commands that are drawn after each batch.
     further_commands: usize,
     pub(super) produced: Vec<Produced>,
@@ -186,11 +195,7 @@ impl<P: TestDatabase> History<P> {
             self.produce(batch).await;
             match self.dice.within(0..20) {
                 0 | 1 if nth == 0 => self.take_over().await,
-                0 if nth > 0 => {
-                    self.cli("reset @ --to latest --reason test").await.done();
-                    self.passed = self.produced.len();
-                    self.note(Feature::ResetForward);
-                }
+                0 if nth > 0 => self.jump().await,
                 1..4 if nth > 0 => {}
                 _ => self.run().await,
             }
@@ -218,7 +223,7 @@ impl<P: TestDatabase> History<P> {
         records.iter().map(message).collect()
     }
 
-    async fn produce(&mut self, batch: &[Record]) {
+    pub(super) async fn produce(&mut self, batch: &[Record]) {
         let mut batch = batch.to_vec();
         for record in batch.iter_mut().filter(|_| self.has_any(&[Feature::AddedPartition])) {
             let hash =
@@ -238,10 +243,16 @@ impl<P: TestDatabase> History<P> {
         }));
     }
 
-    async fn run(&mut self) {
+    pub(super) async fn run(&mut self) {
         self.cli("run --until-end").await.done();
         self.produced[self.passed..].iter_mut().for_each(|produced| produced.was_read = true);
         self.passed = self.produced.len();
+    }
+
+    pub(super) async fn jump(&mut self) {
+        self.cli("reset @ --to latest --reason test").await.done();
+        self.passed = self.produced.len();
+        self.note(Feature::ResetForward);
     }
 
     /// Writes the records so far, and leaves only the traces that Kafka Connect would leave.

@@ -1,9 +1,10 @@
 //! Random histories on the scenarios of [`crate::mapping::random`]. The sink writes the right table, which is
-//! then damaged and repaired.
+//! then migrated, damaged and repaired.
 //!
 //! `ONCESINK_TEST_SEEDS` chooses the seeds, as in `7` or `0..1000`. The remainder of a seed divided by three
 //! chooses its database.
 
+mod aging;
 mod damage;
 mod history;
 

@@ -1,0 +1,104 @@
+//! The reasons for which a repair leaves a difference.
+
+use std::collections::BTreeSet;
+
+use oncesink_engine::command_hints::command;
+
+use super::options::RepairOptions;
+use super::plan::CORRECTIONS_MAX;
+use crate::plan::Table;
+use crate::plan::replica::TableObject;
+use crate::verify::doubts::list;
+use crate::verify::model::TableModel;
+use crate::verify::report::VerificationGap;
+use crate::verify::sources::SourcePartition;
+
+/// Why a single row is left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Restraint {
+    NoRecord,
+    NoValue,
+    IncompleteRow,
+    HigherVersion,
+    LaterRecord,
+    Ambiguous,
+    NotSelected,
+    Limit,
+}
+
+impl Restraint {
+    pub(super) fn describe(self, rows: u64) -> VerificationGap {
+        let limit = format!("one repair changes at most {CORRECTIONS_MAX} rows");
+        let (code, message) = match self {
+            Self::NoRecord => (
+                "no_record",
+                "no record deletes these rows, so they may come from an import or another program",
+            ),
+            Self::NoValue => (
+                "no_value",
+                "no record overwrites the values that differ. The expected ones are defaults, constants, \
+                 totals or initial values, or are older than a bad record",
+            ),
+            Self::IncompleteRow => {
+                ("incomplete_row", "the records in Kafka do not provide all values of these rows")
+            }
+            Self::HigherVersion => ("higher_version", "these rows have a higher version than their records"),
+            Self::LaterRecord => (
+                "later_record",
+                "these rows have a later record that is bad or unread, and somebody may have applied it",
+            ),
+            Self::Ambiguous => (
+                "ambiguous",
+                "no key shows which stored row belongs to which record, so these rows may have been edited \
+                 or imported",
+            ),
+            Self::NotSelected => ("not_selected", "--table or --offsets excludes these rows"),
+            Self::Limit => ("limit", limit.as_str()),
+        };
+        VerificationGap { code, message: message.to_owned(), rows }
+    }
+}
+
+/// Returns why no row of a table may be changed.
+pub(super) fn refusal<T: Table>(
+    model: &TableModel<T>,
+    partitions: &[&SourcePartition],
+    options: &RepairOptions,
+) -> Option<VerificationGap> {
+    let stuck = partitions.iter().filter(|partition| partition.is_stuck());
+    if let Some(places) = list(&Vec::from_iter(stuck.map(|partition| partition.place.to_string()))) {
+        let message = format!(
+            "the sink cannot continue in {places}, so the table may be newer than its offsets. Run: {}",
+            command("status")
+        );
+        return Some(VerificationGap::new("sink_refused", message));
+    }
+    let message = trigger_warning(&model.objects).filter(|_| !options.allows_triggers)?;
+    Some(VerificationGap::new("triggers", message))
+}
+
+/// Returns a message if a table has triggers, or may have some.
+pub(super) fn trigger_warning(objects: &[TableObject]) -> Option<String> {
+    let mut names = BTreeSet::new();
+    let mut hidden = None;
+    for object in objects {
+        match object {
+            TableObject::Trigger { name } | TableObject::PersistentTrigger { name, .. } => {
+                names.insert(name.clone());
+            }
+            TableObject::HiddenTriggers { fix } => hidden = Some(fix),
+            _ => {}
+        }
+    }
+    match list(&Vec::from_iter(names)) {
+        Some(names) => Some(format!(
+            "these triggers may have caused the differences, and a repair may repeat their effects: {names}. \
+             If they do neither, add --allow-triggers"
+        )),
+        None => hidden.map(|fix| {
+            format!(
+                "the account cannot see whether the table has triggers. Add --allow-triggers, or run: {fix}"
+            )
+        }),
+    }
+}
