@@ -78,7 +78,7 @@ async fn held_at<P: TestDatabaseServer>(point: &str, statement: &str) -> (i32, S
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_replay_starts_again_if_the_table_changes_before_the_snapshot() {
-    let (code, text) = held_at::<Schema>("kind = 'initial_rows'", "ALTER TABLE t ALTER n TYPE bigint").await;
+    let (code, text) = held_at::<Schema>("topic, start_policy", "ALTER TABLE t ALTER n TYPE bigint").await;
     assert!(
         code == 0 && text.contains("starts again") && text.contains("equal (7 records replayed)"),
         "{text}"
