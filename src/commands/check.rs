@@ -364,7 +364,11 @@ async fn check_target(
     ));
     findings.checks.extend(CheckFinding::from_advice("target", &shown, advice));
     for warning in warnings {
-        findings.checks.push(CheckFinding::warning("table", warning.table, warning.message));
+        findings.checks.push(if warning.fails_check {
+            CheckFinding::new("table", warning.table, Err(warning.message))
+        } else {
+            CheckFinding::warning("table", warning.table, warning.message)
+        });
     }
     if promised.is_some() && targets.is_ok() {
         for topic in topics {

@@ -21,7 +21,7 @@ pub(crate) struct CustomStatement {
 
 /// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
-    let text = statement.text(|index| format!("${}", index + 1));
+    let text = statement.text(placeholder);
     let prepared = tx.sql().prepare(&text).await?;
     // Otherwise the driver would return a cached description after a table was altered.
     tx.sql().clear_cached_statements().await?;
@@ -37,12 +37,29 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         ));
         table.types.push(column_type);
     }
-    let returns_rows = !prepared.columns().is_empty() && statement.verb != "CALL";
-    let mut sql = statement.text(|index| single_row::value(&table, index));
-    if returns_rows {
-        sql =
-            format!("DECLARE oncesink_answer record; BEGIN FOR oncesink_answer IN {sql}\nLOOP END LOOP; END");
-    }
+    let sql = block_command(&statement, &table, !prepared.columns().is_empty());
     table.statement = Some(CustomStatement { sql, needs_row: statement.needs_row });
     Ok(table)
+}
+
+fn placeholder(index: usize) -> String {
+    format!("${}", index + 1)
+}
+
+/// Returns the PL/pgSQL command that runs a statement and discards its result.
+fn block_command(statement: &Statement, table: &Table, has_result: bool) -> String {
+    let variable = |index| single_row::value(table, index);
+    if !has_result {
+        return statement.text(variable);
+    }
+    if statement.verb != "CALL" {
+        let query = statement.text(variable);
+        return format!(
+            "DECLARE oncesink_answer record; BEGIN FOR oncesink_answer IN {query}\nLOOP END LOOP; END"
+        );
+    }
+    // PL/pgSQL demands a variable for each output parameter of a procedure, except in dynamic SQL.
+    let command = format!("EXECUTE '{}'", statement.text(placeholder).replace('\'', "''"));
+    let variables = Vec::from_iter((0..statement.parameters.len()).map(variable));
+    if variables.is_empty() { command } else { format!("{command} USING {}", variables.join(", ")) }
 }

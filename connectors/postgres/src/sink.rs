@@ -45,6 +45,7 @@ impl Database for Postgres {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
+        catalog::add_obstacles(tx, &mut table).await?;
         catalog::with_time_zone(tx, table).await
     }
 

@@ -58,7 +58,7 @@ pub mod dialect {
 #[doc(hidden)]
 pub mod replica {
     pub use crate::replica::is_configured;
-    pub use crate::table::object::TableObject;
+    pub use crate::table::object::{SqlCommand, TableObject};
 }
 
 /// What a connector needs for the time zone of its sessions. It may change in any version.

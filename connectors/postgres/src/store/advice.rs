@@ -5,6 +5,7 @@ use oncesink_engine::entries::TargetCheck;
 use oncesink_sql::url_parameters::unused_note;
 use sqlx::postgres::PgSslMode;
 
+use super::control_transaction::ControlTransaction;
 use super::url_parameters::UNSUPPORTED;
 use super::{Postgres, encryption, unnamed, url};
 
@@ -29,6 +30,11 @@ const EXPOSED: &str = r"
                             WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0, n.oid)
                               AND d.defaclobjtype = 'r' AND e.grantee = a.grantee) END";
 
+/// Returns the role, and whether it may use PL/pgSQL. The latter is NULL if the language is not installed.
+const LANGUAGE: &str = "
+    SELECT quote_ident(current_user),
+           (SELECT has_language_privilege(l.oid, 'USAGE') FROM pg_catalog.pg_language AS l WHERE l.lanname = 'plpgsql')";
+
 impl Postgres {
     /// Returns the warnings and notes that `check` prints. A sink logs the warnings when it starts.
     #[doc(hidden)]
@@ -39,27 +45,40 @@ impl Postgres {
             encryption::report_limits(server, &mut found);
         }
         found.warnings.extend(ignored_variables());
-        found.warnings.extend(self.exposed_tables().await?);
+        let mut control = self.begin_control().await?;
+        found.warnings.extend(exposed_tables(&mut control).await?);
+        found.warnings.extend(missing_language(&mut control).await?);
+        control.rollback().await?.close().await;
         Ok(found)
     }
+}
 
-    async fn exposed_tables(&self) -> Result<Option<String>, Failure> {
-        let mut control = self.begin_control().await?;
-        let names = control.names();
-        let (roles, tables): (Option<String>, Option<String>) = unnamed::query_as(EXPOSED)
-            .bind(&names.schema)
-            .bind(&names.table)
-            .fetch_one(control.sql())
-            .await?;
-        control.rollback().await?.close().await;
-        Ok(roles.zip(tables).map(|(roles, tables)| {
-            format!(
-                "public or default privileges let other roles change oncesink's tables or read dead letters: \
-                 {roles}. For a new sink, name a private schema in the option offsets. Otherwise, run: REVOKE \
-                 ALL ON {tables} FROM {roles}"
-            )
-        }))
-    }
+async fn exposed_tables(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
+    let names = control.names();
+    let (roles, tables): (Option<String>, Option<String>) =
+        unnamed::query_as(EXPOSED).bind(&names.schema).bind(&names.table).fetch_one(control.sql()).await?;
+    Ok(roles.zip(tables).map(|(roles, tables)| {
+        format!(
+            "public or default privileges let other roles change oncesink's tables or read dead letters: \
+             {roles}. For a new sink, name a private schema in the option offsets. Otherwise, run: REVOKE \
+             ALL ON {tables} FROM {roles}"
+        )
+    }))
+}
+
+/// This is only a warning, because a relay, a custom sink and uniform records do not need the language.
+async fn missing_language(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
+    let (role, is_granted): (String, Option<bool>) =
+        unnamed::query_as(LANGUAGE).fetch_one(control.sql()).await?;
+    let fix = match is_granted {
+        Some(true) => return Ok(None),
+        Some(false) => format!("GRANT USAGE ON LANGUAGE plpgsql TO {role}"),
+        None => "CREATE EXTENSION plpgsql".to_owned(),
+    };
+    Ok(Some(format!(
+        "role {role} cannot use the language plpgsql. A table mapping needs it, for example for records with \
+         different fields, and its partition is then blocked. Run: {fix}"
+    )))
 }
 
 /// Describes the security settings in the environment that psql would apply and the driver does not.

@@ -52,6 +52,8 @@ fn classify(error: ServerError<'_>) -> Failure {
     let raised = error.routine == Some(RAISE_ROUTINE);
     // The server reports a missing partition with the state of a violated check constraint.
     let lacks_partition = state == "23514" && error.routine == Some("ExecFindPartition");
+    // A violated policy has the state of a missing privilege. Its message names only the table and the policy.
+    let lacks_policy = state == "42501" && error.routine == Some("ExecWithCheckOptions");
     let ends_transaction = (state == "2D000").then_some(ENDS_TRANSACTION);
     let own_text = lacks_partition
         .then_some(NO_PARTITION)
@@ -65,6 +67,7 @@ fn classify(error: ServerError<'_>) -> Failure {
         None if state == "42501" && error.routine == Some("aclcheck_error") => {
             format!("{}. GRANT the missing privilege to the role", error.message)
         }
+        None if lacks_policy => format!("{}, so the role needs a policy that allows the row", error.message),
         None => error.message.to_owned(),
     };
     let mut failure = Failure::new(if lacks_partition { Class::SickObject } else { class(state) }, message);
@@ -74,14 +77,15 @@ fn classify(error: ServerError<'_>) -> Failure {
         let ErrorLocation { table, column } = location;
         failure.data = Some(Box::new(DataError { reason: reason(state), table, column }));
     }
-    let suspicion = if lacks_partition {
+    let suspicion = if lacks_partition || lacks_policy {
         Some(SuspectedCause::MissingObject)
     } else {
         suspicion(state, raised, error.context).filter(|_| failure.session_alive)
     };
     let Some(suspicion) = suspicion else { return failure };
     // Messages about exhausted resources and about the state of an object name settings and objects only.
-    let may_quote = own_text.is_none() && !state.starts_with("53") && !state.starts_with("55");
+    let may_quote =
+        own_text.is_none() && !lacks_policy && !state.starts_with("53") && !state.starts_with("55");
     let redacted = may_quote.then(|| match suspicion {
         SuspectedCause::MissingObject => {
             format!("a table or schema that the row needs does not exist ({WITHHELD})")

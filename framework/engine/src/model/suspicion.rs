@@ -17,8 +17,8 @@ use crate::model::error::Failure;
 pub enum SuspectedCause {
     /// The error is not known to be about locks, privileges, missing objects, storage or the connection.
     Unexplained,
-    /// The row needs an object that does not exist, such as a partition of its table. The record is never
-    /// bad, because the object may still be created.
+    /// The row needs an object that does not exist, such as a partition of its table or a policy that allows
+    /// it. The record is never bad, because the object may still be created.
     MissingObject,
     /// A custom sink cannot write the record yet. The record is never bad, and is retried.
     NotReady,

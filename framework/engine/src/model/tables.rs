@@ -199,7 +199,7 @@ impl TableOwners {
     }
 }
 
-/// Something in a table's definition that can make it a wrong copy of its source.
+/// Something in a table's definition that does not fit its mapping, but does not prevent a start.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -209,11 +209,18 @@ pub struct TableWarning {
     pub message: String,
     /// Whether the fix is replica mode.
     pub needs_replica_mode: bool,
+    /// Whether some records are certain not to have their effect, so that `check` must fail.
+    pub fails_check: bool,
 }
 
 impl TableWarning {
     pub fn new(table: &str, message: String, needs_replica_mode: bool) -> Self {
-        Self { table: table.to_owned(), message, needs_replica_mode }
+        Self { table: table.to_owned(), message, needs_replica_mode, fails_check: false }
+    }
+
+    #[must_use]
+    pub fn failing_check(self) -> Self {
+        Self { fails_check: true, ..self }
     }
 
     /// Returns the distinct warnings of a sink. `targets` has all of its topics, each with its target.

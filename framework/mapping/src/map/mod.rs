@@ -11,6 +11,7 @@ pub(crate) mod mapping;
 pub(crate) mod matcher;
 mod messages;
 mod null_characters;
+mod obstacles;
 pub(crate) mod projection;
 pub(crate) mod row;
 pub(crate) mod row_fields;

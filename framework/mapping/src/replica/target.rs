@@ -46,6 +46,7 @@ impl<T: Table> TopicMappings<T> {
             let message = self.describe_separate_partitions(topic, mapping);
             warnings.extend(message.map(|message| TableWarning::new(&table, message, false)));
         }
+        warnings.extend(mappings.iter().flat_map(|mapping| mapping.obstacles()));
         warnings
     }
 
@@ -119,6 +120,8 @@ fn describe<T: Table>(
             "trigger {name} fires even with replica = true, and can change the copy. Keep it only if it was \
              written for the copy. Run: {fix}"
         ),
+        // These are not specific to a copy. See `Mapping::obstacles`.
+        TableObject::InsertOnlyTrigger { .. } | TableObject::MissingPolicy { .. } => return None,
         TableObject::HiddenTriggers { fix } => format!(
             "triggers fire even with replica = true, and this account cannot see whether there are any. Run: {fix}"
         ),

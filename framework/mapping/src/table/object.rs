@@ -16,6 +16,10 @@ pub enum TableObject {
     Trigger { name: String },
     /// A trigger that fires even in replica mode.
     PersistentTrigger { name: String, fix: String },
+    /// A BEFORE INSERT row trigger of a table that has no BEFORE UPDATE row trigger.
+    InsertOnlyTrigger { name: String },
+    /// Row-level security applies to the role, and no policy allows it this command.
+    MissingPolicy { command: SqlCommand, role: String, fix: String },
     /// The account may not list the table's triggers.
     HiddenTriggers { fix: String },
     /// An enforced unique index or exclusion constraint. Rows conflict only if they agree in `columns`.
@@ -47,4 +51,26 @@ pub enum Computation {
         name: String,
         sql: String,
     },
+}
+
+/// A command that a row-level security policy can apply to.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum SqlCommand {
+    Select,
+    Insert,
+    Update,
+    Delete,
+}
+
+impl SqlCommand {
+    pub const fn keyword(self) -> &'static str {
+        match self {
+            Self::Select => "SELECT",
+            Self::Insert => "INSERT",
+            Self::Update => "UPDATE",
+            Self::Delete => "DELETE",
+        }
+    }
 }
