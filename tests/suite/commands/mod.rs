@@ -14,6 +14,7 @@ mod init_payloads;
 mod installing;
 mod kafka_properties;
 mod next_records;
+mod obstacles;
 mod operator;
 mod preview;
 mod printed_grants;

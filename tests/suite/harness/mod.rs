@@ -1,5 +1,6 @@
 //! The fixtures that the tests share. Most tests begin with a [`TestPipeline`].
 
+mod account;
 mod broker_restart;
 mod database;
 mod directions;
@@ -12,6 +13,7 @@ mod pooled;
 mod sqlite;
 pub(crate) mod writer;
 
+pub(crate) use account::{Account, schema_in_new_database};
 pub(crate) use broker_restart::restart_during_transactions;
 pub(crate) use database::{OpenTransaction, TestDatabase, TestDatabaseServer};
 pub(crate) use directions::Directions;

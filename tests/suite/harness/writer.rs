@@ -2,7 +2,8 @@
 //!
 //! The transactions are those of the engine, including the offsets and the dead letters. After a rejection,
 //! this module takes the steps of the engine's `writer/state/bad.rs` under the policy `dead-letter`, for
-//! records whose `foreign_key_wait` has passed. Every other failure is returned as an error.
+//! records whose `foreign_key_wait` has passed. A record that violates a row-level security policy is set
+//! aside too, as if an operator had skipped it. Every other failure is returned as an error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,32 +42,54 @@ pub(crate) struct Settings<'s> {
     pub(crate) partitions: i32,
 }
 
+/// Creates the internal tables, unless they exist.
+pub(crate) async fn migrate(url: &str) {
+    let url = url.to_owned();
+    if url.starts_with("mysql:") {
+        Mysql::new(MysqlConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
+    } else if url.starts_with("sqlite:") {
+        Sqlite::new(SqliteConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
+    } else {
+        Postgres::new(PostgresConfig::new(url), "migration").unwrap().apply(None).await.unwrap();
+    }
+}
+
+/// Returns whether the message of a failure says that a row violates a row-level security policy.
+pub(crate) fn violates_policy(message: &str) -> bool {
+    message.contains("violates row-level security policy")
+}
+
 /// One writer of a new consumer group.
 pub(crate) struct Writer {
     connector: Box<dyn Connector>,
     next_offsets: BTreeMap<TopicPartition, i64>,
+    /// Why the first transaction of the latest batch failed, if it did.
+    pub(crate) first_failure: Option<String>,
 }
 
 impl Writer {
-    /// Creates the internal tables, claims all partitions, connects and opens the sink.
+    /// Creates the internal tables, and calls [`Self::connect`].
     pub(crate) async fn start(settings: &Settings<'_>) -> Result<Self, String> {
+        migrate(settings.url).await;
+        Self::connect(settings).await
+    }
+
+    /// Claims all partitions, connects and opens the sink.
+    pub(crate) async fn connect(settings: &Settings<'_>) -> Result<Self, String> {
         let (url, group) = (settings.url.to_owned(), unique("writer"));
         let connector = if url.starts_with("mysql:") {
             let store = Mysql::new(MysqlConfig::new(url), &group).unwrap();
-            store.apply(None).await.unwrap();
             Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else if url.starts_with("sqlite:") {
             let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();
-            store.apply(None).await.unwrap();
             Claimed::<_, oncesink_sqlite::TableSink<Mappings>>::boxed(store, &group, settings).await
         } else {
             let mut config = PostgresConfig::new(url);
             config.pooler = settings.is_pooled;
             let store = Postgres::new(config, &group).unwrap();
-            store.apply(None).await.unwrap();
             Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
         };
-        let mut writer = Self { connector, next_offsets: BTreeMap::new() };
+        let mut writer = Self { connector, next_offsets: BTreeMap::new(), first_failure: None };
         // A transaction without records opens the sink for all topics.
         let places = settings.topics.iter().map(|topic| TopicPartition::new(topic.as_str(), 0));
         writer.commit(places.map(|place| SliceBuilder::new(place, 0))).await?;
@@ -98,6 +121,7 @@ impl Writer {
         // The last of the pending transactions runs next.
         let mut pending = vec![Vec::from_iter(slices.map(|slice| Part::whole(Arc::new(slice.build()))))];
         let (mut committed, mut is_suspected, mut reread) = (Vec::new(), false, false);
+        self.first_failure = None;
         while let Some(mut parts) = pending.pop() {
             let mut batch = Batch::new(parts.clone());
             if is_suspected {
@@ -108,11 +132,16 @@ impl Writer {
                     committed.push(parts);
                     continue;
                 }
-                TransactionOutcome::RolledBack(failure) if failure.class != Class::BadRecord => {
+                TransactionOutcome::RolledBack(failure)
+                    if failure.class != Class::BadRecord && !violates_policy(&failure.message) =>
+                {
                     return Err(format!("the transaction failed ({:?}): {failure}", failure.class));
                 }
                 // The first rejection is not trusted until the table definitions have been read again.
-                TransactionOutcome::Bad(_) | TransactionOutcome::RolledBack(_) if !is_suspected => {
+                outcome @ (TransactionOutcome::Bad(_) | TransactionOutcome::RolledBack(_))
+                    if !is_suspected =>
+                {
+                    self.first_failure = Some(format!("{outcome:?}"));
                     (is_suspected, reread) = (true, true);
                 }
                 TransactionOutcome::Bad(records) => set_aside(&mut parts, records)?,

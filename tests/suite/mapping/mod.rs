@@ -1,5 +1,6 @@
 //! How records of each format become rows, and how tables are created for them.
 
+mod batch_sizes;
 pub(crate) mod behaviour;
 pub(crate) mod capabilities;
 mod debezium_types;
@@ -11,5 +12,6 @@ mod registry;
 mod replica;
 mod round_trips;
 mod schema_files;
+mod server_costs;
 mod tables;
 mod unused_fields;

@@ -17,6 +17,7 @@ mod offsets;
 mod orphans;
 pub(crate) mod outage;
 mod partitioned;
+mod policies;
 mod read_only;
 pub(crate) mod rotated;
 mod several;

@@ -1,4 +1,5 @@
-//! Writes a scenario with oncesink, and compares the tables and the dead letters with the reference.
+//! Writes a scenario with oncesink, and compares the tables, the order of the writes and the dead letters with
+//! the reference.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +7,12 @@ use oncesink::plan::capability::Target;
 use oncesink::{BadRecord, Part, TopicPartition};
 use oncesink_test_support::database::Session;
 
+use super::features::Rule;
+use super::order::Order;
 use super::reference::{Force, Reference, Row};
 use super::render::list;
-use super::scenario::{ColumnDefault, PARTITIONS, Record, Scenario, Table};
-use crate::harness::writer::{Settings, Writer};
+use super::scenario::{ColumnDefault, Constraint, PARTITIONS, Record, Scenario, Table, Topic};
+use crate::harness::writer::{Settings, Writer, violates_policy};
 
 /// What became of the records of one or more scenarios.
 #[derive(Debug, Default)]
@@ -18,12 +21,18 @@ pub(super) struct Tally {
     /// The accepted records whose violation of a constraint was removed later in their transaction.
     pub(super) repaired: usize,
     pub(super) rejected: BTreeMap<&'static str, usize>,
+    /// The batches that had to be written without a failed transaction.
+    pub(super) clean_batches: usize,
 }
 
 /// A database in which scenarios run one after another.
 pub(super) struct Comparison<'c> {
     pub(super) database: Target,
+    /// The URL of the sink.
     pub(super) url: &'c str,
+    /// The account of the sink, if it gets only the privileges that each scenario needs.
+    pub(super) grantee: Option<&'c str>,
+    /// A session with all privileges.
     pub(super) session: Session,
     pub(super) tally: Tally,
 }
@@ -32,12 +41,25 @@ impl Comparison<'_> {
     /// Runs a scenario, and returns the first difference as an error.
     pub(super) async fn run(&mut self, scenario: &Scenario) -> Result<(), String> {
         self.execute(&scenario.setup(self.database)).await;
+        self.change_privileges(scenario, "GRANT", "TO").await;
         let outcome = self.write(scenario).await;
+        // MySQL keeps the privileges on a table that is dropped.
+        self.change_privileges(scenario, "REVOKE", "FROM").await;
         for table in scenario.topics.iter().flat_map(|topic| topic.tables.iter().rev()) {
             self.execute(&format!("DROP TABLE {}", table.name)).await;
         }
+        for audit in scenario.topics.iter().filter_map(Topic::audit_table) {
+            self.execute(&format!("DROP TABLE {audit}")).await;
+        }
         self.execute("DELETE FROM oncesink_dead_letters").await;
         outcome
+    }
+
+    async fn change_privileges(&mut self, scenario: &Scenario, command: &str, preposition: &str) {
+        let Some(grantee) = self.grantee else { return };
+        for privilege in scenario.privileges(self.database) {
+            self.execute(&format!("{command} {privilege} {preposition} {grantee}")).await;
+        }
     }
 
     async fn execute(&mut self, sql: &str) {
@@ -52,8 +74,9 @@ impl Comparison<'_> {
             topics: scenario.topics.iter().map(|topic| topic.name.clone()).collect(),
             partitions: PARTITIONS,
         };
-        let mut writer = Writer::start(&settings).await?;
+        let mut writer = Writer::connect(&settings).await?;
         let mut references = Vec::from_iter(scenario.topics.iter().map(Reference::new));
+        let mut orders = Vec::from_iter(scenario.topics.iter().map(Order::new));
         let mut logs: BTreeMap<TopicPartition, Vec<&Record>> = BTreeMap::new();
         let mut parts = Vec::new();
         for batch in &scenario.batches {
@@ -61,14 +84,21 @@ impl Comparison<'_> {
             for (message, record) in messages.iter().zip(batch) {
                 logs.entry(message.place.clone()).or_default().push(record);
             }
+            let mut may_fail = batch.iter().any(|record| self.may_fail_when_valid(scenario, record.topic));
             for transaction in writer.write(&messages).await? {
                 let repaired = self.tally.repaired;
                 for part in &transaction {
                     let bad = BTreeMap::from_iter(part.bad_records().map(|(_, bad)| (bad.offset, bad)));
                     for offset in part.interval().from..part.interval().to {
                         let record = logs[part.topic_partition()][offset as usize];
-                        self.follow(&mut references[record.topic], record, bad.get(&offset).copied())
+                        let reference = &mut references[record.topic];
+                        let is_valid = self
+                            .follow(reference, record, bad.get(&offset).copied())
                             .map_err(|error| format!("{error}\n  {}", scenario.describe_record(record)))?;
+                        may_fail |= !is_valid || reference.effects().has_ignored_violation;
+                        if !bad.contains_key(&offset) {
+                            orders[record.topic].expect(record.partition, &reference.effects().changes);
+                        }
                     }
                 }
                 if self.tally.repaired > repaired && !references.iter().all(Reference::is_consistent) {
@@ -85,21 +115,44 @@ impl Comparison<'_> {
                     )?;
                 }
             }
+            for order in &mut orders {
+                order.check(&mut self.session).await?;
+            }
+            if !may_fail && let Some(failure) = &writer.first_failure {
+                return Err(format!("valid records caused a failed transaction: {failure}"));
+            }
+            self.tally.clean_batches += usize::from(!may_fail);
         }
         self.compare_dead_letters(&parts).await
     }
 
-    /// Applies a record to the reference, and checks that oncesink was right to accept or reject it.
+    /// Returns whether valid records of a topic may fail together before they are accepted separately.
+    fn may_fail_when_valid(&self, scenario: &Scenario, topic: usize) -> bool {
+        let Topic { tables, mappings, .. } = &scenario.topics[topic];
+        let has_totals_or_versions = mappings.iter().any(|mapping| mapping.adds || mapping.newer.is_some());
+        let has_constraint_across_rows = tables
+            .iter()
+            .flat_map(|table| &table.columns)
+            .any(|column| matches!(column.constraint, Some(Constraint::Unique | Constraint::References(_))));
+        let has_hidden_rule = self.database == Target::Mysql
+            && scenario.hides_triggers
+            && tables.iter().any(|table| table.features.rules.contains(&Rule::InsertTrigger));
+        (has_totals_or_versions && has_constraint_across_rows) || has_hidden_rule
+    }
+
+    /// Applies a record to the reference, and checks that oncesink was right to accept or reject it. Returns
+    /// whether the record is valid.
     fn follow(
         &mut self,
         reference: &mut Reference<'_>,
         record: &Record,
         bad: Option<&BadRecord>,
-    ) -> Result<(), String> {
+    ) -> Result<bool, String> {
         let objections = reference.apply(record);
         let has = |force| objections.iter().any(|objection| objection.force == force);
+        let code = |bad: &BadRecord| if violates_policy(&bad.message) { "check" } else { bad.code() };
         match bad {
-            Some(bad) if objections.iter().any(|objection| objection.code == bad.code()) => {
+            Some(bad) if objections.iter().any(|objection| objection.code == code(bad)) => {
                 reference.undo();
                 *self.tally.rejected.entry(bad.code()).or_default() += 1;
             }
@@ -113,7 +166,7 @@ impl Comparison<'_> {
                 self.tally.repaired += usize::from(has(Force::UnlessRepaired));
             }
         }
-        Ok(())
+        Ok(objections.is_empty())
     }
 
     /// Checks that exactly the rejected records are stored, with their reasons and content.

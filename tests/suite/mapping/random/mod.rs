@@ -1,10 +1,13 @@
 //! Random tables, mappings and batches give the same rows and dead letters as a reference that applies one
-//! record at a time. [`reference::Force`] describes the only differences that are allowed.
+//! record at a time. [`reference::Force`] describes the only difference that is allowed, and [`order`] the
+//! order that the writes must have.
 //!
 //! `ONCESINK_TEST_SEEDS` chooses the seeds, as in `7`, `0..500` or `7,20..30`.
 
 mod compare;
+mod features;
 pub(crate) mod generator;
+mod order;
 pub(crate) mod reference;
 mod render;
 pub(crate) mod scenario;
@@ -19,6 +22,8 @@ use oncesink_test_support::sqlite::File;
 pub(crate) use self::compare::read_rows;
 use self::compare::{Comparison, Tally};
 use self::generator::Family;
+use crate::harness::writer::migrate;
+use crate::harness::{Account, schema_in_new_database};
 
 const SEEDS_VARIABLE: &str = "ONCESINK_TEST_SEEDS";
 
@@ -34,12 +39,20 @@ pub(crate) fn seeds(default: &str) -> Vec<u64> {
     seeds
 }
 
-/// Runs all seeds, and reduces the first one that fails.
-async fn check(database: Target, url: &str, family: Family) {
+/// Runs all seeds, and reduces the first one that fails. `url` has all privileges, and the sink uses it
+/// unless there is an `account`.
+async fn check(database: Target, url: &str, account: Option<&Account>, family: Family) {
+    migrate(url).await;
     let session = Session::open(url).await.unwrap();
-    let mut comparison = Comparison { database, url, session, tally: Tally::default() };
+    let mut comparison = Comparison {
+        database,
+        url: account.map_or(url, |account| &account.url),
+        grantee: account.map(|account| account.name.as_str()),
+        session,
+        tally: Tally::default(),
+    };
     let mut failures = Vec::new();
-    for seed in seeds(if family == Family::General { "0..10" } else { "0..6" }) {
+    for seed in seeds(if family == Family::SecondUniqueIndex { "0..6" } else { "0..10" }) {
         if let Err(error) = comparison.run(&generator::scenario(seed, family)).await {
             println!("seed {seed} on {database:?}: {error}");
             failures.push((seed, error));
@@ -65,20 +78,20 @@ macro_rules! tests {
             #[tokio::test]
             async fn postgres() {
                 let schema = Servers::shared().await.postgres().schema("random").await;
-                check(Target::Postgres, schema.url(), $family).await;
+                check(Target::Postgres, schema.url(), None, $family).await;
             }
 
             #[tokio::test]
             async fn mysql() {
                 let database = Servers::shared().await.mysql().await.database("random").await;
-                check(Target::Mysql, database.url(), $family).await;
+                check(Target::Mysql, database.url(), None, $family).await;
             }
 
             #[tokio::test]
             async fn sqlite() {
                 let file = File::new("random");
                 file.execute("PRAGMA journal_mode = WAL").await;
-                check(Target::Sqlite, &file.url(), $family).await;
+                check(Target::Sqlite, &file.url(), None, $family).await;
             }
         }
     };
@@ -86,3 +99,29 @@ macro_rules! tests {
 
 tests!(general, Family::General);
 tests!(second_unique_index, Family::SecondUniqueIndex);
+
+/// On the servers, the sink of this family has only the documented privileges.
+mod application {
+    use super::*;
+
+    #[tokio::test]
+    async fn postgres() {
+        let schema = schema_in_new_database("random").await;
+        let account = Account::on_postgres(&schema).await;
+        check(Target::Postgres, schema.url(), Some(&account), Family::Application).await;
+    }
+
+    #[tokio::test]
+    async fn mysql() {
+        let database = Servers::shared().await.mysql().await.database("random").await;
+        let account = Account::on_mysql(&database).await;
+        check(Target::Mysql, &database.root_url(), Some(&account), Family::Application).await;
+    }
+
+    #[tokio::test]
+    async fn sqlite() {
+        let file = File::new("random");
+        file.execute("PRAGMA journal_mode = WAL").await;
+        check(Target::Sqlite, &file.url(), None, Family::Application).await;
+    }
+}

@@ -24,9 +24,33 @@ pub(crate) enum Force {
     /// The record violates a constraint, but constraints are not checked against intermediate values. It may
     /// be accepted if a later record of the same transaction removes the violation.
     UnlessRepaired,
-    /// The row that the record would insert violates a check, but a row with its key exists. The database may
-    /// test the new row before it finds the existing one, so the record may be accepted or rejected.
-    Optional,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Operation {
+    Insert,
+    Update,
+    Delete,
+}
+
+/// A change that a record makes itself, as opposed to the action of a foreign key.
+#[derive(Clone, Debug)]
+pub(super) struct Change {
+    pub(super) table: usize,
+    pub(super) operation: Operation,
+    /// The resulting row. For a delete, it is the key of the record, which any number of rows may have.
+    pub(super) row: Row,
+}
+
+/// What a record has done.
+#[derive(Default)]
+pub(super) struct Effects {
+    /// The changes, in the order in which they must be written.
+    pub(super) changes: Vec<Change>,
+    /// The reason codes that do not apply because the record's row exists.
+    pub(super) codes_as_new_row: Vec<&'static str>,
+    /// Whether the record was ignored as outdated or as a duplicate, and its values violate a constraint.
+    pub(super) has_ignored_violation: bool,
 }
 
 /// The tables of one topic.
@@ -36,12 +60,14 @@ pub(crate) struct Reference<'t> {
     /// The previous state of each row that the latest record has changed.
     undo_log: Vec<(usize, Key, Option<Row>)>,
     objections: Vec<Objection>,
+    effects: Effects,
 }
 
 impl<'t> Reference<'t> {
     pub(crate) fn new(topic: &'t Topic) -> Self {
         let tables = vec![BTreeMap::new(); topic.tables.len()];
-        let mut reference = Self { topic, tables, undo_log: Vec::new(), objections: Vec::new() };
+        let mut reference =
+            Self { topic, tables, undo_log: Vec::new(), objections: Vec::new(), effects: Effects::default() };
         for (table, fields) in &topic.earlier_rows {
             let row = changed(reference.defaults(*table), fields);
             reference.set(*table, reference.key(*table, fields), Some(row));
@@ -67,6 +93,7 @@ impl<'t> Reference<'t> {
     /// Applies a record even if it violates a constraint, and returns all reasons to reject it.
     pub(crate) fn apply(&mut self, record: &Record) -> Vec<Objection> {
         self.undo_log.clear();
+        self.effects = Effects::default();
         let mappings = &self.topic.mappings;
         match &record.body {
             Body::Malformed => self.reject("invalid_json"),
@@ -94,7 +121,14 @@ impl<'t> Reference<'t> {
                 }
             }
         }
+        // The deletes of a record run before its other changes.
+        self.effects.changes.sort_by_key(|change| change.operation != Operation::Delete);
         std::mem::take(&mut self.objections)
+    }
+
+    /// Returns the effects of the latest record.
+    pub(super) fn effects(&self) -> &Effects {
+        &self.effects
     }
 
     /// Takes back the latest record.
@@ -108,8 +142,10 @@ impl<'t> Reference<'t> {
     /// Returns whether all rows satisfy their constraints.
     pub(super) fn is_consistent(&self) -> bool {
         self.topic.tables.iter().enumerate().all(|(table, Table { columns, .. })| {
-            self.rows(table)
-                .all(|row| columns.iter().all(|column| self.violation(table, column, row).is_none()))
+            self.rows(table).all(|row| {
+                self.broken_rules(table, row).is_empty()
+                    && columns.iter().all(|column| self.violation(table, column, row).is_none())
+            })
         })
     }
 
@@ -147,9 +183,11 @@ impl<'t> Reference<'t> {
                 self.store(mapping, key, new, &fields)
             };
         };
-        let mut checked = columns.iter().filter(|column| column.constraint == Some(Constraint::NotNegative));
-        if !needs_row && checked.any(|column| number(new.get(column.name)) < 0) {
-            self.objections.push(Objection { code: "check", force: Force::Optional });
+        let codes_as_new_row = if needs_row { Vec::new() } else { self.failed_checks(table, &new) };
+        if matches!(mapping.mode, Mode::Insert | Mode::InsertIgnore { has_key: false }) {
+            codes_as_new_row.into_iter().for_each(|code| self.reject(code));
+        } else {
+            self.effects.codes_as_new_row.extend(codes_as_new_row);
         }
         if mapping.mode == Mode::Insert {
             self.reject("unique");
@@ -158,10 +196,14 @@ impl<'t> Reference<'t> {
                 fields.insert("n", Field::integer(number(stored.get("n")) + number(fields["n"].value())));
             }
             self.store(mapping, key, changed(stored, &fields), &fields);
+        } else {
+            self.effects.has_ignored_violation |=
+                !self.failed_checks(table, &changed(stored, &fields)).is_empty();
         }
     }
 
     fn replace(&mut self, mapping: &Mapping, key: &Fields, lines: &[Fields]) {
+        self.note_delete(mapping.table, key);
         let prefix = self.key(MAIN, key);
         let keys = self.tables[mapping.table].range(prefix.clone()..).map(|(key, _)| key.clone());
         for key in Vec::from_iter(keys.take_while(|key| key.starts_with(&prefix))) {
@@ -184,7 +226,7 @@ impl<'t> Reference<'t> {
             (Mode::InsertStatement, stored) => {
                 let mut row = Row::from([("note", parameter.clone())]);
                 row.extend(stored.and_then(|mut stored| stored.remove_entry("n")));
-                self.set(mapping.table, self.key(mapping.table, fields), Some(row));
+                self.store(mapping, self.key(mapping.table, fields), row, fields);
             }
             (_, Some(mut row)) => {
                 row.insert("n", (number(Some(parameter)) - number(row.get("n"))).to_string());
@@ -209,18 +251,32 @@ impl<'t> Reference<'t> {
                 self.replace(mapping, &record.key, &[])
             }
             (_, Some(stored)) if is_outdated(&fields, &stored) => {}
-            (Some(Delete::Hard), Some(_)) => self.remove(MAIN, key),
-            (Some(Delete::Soft), Some(stored)) => self.set(MAIN, key, Some(changed(stored, &fields))),
+            (Some(Delete::Hard), stored) => {
+                self.note_delete(MAIN, &record.key);
+                if stored.is_some() {
+                    self.remove(MAIN, key);
+                }
+            }
+            (Some(Delete::Soft), Some(stored)) => self.store(mapping, key, changed(stored, &fields), &fields),
             // A row is inserted to keep the version, provided that it needs no other values.
             (Some(Delete::Soft), None) if version.is_some() && mapping.mode == Mode::Upsert => {
                 let mut required =
                     self.topic.tables[MAIN].columns.iter().filter(|column| column.is_required());
                 if required.all(|column| fields.contains_key(column.name)) {
-                    self.set(MAIN, key, Some(changed(self.defaults(MAIN), &fields)));
+                    self.store(mapping, key, changed(self.defaults(MAIN), &fields), &fields);
                 }
             }
             _ => {}
         }
+    }
+
+    /// Notes a delete even if it finds no row, because an earlier delete can be merged into it.
+    fn note_delete(&mut self, table: usize, key: &Fields) {
+        self.effects.changes.push(Change {
+            table,
+            operation: Operation::Delete,
+            row: changed(Row::new(), key),
+        });
     }
 
     /// Deletes a row, and runs the actions of the foreign keys that refer to it.
@@ -252,18 +308,38 @@ impl<'t> Reference<'t> {
         }
     }
 
-    /// Stores a row, and checks the constraints of the columns that the record has set.
+    /// Stores a row, and checks the table's rules and the constraints of the columns that the record has set.
     fn store(&mut self, mapping: &Mapping, key: Key, row: Row, fields: &Fields) {
-        self.set(mapping.table, key, Some(row.clone()));
-        let columns = &self.topic.tables[mapping.table].columns;
-        for column in columns.iter().filter(|column| fields.contains_key(column.name)) {
-            let Some(code) = self.violation(mapping.table, column, &row) else { continue };
+        let table = mapping.table;
+        let operation =
+            if self.tables[table].contains_key(&key) { Operation::Update } else { Operation::Insert };
+        self.effects.changes.push(Change { table, operation, row: row.clone() });
+        self.set(table, key, Some(row.clone()));
+        let columns =
+            self.topic.tables[table].columns.iter().filter(|column| fields.contains_key(column.name));
+        let mut codes = self.broken_rules(table, &row);
+        codes.extend(columns.filter_map(|column| self.violation(table, column, &row)));
+        for code in codes {
             // Inserts are not merged, but a database may check foreign keys at the end of a statement.
             let is_checked_late =
                 mapping.mode.updates() || mapping.mode == Mode::Replace || code == "foreign_key";
             let force = if is_checked_late { Force::UnlessRepaired } else { Force::Always };
             self.objections.push(Objection { code, force });
         }
+    }
+
+    fn broken_rules(&self, table: usize, row: &Row) -> Vec<&'static str> {
+        let rules = self.topic.tables[table].features.rules.iter();
+        rules.filter(|rule| !rule.holds(row)).flat_map(|rule| rule.codes()).copied().collect()
+    }
+
+    /// Returns the reason codes of the violations that do not depend on other rows.
+    fn failed_checks(&self, table: usize, row: &Row) -> Vec<&'static str> {
+        let columns = self.topic.tables[table].columns.iter();
+        let checked = columns.filter(|column| column.constraint == Some(Constraint::NotNegative));
+        let mut codes = self.broken_rules(table, row);
+        codes.extend(checked.filter_map(|column| self.violation(table, column, row)));
+        codes
     }
 
     /// Returns the reason code if a stored row violates the constraint of a column.

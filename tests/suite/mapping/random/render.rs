@@ -3,6 +3,7 @@
 use oncesink::TopicPartition;
 use oncesink::plan::capability::Target;
 
+use super::features::{self, Features, PRIVATE_FUNCTION, Rule};
 use super::scenario::*;
 use super::values::Type;
 use crate::harness::writer::Message;
@@ -11,8 +12,13 @@ impl Scenario {
     /// Returns the statements that create the tables and their earlier rows.
     pub(crate) fn setup(&self, database: Target) -> String {
         let (mut tables, mut rows) = (String::new(), String::new());
+        let mut all_tables = self.topics.iter().flat_map(|topic| &topic.tables);
+        if database == Target::Postgres && all_tables.any(|table| table.features.has_private_defaults) {
+            tables += PRIVATE_FUNCTION;
+        }
         for topic in &self.topics {
             tables.extend(topic.tables.iter().map(|table| create_table(topic, table, database)));
+            tables += &topic.create_features(database);
             for (table, fields) in &topic.earlier_rows {
                 let names = list(fields.keys().map(ToString::to_string));
                 let values = list(fields.values().map(|field| match field {
@@ -21,6 +27,7 @@ impl Scenario {
                 }));
                 rows += &format!("INSERT INTO {} ({names}) VALUES ({values});\n", topic.tables[*table].name);
             }
+            rows.extend(topic.audit_table().map(|audit| format!("DELETE FROM {audit};\n")));
         }
         format!("{tables}BEGIN;\n{rows}COMMIT;")
     }
@@ -73,6 +80,9 @@ impl Scenario {
         if self.is_pooled && database == Target::Postgres {
             text += "target.pooler = true\n";
         }
+        if self.hides_triggers && database == Target::Mysql {
+            text += "The account lacks the TRIGGER privilege.\n";
+        }
         for batch in &self.batches {
             text += "A batch:\n";
             text.extend(batch.iter().map(|record| format!("  {}\n", self.describe_record(record))));
@@ -105,14 +115,18 @@ fn members(fields: &Fields) -> impl Iterator<Item = String> {
 }
 
 fn create_table(topic: &Topic, table: &Table, database: Target) -> String {
-    let mut items = Vec::from_iter(table.columns.iter().map(|column| definition(column, database)));
+    let mut items =
+        Vec::from_iter(table.columns.iter().map(|column| definition(column, &table.features, database)));
     if table.has_generated_column {
         let source = table.columns.iter().position(|column| column.name == "n").unwrap();
         items.insert(source + 1, "twice integer GENERATED ALWAYS AS (n * 2) STORED".to_owned());
     }
+    items.extend(features::filled_columns(table, database).map(str::to_owned));
     if !table.key.is_empty() {
-        items.push(format!("PRIMARY KEY ({})", table.key.join(", ")));
+        let kind = if table.features.generated_id.is_some() { "UNIQUE" } else { "PRIMARY KEY" };
+        items.push(format!("{kind} ({})", table.key.join(", ")));
     }
+    items.extend(table.features.rules.iter().filter_map(|rule| rule.constraint(database)).map(str::to_owned));
     for Column { name, constraint, .. } in &table.columns {
         items.extend(constraint.map(|constraint| match constraint {
             Constraint::NotNegative => format!("CHECK ({name} >= 0)"),
@@ -130,12 +144,13 @@ fn create_table(topic: &Topic, table: &Table, database: Target) -> String {
     format!("CREATE TABLE {} ({});\n", table.name, list(items))
 }
 
-fn definition(column: &Column, database: Target) -> String {
+fn definition(column: &Column, features: &Features, database: Target) -> String {
     let mut text = format!("{} {}", column.name, column.kind.name(database));
-    if column.is_not_null {
+    if column.is_not_null || (column.name == "title" && features.rules.contains(&Rule::RequiredTitle)) {
         text += " NOT NULL";
     }
     let Some(default) = &column.default else { return text };
+    let is_computed = !matches!(default, ColumnDefault::Constant(_));
     let default = match (default, database) {
         (ColumnDefault::Constant(value), _) => &column.kind.literal(value, database),
         (ColumnDefault::Computed(expression, _), _) => *expression,
@@ -145,6 +160,9 @@ fn definition(column: &Column, database: Target) -> String {
         (ColumnDefault::Random, Target::Mysql) => "(concat('~', uuid()))",
         (ColumnDefault::Random, _) => "('~' || hex(randomblob(16)))",
     };
+    if is_computed && features.has_private_defaults && database == Target::Postgres {
+        return format!("{text} DEFAULT extensions.same({default}::{})", column.kind.name(database));
+    }
     format!("{text} DEFAULT {default}")
 }
 
@@ -170,6 +188,9 @@ fn options(topic: &Topic, mapping: &Mapping) -> String {
             main.name
         ),
     }];
+    if mapping.mode.updates() && table.features.generated_id.is_some() {
+        options.push(format!("key = {key:?}"));
+    }
     options.extend(mapping.when.map(|kind| format!(r#"when."value.type" = "{kind}""#)));
     if !mapping.mode.is_statement() {
         options.push(format!(r#"table = "{name}""#));

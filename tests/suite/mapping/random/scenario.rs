@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::features::Features;
 use super::values::Type;
 
 /// The highest number of partitions in a topic.
@@ -17,6 +18,8 @@ pub(crate) struct Scenario {
     pub(crate) batches: Vec<Vec<Record>>,
     /// Whether to use pooled mode, if the database is Postgres.
     pub(crate) is_pooled: bool,
+    /// Whether the account lacks the TRIGGER privilege, if the database is MySQL.
+    pub(crate) hides_triggers: bool,
 }
 
 /// A topic with the tables that only it writes to.
@@ -34,9 +37,10 @@ pub(crate) struct Topic {
 pub(crate) struct Table {
     pub(crate) name: String,
     pub(crate) columns: Vec<Column>,
-    /// The columns of the primary key, if there is one.
+    /// The columns that identify a row, if there are any.
     pub(crate) key: Vec<&'static str>,
     pub(crate) has_generated_column: bool,
+    pub(crate) features: Features,
 }
 
 #[derive(Clone, Debug)]

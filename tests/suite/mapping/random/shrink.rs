@@ -20,7 +20,7 @@ pub(super) async fn shrink(
     mut error: String,
 ) -> (Scenario, String) {
     let began = Instant::now();
-    for remove in [records as Removal, earlier_rows, columns, records] {
+    for remove in [records as Removal, earlier_rows, rules, columns, records] {
         let mut width = remove(&mut scenario.clone(), 0..0);
         while width > 0 {
             let mut start = 0;
@@ -75,12 +75,22 @@ fn earlier_rows(scenario: &mut Scenario, range: Range<usize>) -> usize {
     count
 }
 
-/// Removes columns that no mapping names, together with their fields.
+fn rules(scenario: &mut Scenario, range: Range<usize>) -> usize {
+    let mut count = 0;
+    for table in scenario.topics.iter_mut().flat_map(|topic| &mut topic.tables) {
+        table.features.rules.retain(|_| keeps(&mut count, &range));
+    }
+    count
+}
+
+/// Removes columns that no mapping or rule names, together with their fields.
 fn columns(scenario: &mut Scenario, range: Range<usize>) -> usize {
     let tables = scenario.topics.iter().flat_map(|topic| &topic.tables);
-    let mut removed = BTreeSet::from_iter(tables.flat_map(|table| &table.columns).map(|column| column.name));
+    let mut removed =
+        BTreeSet::from_iter(tables.clone().flat_map(|table| &table.columns).map(|column| column.name));
     let mut count = 0;
-    let named = ["id", "region", "nr", "n", "note", "version", "deleted"];
+    let mut named = vec!["id", "region", "nr", "n", "note", "version", "deleted", "mark"];
+    named.extend(tables.flat_map(|table| &table.features.rules).flat_map(|rule| rule.columns()));
     removed.retain(|name| !named.contains(name) && !keeps(&mut count, &range));
     let mut rows = Vec::new();
     for Topic { tables, earlier_rows, .. } in &mut scenario.topics {

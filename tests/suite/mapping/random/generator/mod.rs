@@ -1,5 +1,6 @@
 //! Draws a scenario from a seed. It needs no server, and the scenario is valid on every database.
 
+mod features;
 mod records;
 mod topics;
 
@@ -16,6 +17,8 @@ pub(crate) enum Family {
     General,
     /// Upserts and `insert-ignore` by key, into tables with a second unique index.
     SecondUniqueIndex,
+    /// The tables of the other families, with the [features](super::features) of an application's tables.
+    Application,
 }
 
 /// Returns the scenario of a seed. One seed in 16 has batches that are large enough for bulk writing.
@@ -25,10 +28,22 @@ pub(crate) fn scenario(seed: u64, family: Family) -> Scenario {
     let count = if is_large { 1 } else { dice.of(&[1, 1, 2, 3]) };
     let mut topics = Vec::from_iter((0..count).map(|nth| topics::draw(dice, format!("t{nth}"), family)));
     let partitions = dice.of(&[1, 1, 2, PARTITIONS]);
+    let hides_triggers = family == Family::Application && dice.chance(25);
+    // One bad record splits the batch of all topics, which would hide faults in the order of a whole batch.
+    let avoids_bad_records = family == Family::Application && seed % 3 != 2;
     let mut producers = Vec::new();
     for (nth, topic) in topics.iter_mut().enumerate() {
-        let mut producer = Producer::new(dice, nth, topic, partitions, is_large);
+        if family == Family::Application {
+            features::add(dice, topic, partitions, hides_triggers);
+        }
+        let mut producer = Producer::new(dice, nth, topic, partitions, is_large, family);
         topic.earlier_rows = producer.earlier_rows();
+        if family == Family::Application && dice.chance(40) {
+            producer.produce_runs();
+        }
+        if avoids_bad_records {
+            producer.avoid_bad_records();
+        }
         producers.push(producer);
     }
     let mut references = Vec::from_iter(topics.iter().map(Reference::new));
@@ -47,5 +62,5 @@ pub(crate) fn scenario(seed: u64, family: Family) -> Scenario {
         places.into_iter().map(record).collect()
     };
     let batches = sizes.into_iter().map(batch).collect();
-    Scenario { topics, batches, is_pooled: dice.chance(30) }
+    Scenario { topics, batches, is_pooled: dice.chance(30), hides_triggers }
 }

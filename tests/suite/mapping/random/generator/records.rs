@@ -2,12 +2,14 @@
 
 use oncesink_test_support::Dice;
 
+use super::Family;
 use crate::mapping::random::reference::Reference;
 use crate::mapping::random::scenario::*;
 use crate::mapping::random::values::{AWKWARD_TEXTS, Type};
 
 pub(super) struct Producer {
     dice: Dice,
+    family: Family,
     position: usize,
     topic: Topic,
     partitions: u64,
@@ -23,6 +25,8 @@ pub(super) struct Producer {
     /// The number of the previous record's key if that record was bad. The next record often has the same
     /// key, because a rejection must not affect the records that were merged with the bad one.
     rejected_key: Option<u64>,
+    /// If records come in runs that have the same fields, this seed chooses the fields of the current run.
+    run_seed: Option<u64>,
 }
 
 impl Producer {
@@ -32,10 +36,12 @@ impl Producer {
         topic: &Topic,
         partitions: i32,
         is_large: bool,
+        family: Family,
     ) -> Self {
         let only_inserts = topic.mappings.iter().any(|mapping| mapping.mode == Mode::Insert);
         Self {
             dice: Dice::new(dice.number()),
+            family,
             position,
             topic: topic.clone(),
             partitions: partitions as u64,
@@ -50,7 +56,19 @@ impl Producer {
             bad_kept: dice.of(if is_large { &[0, 5] } else { &[0, 100, 300, 1000] }),
             produced: 0,
             rejected_key: None,
+            run_seed: None,
         }
+    }
+
+    pub(super) fn avoid_bad_records(&mut self) {
+        self.bad_kept = 0;
+    }
+
+    /// Makes consecutive records omit the same fields, so that a connector can send them in one statement.
+    pub(super) fn produce_runs(&mut self) {
+        self.run_seed = Some(self.dice.number());
+        self.omitted = 30;
+        self.deletes = self.dice.of(&[0, 1]);
     }
 
     pub(super) fn earlier_rows(&mut self) -> Vec<(usize, Fields)> {
@@ -93,17 +111,26 @@ impl Producer {
                 }
                 _ => self.dice.within(0..self.keys / self.partitions) * self.partitions + partition as u64,
             };
+            // A run also ends if its fields make it hard to draw a valid record.
+            if self.run_seed.is_some()
+                && (attempts > 15 || self.dice.within(0..self.keys.clamp(30, 500)) == 0)
+            {
+                self.run_seed = Some(self.dice.number());
+            }
             let record = self.record(partition, number);
-            let objections = reference.apply(&record);
-            if objections.is_empty() {
+            let mut codes = Vec::from_iter(reference.apply(&record).iter().map(|objection| objection.code));
+            // Records that are valid only because their row exists are as rare as bad ones, except in the
+            // family that is about them.
+            if self.family != Family::Application {
+                codes.extend(&reference.effects().codes_as_new_row);
+            }
+            if codes.is_empty() {
                 return record;
             }
             reference.undo();
             attempts += 1;
             // Records that only the database can reject are the harder case, so more of them are kept.
-            let needs_database = objections
-                .iter()
-                .all(|objection| ["check", "unique", "foreign_key"].contains(&objection.code));
+            let needs_database = codes.iter().all(|code| ["check", "unique", "foreign_key"].contains(code));
             let kept = if needs_database { 4 * self.bad_kept } else { self.bad_kept };
             if attempts == 30 || self.dice.within(0..1000) < kept {
                 self.rejected_key = Some(number);
@@ -154,16 +181,25 @@ impl Producer {
         let parent = self.dice.within(0..number / 2 + 1);
         let parent = if number > 0 && self.dice.chance(75) { self.id(parent) } else { Field::Null };
         let (table, dice, mut fields) = (&self.topic.tables[table], &mut self.dice, Fields::new());
+        let mut run_dice = self.run_seed.map(Dice::new);
         for column in &table.columns {
+            if column.name == "mark" {
+                fields.insert(column.name, Field::integer(self.produced));
+                continue;
+            }
             let omitted = if column.is_required() { self.omitted / 10 } else { self.omitted };
             if table.key.contains(&column.name)
                 || ["version", "deleted"].contains(&column.name)
-                || dice.chance(omitted)
+                || run_dice.as_mut().unwrap_or(&mut *dice).chance(omitted)
             {
                 continue;
             }
             let field = match (column.constraint, column.kind.invalid()) {
                 (Some(Constraint::References(_)), _) => parent.clone(),
+                // The rules for these columns are about omitted fields only.
+                _ if ["origin", "title"].contains(&column.name) => {
+                    Field::Value(column.kind, column.kind.draw(dice))
+                }
                 _ if dice.chance(if column.is_not_null { 1 } else { 15 }) => Field::Null,
                 (_, Some((json, code))) if dice.chance(1) => Field::Invalid(json, code),
                 (Some(Constraint::Unique), _) => {

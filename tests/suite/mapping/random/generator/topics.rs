@@ -3,6 +3,7 @@
 use oncesink_test_support::Dice;
 
 use super::Family;
+use crate::mapping::random::features::Features;
 use crate::mapping::random::scenario::*;
 use crate::mapping::random::values::Type;
 
@@ -20,6 +21,11 @@ const OPTIONAL_COLUMNS: [(&str, Type); 10] = [
 ];
 
 pub(super) fn draw(dice: &mut Dice, name: String, family: Family) -> Topic {
+    let family = match family {
+        Family::Application if dice.chance(15) => Family::SecondUniqueIndex,
+        Family::Application => Family::General,
+        other => other,
+    };
     let main = main_mapping(dice, family);
     let is_debezium = main.mode.updates() && !main.adds && dice.chance(30);
     let tables = vec![main_table(dice, &name, &main, family)];
@@ -92,7 +98,13 @@ fn main_table(dice: &mut Dice, name: &str, mapping: &Mapping, family: Family) ->
         columns.push(Column::new("deleted", Type::Boolean));
     }
     dice.shuffle(&mut columns);
-    Table { name: name.to_owned(), columns, key, has_generated_column: dice.chance(15) }
+    Table {
+        name: name.to_owned(),
+        columns,
+        key,
+        has_generated_column: dice.chance(15),
+        features: Features::default(),
+    }
 }
 
 /// Returns the columns `n` and `note`, and about `percent` of the optional columns.
@@ -137,6 +149,7 @@ fn add_child_table(dice: &mut Dice, topic: &mut Topic) {
         columns,
         key,
         has_generated_column: false,
+        features: Features::default(),
     });
 }
 
@@ -158,6 +171,7 @@ fn add_alternatives(dice: &mut Dice, topic: &mut Topic) {
             columns: vec![Column::new("note", Type::Text), Column::new("n", Type::Integer)],
             key: Vec::new(),
             has_generated_column: false,
+            features: Features::default(),
         });
     }
     dice.shuffle(&mut topic.mappings);

@@ -1,0 +1,121 @@
+//! `check` finds the policies, privileges and triggers that do not fit a mapping.
+
+use oncesink_test_support::Servers;
+use oncesink_test_support::kafka::Record;
+
+use crate::harness::{Account, TestDatabase, TestPipeline, on_both, schema_in_new_database};
+
+on_both!(check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire);
+
+const UPSERT: &str = "table = { table = 't', mode = 'upsert', delete = 'tombstone' }";
+
+/// Returns a pipeline and its role, which has all privileges on the table `t`, but no policy.
+async fn without_policies() -> (TestPipeline, String) {
+    let mut pipeline = TestPipeline::new("policies", 1).await;
+    let Account { url, name } = Account::on_postgres(&pipeline.schema).await;
+    pipeline.url = url;
+    pipeline.sink_lines = UPSERT.into();
+    let setup = "CREATE TABLE t (id integer PRIMARY KEY, n integer); ALTER TABLE t ENABLE ROW LEVEL SECURITY";
+    pipeline.schema.execute(&format!("{setup}; GRANT ALL ON t TO {name}")).await;
+    (pipeline, name)
+}
+
+/// Returns the commands for which `check` reports a missing policy.
+async fn missing_policies(pipeline: &TestPipeline) -> String {
+    let output = pipeline.cli("check").await;
+    let mut commands = vec!["SELECT", "INSERT", "UPDATE", "DELETE"];
+    commands.retain(|command| output.out.contains(&format!("has no {command} policy")));
+    assert_eq!(output.code, if commands.is_empty() { 0 } else { 3 }, "{}{}", output.out, output.err);
+    commands.join(" ")
+}
+
+async fn run_printed_fixes(pipeline: &TestPipeline) {
+    let output = pipeline.cli("check").await.out;
+    for (_, fix) in output.lines().filter_map(|line| line.split_once("Run: ")) {
+        pipeline.schema.execute(fix).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_reports_each_command_of_a_mapping_that_has_no_policy() {
+    let (mut pipeline, _) = without_policies().await;
+    for (options, expected) in [
+        ("mode = 'insert'", "INSERT"),
+        ("mode = 'insert-ignore'", "INSERT"),
+        ("mode = 'insert-ignore', key = ['id']", "SELECT INSERT"),
+        ("mode = 'update', delete = 'none'", "SELECT UPDATE"),
+        ("mode = 'replace', key = ['id'], rows = 'value.lines', delete = 'none'", "SELECT INSERT DELETE"),
+        ("mode = 'upsert', delete = 'tombstone'", "SELECT INSERT UPDATE DELETE"),
+    ] {
+        pipeline.sink_lines = format!("table = {{ table = 't', {options} }}");
+        assert_eq!(missing_policies(&pipeline).await, expected, "{options}");
+    }
+    run_printed_fixes(&pipeline).await;
+    assert_eq!(missing_policies(&pipeline).await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_policy_counts_only_if_it_can_allow_a_row_for_the_role() {
+    let (pipeline, role) = without_policies().await;
+    let policies = format!(
+        "CREATE ROLE {role}_group; CREATE POLICY members ON t FOR UPDATE TO {role}_group USING (true);
+         CREATE POLICY readers ON t FOR SELECT USING (true); CREATE POLICY limited ON t AS RESTRICTIVE USING (true)"
+    );
+    pipeline.schema.execute(&policies).await;
+    assert_eq!(missing_policies(&pipeline).await, "INSERT UPDATE DELETE");
+    pipeline
+        .schema
+        .execute(&format!("GRANT {role}_group TO {role}; CREATE POLICY added ON t WITH CHECK (true)"))
+        .await;
+    assert_eq!(missing_policies(&pipeline).await, "DELETE");
+
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(r#"{"n":1}"#)]).await;
+    pipeline.cli("run --until-end").await.failed(0, "has no DELETE policy");
+    assert_eq!(pipeline.schema.count("t").await, 1);
+
+    pipeline.schema.execute(&format!("ALTER ROLE {role} BYPASSRLS")).await;
+    assert_eq!(missing_policies(&pipeline).await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_finds_a_missing_privilege_on_plpgsql() {
+    let schema = schema_in_new_database("plpgsql").await;
+    let mut pipeline = TestPipeline::at(Servers::shared().await.kafka(), schema, "plpgsql", 1).await;
+    let Account { url, name } = Account::on_postgres(&pipeline.schema).await;
+    pipeline.url = url;
+    pipeline.schema.execute(&format!("GRANT SELECT, INSERT ON \"{}\" TO {name}", pipeline.topic)).await;
+    pipeline.schema.execute("REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC").await;
+    pipeline.produce(3).await;
+    pipeline.cli("check").await.failed(0, "GRANT USAGE ON LANGUAGE plpgsql");
+
+    // Records that all have the same fields do not need the language.
+    pipeline.run_until_end().await;
+    pipeline.each_once().await;
+
+    run_printed_fixes(&pipeline).await;
+    let output = pipeline.cli("check").await.done();
+    assert!(!output.contains("WARN"), "{output}");
+}
+
+async fn check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire<P: TestDatabase>() {
+    const WARNING: &str = "BEFORE INSERT trigger on_insert does not run";
+    let trigger = |event: &str| {
+        match P::KIND {
+        "postgres" => format!(
+            "CREATE FUNCTION on_{event}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = 1; RETURN NEW; END';
+             CREATE TRIGGER on_{event} BEFORE {event} ON t FOR EACH ROW EXECUTE FUNCTION on_{event}()"
+        ),
+        _ => format!("CREATE TRIGGER on_{event} BEFORE {event} ON t FOR EACH ROW SET NEW.n = 1"),
+    }
+    };
+    let mut pipeline = TestPipeline::<P>::of("insert_trigger", 1).await;
+    pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer)").await;
+    pipeline.schema.execute(&trigger("insert")).await;
+    pipeline.sink_lines = "table.table = 't'".into();
+    assert!(!pipeline.cli("check").await.done().contains(WARNING));
+    pipeline.sink_lines = UPSERT.into();
+    pipeline.cli("check").await.failed(0, WARNING);
+    pipeline.cli("run --until-end").await.failed(0, WARNING);
+    pipeline.schema.execute(&trigger("update")).await;
+    assert!(!pipeline.cli("check").await.done().contains(WARNING));
+}
