@@ -174,7 +174,7 @@ fn hex(bytes: &[u8]) -> Result<(u32, &[u8]), ConversionError> {
 
 /// Returns the error for a text with U+0000, for databases that cannot store that character.
 pub fn null_character() -> ConversionError {
-    ConversionError::new(Reason::NullCharacter, "a text with U+0000")
+    ConversionError::new(Reason::NullCharacter, "a text with U+0000 (see the option null_characters)")
 }
 
 fn lone_surrogate() -> ConversionError {
