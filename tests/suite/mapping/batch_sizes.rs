@@ -8,6 +8,7 @@ use crate::harness::writer::{Message, Settings, Writer, migrate};
 use crate::harness::{Account, TestDatabase, on_all};
 
 on_all!(
+    a_child_table_can_be_listed_before_its_parent,
     an_optional_field_does_not_reorder_inserts,
     a_check_over_two_columns_sees_the_stored_value,
     a_check_does_not_apply_to_a_row_of_defaults,
@@ -195,5 +196,47 @@ async fn a_procedure_can_have_an_output_parameter() {
             expected: &expected,
         };
         case.run(&schema, schema.url()).await;
+    }
+}
+
+/// The child moves to a new parent before its first parent is deleted, so the cascade must not reach it.
+async fn a_child_table_can_be_listed_before_its_parent<P: TestDatabase>() {
+    let database = P::make("child_first").await;
+    let setup = "CREATE TABLE parent (id integer PRIMARY KEY);
+        CREATE TABLE child (id integer PRIMARY KEY, p integer, note text, n integer,
+                            FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE)";
+    database.execute(setup).await;
+    let mappings = r#"table = [
+        { table = "child", when."header.table" = "child", mode = "upsert", delete = "tombstone" },
+        { table = "parent", when."header.table" = "parent", mode = "upsert", delete = "tombstone" },
+    ]"#;
+    let topics = ["t".to_owned()].into();
+    let settings = Settings { url: database.url(), is_pooled: false, mappings, topics, partitions: 1 };
+    let messages = [
+        ("parent", "1", Some("{}")),
+        ("child", "7", Some(r#"{"p":1,"note":"kept"}"#)),
+        ("parent", "2", Some("{}")),
+        ("child", "7", Some(r#"{"p":2}"#)),
+        ("parent", "1", None),
+        ("child", "7", Some(r#"{"n":3}"#)),
+    ]
+    .map(|(table, key, value)| Message {
+        place: TopicPartition::new("t", 0),
+        key: key.to_owned(),
+        value: value.map(str::to_owned),
+        header: Some(("table", table.to_owned())),
+    });
+    let mut writer = Writer::start(&settings).await.unwrap();
+    for size in 1..=messages.len() {
+        database.execute("DELETE FROM child; DELETE FROM parent").await;
+        for batch in messages.chunks(size) {
+            writer.write(batch).await.unwrap();
+            assert_eq!(writer.first_failure, None, "batches of {size}");
+        }
+        assert_eq!(
+            database.texts("SELECT concat(p, note, n) FROM child").await,
+            ["2kept3"],
+            "batches of {size}"
+        );
     }
 }

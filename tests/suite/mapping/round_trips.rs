@@ -130,6 +130,7 @@ tests! {
     optional_updates,
     optional_sums,
     partial_upserts,
+    partial_upserts_with_check,
     partial_upserts_with_newer,
     statement,
     upsert_or_statement,

@@ -11,7 +11,6 @@ use sqlx::{Executor, Row};
 
 use super::Table;
 use super::objects::sees_triggers;
-use crate::quote;
 use crate::store::Tx;
 
 /// The kinds of triggers that a table has.
@@ -60,11 +59,11 @@ pub(super) fn of(table: &Table, is_replica: bool) -> TableBehaviour {
     behaviour.has_triggers = table.triggers.is_none_or(|triggers| triggers.any);
     behaviour.judges_every_insert = table.triggers.is_some_and(|triggers| triggers.before_insert);
     behaviour.conflicts_fire_triggers = table.triggers.is_some_and(|triggers| triggers.update);
-    let own_name = quote::identifier(&table.name);
     for words in definition::items(&table.definition, &MYSQL) {
         let text = words.join(" ");
-        let refers_to_itself = !is_replica && definition::word_after(&words, "REFERENCES") == Some(&own_name);
-        behaviour.refers_to_itself |= refers_to_itself;
+        let parent = referenced_table(&text).filter(|_| !is_replica);
+        let refers_to_itself = parent.as_ref() == Some(&table.name);
+        behaviour.parents.extend(parent);
         let is_related = |word: &&str| ["PRIMARY", "UNIQUE", "AUTO_INCREMENT", "nextval"].contains(word);
         if refers_to_itself || words.iter().any(is_related) {
             behaviour.related_columns.extend(MYSQL.columns_named_in(&text, &table.columns));
@@ -76,4 +75,11 @@ pub(super) fn of(table: &Table, is_replica: bool) -> TableBehaviour {
         }
     }
     behaviour
+}
+
+/// Returns the name of the table that the definition of a foreign key refers to, without its database.
+fn referenced_table(item: &str) -> Option<String> {
+    let tokens = MYSQL.tokens(item).filter(|token| !token.is_space_or_comment()).map(|token| token.text);
+    let name = tokens.skip_while(|text| *text != "REFERENCES").take_while(|text| *text != "(").last()?;
+    Some(name.trim_matches('`').replace("``", "`"))
 }

@@ -34,7 +34,8 @@ const BEHAVIOUR: &str = r#"
               UNION SELECT false, concat_ws(' ', pg_get_expr(indexprs, indrelid), pg_get_expr(indpred, indrelid)) FROM indexes)
     SELECT array_to_string(ARRAY(SELECT sql FROM names WHERE is_check), ' ') AS checked,
            array_to_string(ARRAY(SELECT sql FROM names WHERE NOT is_check), ' ') AS related,
-           EXISTS (SELECT FROM constraints WHERE is_self_reference) AS refers_to_itself,
+           ARRAY(SELECT c.relname::text FROM pg_catalog.pg_class c
+                  WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents,
            ARRAY(SELECT DISTINCT g.tgtype FROM pg_catalog.pg_trigger g
                   WHERE g.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND NOT g.tgisinternal
                     AND g.tgenabled::text IN ('A', CASE WHEN $2 THEN 'R' ELSE 'O' END)
@@ -71,7 +72,7 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Err
     behaviour.has_triggers = triggers.iter().any(|bits| bits & ROW != 0);
     behaviour.judges_every_insert =
         table.row_security || triggers.iter().any(|bits| bits & BEFORE_INSERT == BEFORE_INSERT);
-    behaviour.refers_to_itself = row.try_get("refers_to_itself")?;
+    behaviour.parents = row.try_get("parents")?;
     behaviour.checked_columns = POSTGRES.columns_named_in(row.try_get("checked")?, &table.columns);
     behaviour.related_columns = POSTGRES.columns_named_in(row.try_get("related")?, &table.columns);
     table.triggers = TriggerTypes(triggers);

@@ -71,7 +71,7 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     // Rows that refer to each other may be valid only in one statement.
     let needs_single_rows = is_ordered
         && table.triggers.need_single_rows(work.mode == Mode::Upsert)
-        && !table.behaviour.refers_to_itself;
+        && !table.behaviour.may_refer_to(table);
     match operation {
         Operation::Truncate | Operation::UpdateOrInsert | Operation::Custom => None,
         Operation::Insert

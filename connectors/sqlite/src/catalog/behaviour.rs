@@ -13,6 +13,8 @@ const OBJECTS: &str = "
     UNION ALL
     SELECT 'reference', quote(\"from\") FROM pragma_foreign_key_list(?1, 'main') WHERE \"table\" = ?1 COLLATE NOCASE";
 
+const PARENTS: &str = "SELECT DISTINCT \"table\" FROM pragma_foreign_key_list(?1, 'main')";
+
 /// The table must already have its columns and its unique indexes.
 pub(super) async fn read(
     tx: &mut Tx,
@@ -32,9 +34,11 @@ pub(super) async fn read(
             behaviour.has_triggers = true;
             behaviour.judges_every_insert |= runs_before_insert(&sql);
         } else {
-            behaviour.refers_to_itself |= kind == "reference" && !tx.is_replica();
             behaviour.related_columns.extend(SQLITE.columns_named_in(&sql, &table.columns));
         }
+    }
+    if !tx.is_replica() {
+        behaviour.parents = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;
     }
     Ok(behaviour)
 }

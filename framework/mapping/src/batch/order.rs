@@ -44,7 +44,9 @@ impl OrderRules {
         let has_sums = |mapping: &Mapping<T>| !mapping.merge.sums.is_empty();
         let observes_all = |mapping: &Mapping<T>| {
             let behaviour = mapping.table.behaviour();
-            behaviour.has_triggers || behaviour.refers_to_itself
+            // Tables are otherwise written in the order of their mappings, which suits only earlier parents.
+            let mut not_earlier = topic.mappings().skip_while(|other| !std::ptr::eq(*other, mapping));
+            behaviour.has_triggers || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
         };
         let topic_observes_all = topic.mappings().any(observes_all) && !topic.mappings().any(has_sums);
         let related_columns = related_columns(mapping);

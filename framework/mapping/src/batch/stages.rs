@@ -385,9 +385,11 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 // A custom statement may touch any row. A delete may touch the children of its row, unless
                 // the same record also clears those children.
                 let is_cleared = work.mapping.replaces() && step.input.is_taken_by(work.mapping);
+                let may_be_child =
+                    || *other > target || work.mapping.table.behaviour().may_refer_to(&*mapping.table);
                 mapping.is_statement()
                     || work.mapping.is_statement()
-                    || (deletes && *other > target && stage.has_rows && !is_cleared)
+                    || (deletes && stage.has_rows && !is_cleared && may_be_child())
             };
             if matters {
                 return Ok(true);

@@ -1,6 +1,6 @@
 //! What a table can observe of the statements that write it, apart from the rows that they leave.
 
-use super::column::Column;
+use super::column::{Column, Table};
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::SqlTokenKind;
 
@@ -11,8 +11,8 @@ use crate::dialect::tokens::SqlTokenKind;
 pub struct TableBehaviour {
     /// Whether a trigger may run for each row.
     pub has_triggers: bool,
-    /// Whether the table has an enforced foreign key to itself.
-    pub refers_to_itself: bool,
+    /// The names of the tables that its enforced foreign keys refer to, without their schemas.
+    pub parents: Vec<String>,
     /// The columns through which one row depends on others. They are in a unique index or a foreign key to the
     /// table itself, or they hold generated IDs.
     pub related_columns: Vec<usize>,
@@ -27,12 +27,23 @@ pub struct TableBehaviour {
 
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     has_triggers: false,
-    refers_to_itself: false,
+    parents: Vec::new(),
     related_columns: Vec::new(),
     judges_every_insert: false,
     conflicts_fire_triggers: false,
     checked_columns: Vec::new(),
 };
+
+impl TableBehaviour {
+    /// Returns whether a foreign key may refer to this table. Case and schemas are ignored.
+    pub fn may_refer_to(&self, table: &impl Table) -> bool {
+        self.parents.iter().any(|parent| {
+            let name = table.display().to_lowercase();
+            name.strip_suffix(&parent.to_lowercase())
+                .is_some_and(|schema| schema.is_empty() || schema.ends_with('.'))
+        })
+    }
+}
 
 impl SqlDialect {
     /// Returns the columns that a piece of SQL may refer to. Case is ignored, and a string counts as a name, so

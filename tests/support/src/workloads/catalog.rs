@@ -8,7 +8,7 @@ use super::{Backlog, PARTITIONS, Row, Workload};
 pub const PLAIN_UPSERTS: Workload = workload("upserts", |backlog| upserts(backlog, None));
 
 /// All workloads.
-pub const ALL: [Workload; 26] = [
+pub const ALL: [Workload; 27] = [
     workload("inserts", |backlog| inserts(backlog, None)),
     PLAIN_UPSERTS,
     workload("changes", |backlog| changes(backlog, Stream::Plain)),
@@ -25,8 +25,13 @@ pub const ALL: [Workload; 26] = [
     workload("optional_upserts_with_newer", |backlog| optional(backlog, Write::Newer, None)),
     workload("optional_updates", |backlog| optional(backlog, Write::Update, None)),
     workload("optional_sums", |backlog| optional(backlog, Write::Sum, None)),
-    workload("partial_upserts", |backlog| partial_upserts(backlog, UPSERT)),
-    workload("partial_upserts_with_newer", |backlog| partial_upserts(backlog, r#"newer = "amount""#)),
+    workload("partial_upserts", |backlog| partial_upserts(backlog, "NOT NULL", UPSERT)),
+    workload("partial_upserts_with_check", |backlog| {
+        partial_upserts(backlog, "CHECK (email IS NOT NULL)", UPSERT)
+    }),
+    workload("partial_upserts_with_newer", |backlog| {
+        partial_upserts(backlog, "NOT NULL", r#"newer = "amount""#)
+    }),
     workload("statement", |backlog| statements(backlog, false)),
     workload("upsert_or_statement", |backlog| statements(backlog, true)),
     workload("orders_with_lines", orders),
@@ -250,9 +255,9 @@ fn optional(backlog: &mut Backlog, write: Write, default: Option<u64>) {
     }
 }
 
-/// Half of the upserts of an existing row omit a NOT NULL column.
-fn partial_upserts(backlog: &mut Backlog, options: &str) {
-    backlog.add_table(&format!("{ACCOUNT} NOT NULL"));
+/// Half of the upserts of an existing row omit a column that a new row needs.
+fn partial_upserts(backlog: &mut Backlog, constraint: &str, options: &str) {
+    backlog.add_table(&format!("{ACCOUNT} {constraint}"));
     backlog.map_with(options);
     while let Some(n) = backlog.next_number() {
         let id = backlog.dice.within(0..KEYS);
