@@ -48,9 +48,14 @@ impl OrderRules {
             let mut not_earlier = topic.mappings().skip_while(|other| !std::ptr::eq(*other, mapping));
             behaviour.has_triggers || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
         };
-        let topic_observes_all = topic.mappings().any(observes_all) && !topic.mappings().any(has_sums);
+        // The deletes of a table run before the other tables, and its rows after them. They can be brought
+        // into one order only if the totals between them give up theirs.
+        let overrides_sums = |mapping: &Mapping<T>| !has_sums(mapping) && mapping.section.deletes();
+        let topic_has_sums = topic.mappings().any(has_sums);
+        let topic_observes_all =
+            topic.mappings().any(|other| observes_all(other) && (!topic_has_sums || overrides_sums(other)));
         let related_columns = related_columns(mapping);
-        let order = if has_sums(mapping) {
+        let order = if has_sums(mapping) && !topic_observes_all {
             WriteOrder::ByKey
         } else if observes_all(mapping) || topic_observes_all {
             WriteOrder::AllByRecord
