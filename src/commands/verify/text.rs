@@ -49,12 +49,15 @@ pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> 
             "the differences may be deliberate. To see what a repair would change, run: {repair}"
         ));
     }
+    let left = Vec::from_iter(report.tables.iter().flat_map(|table| &table.not_repaired));
+    let is_only_excluded = !left.is_empty() && left.iter().all(|gap| gap.code == "not_selected");
     let step = match (report.is_repairable(), report.repaired) {
         (true, None) => "nothing was changed. To repair the rows, add --yes",
         (true, Some(_)) => {
             "some rows still differ. A constraint may have rejected them, or a trigger or another writer may \
              have changed them again. Find the cause before you repeat the repair"
         }
+        (false, _) if is_only_excluded => "the rows that differ are excluded by --table or --offsets",
         (false, _) => "a repair leaves these rows. If they are wrong, correct them with SQL or from a backup",
     };
     Some(step.to_owned())
@@ -133,7 +136,8 @@ fn example(example: &MismatchExample, is_unverified: bool) -> Vec<String> {
     if !example.key.is_empty() {
         parts.push(values(&example.key));
     }
-    match &example.record {
+    match example.deleted_by.as_ref().or(example.record.as_ref()) {
+        Some(record) if example.deleted_by.is_some() => parts.push(format!("{record} deletes this row")),
         Some(record) if example.duplicate => parts.push(format!("duplicate of the row from {record}")),
         Some(record) => parts.push(format!("from {record}")),
         None if example.key.is_empty() && example.found.is_none() => {
@@ -154,7 +158,7 @@ fn example(example: &MismatchExample, is_unverified: bool) -> Vec<String> {
     }
     parts.extend(example.cause.map(|cause| match is_unverified {
         true => format!("cause: {cause}"),
-        false => format!("one of more such rows than {cause} can explain"),
+        false => format!("{cause} can explain some rows like this one, but not all of them"),
     }));
     let kind = match example.kind {
         _ if is_unverified => "unverified",

@@ -124,6 +124,9 @@ pub struct MismatchExample {
     pub key: ValuesByColumn,
     /// The record that last wrote the expected row, as `TOPIC/PARTITION@OFFSET`.
     pub record: Option<String>,
+    /// The record that deletes an extra row, in the same form.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deleted_by: Option<String>,
     /// Whether an extra row is a copy of the row that `record` produces.
     pub duplicate: bool,
     /// The columns in which a different row differs.

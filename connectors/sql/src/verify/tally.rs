@@ -190,12 +190,17 @@ impl<'t> Tally<'t> {
         let mut gaps = Vec::new();
         for (cause, reach) in &self.causes.0 {
             let classes = self.unverified.iter().filter(|(class, _)| class.cause == Some(*cause));
+            let differing = classes.clone().filter(|(class, _)| class.kind != MismatchKind::Matching);
+            let differing: u64 = differing.map(|(_, rows)| rows.count).sum();
+            let mut message = reach.message.clone();
+            if reach.rows_max.is_some_and(|rows_max| differing > rows_max) {
+                message.push_str(
+                    ". That explains only some of these rows, and other causes can explain the rest",
+                );
+            }
             let rows = classes.map(|(_, rows)| rows.count).sum();
             if rows > 0 || reach.evidence == Evidence::Untraceable {
-                gaps.push(VerificationGap {
-                    rows,
-                    ..VerificationGap::new(cause.code(), reach.message.clone())
-                });
+                gaps.push(VerificationGap { rows, ..VerificationGap::new(cause.code(), message) });
             }
         }
         Totals {
@@ -246,13 +251,14 @@ fn example(
                 .map(|(_, cell)| cell),
         ))
     };
+    let position =
+        |record: RecordId| format!("{}@{}", sources.partitions[record.source].place, record.offset);
     MismatchExample {
         kind: finding.kind,
         rows: finding.count,
         key,
-        record: finding
-            .record
-            .map(|record| format!("{}@{}", sources.partitions[record.source].place, record.offset)),
+        record: finding.record.map(position),
+        deleted_by: finding.deleted_by.filter(|_| !finding.is_duplicate()).map(position),
         duplicate: finding.is_duplicate(),
         columns: finding.columns.iter().map(|nth| layout.columns[*nth].name.clone()).collect(),
         cause: cause.map(Cause::code),

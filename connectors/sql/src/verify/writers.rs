@@ -56,8 +56,12 @@ impl OtherWriters {
             _ if destination.only_updates => {}
             Some(Some(0)) => {}
             Some(rows_max) => {
-                let count = rows_max.map_or(String::new(), |count| format!(" ({count})"));
-                let message = format!("the table had rows when the sink started{count}");
+                let count = match rows_max {
+                    Some(1) => "1 row".to_owned(),
+                    Some(count) => format!("{count} rows"),
+                    None => "rows".to_owned(),
+                };
+                let message = format!("the table had {count} when the sink started");
                 causes.add(Cause::EarlierRows, Scope::OtherRows, Evidence::Untraceable, rows_max, &message);
             }
             None if was_taken_over || sink.start_group.is_some() || !was_checked => {

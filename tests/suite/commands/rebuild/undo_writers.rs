@@ -131,3 +131,16 @@ async fn lost_values_and_returning_rows_are_reported<P: TestDatabase>() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_advice_about_updates_works_without_a_topic_column() {
+    let mut pipeline = orders::<Sqlite>().await;
+    pay(&pipeline, UPDATE, 0..20).await;
+    pipeline.sink_lines = INSERT.replace("source = 'topic', ", "");
+    assert_refused(&pipeline, 10, &["payments", "may have updated rows of"]).await;
+    pipeline.schema.execute("DELETE FROM t WHERE o >= 10").await;
+    run_in(&pipeline, "reset % --to 10 --delete-rows --reason test").await.done();
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 20);
+    assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE paid = 1").await, 10);
+}

@@ -202,3 +202,17 @@ async fn a_trigger_on_another_table_prevents_a_repair<P: TestDatabase>() {
     pipeline.schema.execute("INSERT INTO refunds VALUES (1)").await;
     repair_nothing(&pipeline, "exit 1, triggers 1").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_text_tells_deleted_imported_and_excluded_rows_apart() {
+    let pipeline = pipeline::<Sqlite>(1, KEYED, UPSERT).await;
+    load(&pipeline, [numbered(0, 1, 1), tombstone(0, 2)]).await;
+    pipeline.schema.execute("INSERT INTO t VALUES (2, 2)").await;
+    let range = format!("{}/0@0", pipeline.topic);
+    let (_, lines) = pipeline.command(&["verify", "--repair", "--offsets", &range]).run(PATIENCE).await;
+    assert!(lines.iter().any(|line| line.text.contains("the rows that differ are excluded")), "{lines:?}");
+    pipeline.schema.execute("INSERT INTO t VALUES (3, 3)").await;
+    let (_, text) = command(&pipeline, "verify").await;
+    assert!(text.contains("id = 2; T/0@1 deletes this row"), "{text}");
+    assert!(text.contains("id = 3; no record produces this row"), "{text}");
+}

@@ -120,3 +120,23 @@ async fn a_job_without_a_writable_working_directory_saves_the_script_elsewhere()
     assert_eq!(pairs(&pipeline).await, ["1=1"]);
     folder.says("cat oncesink-reverse-*.sql", 0, "DELETE FROM").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_saved_script_finds_a_duplicate_that_has_moved_and_keeps_the_last_copy() {
+    let pipeline = pipeline::<Schema>(1, KEYLESS, INSERT).await;
+    load(&pipeline, [numbered(0, 1, 1)]).await;
+    pipeline.schema.execute("INSERT INTO t SELECT * FROM t").await;
+    let folder = tempfile::tempdir().unwrap();
+    let directory = folder.path().display();
+    let line = format!("verify --json --repair --reverse-dir {directory} --sql {directory}/repair.sql");
+    let (_, out) = command(&pipeline, &line).await;
+    let report = &serde_json::from_str::<Value>(&out).unwrap()["sinks"][0];
+    // An update gives each row a new address.
+    pipeline.schema.execute("UPDATE t SET n = n").await;
+    for _ in 0..2 {
+        run_script(&pipeline, &report["repair_script"]).await;
+        assert_eq!(pairs(&pipeline).await, ["1=1"]);
+    }
+    run_script(&pipeline, &report["reverse_script"]).await;
+    assert_eq!(pairs(&pipeline).await, ["1=1", "1=1"]);
+}

@@ -87,7 +87,9 @@ pub(super) fn refuse_other_topic(
 ) -> Result<(), CommandError> {
     // The collation of the column may ignore case.
     let is_ambiguous = table.origin.topic.is_none() || writer.topic.eq_ignore_ascii_case(topic);
-    if writer.is_certain && *writer.topic != *topic && is_ambiguous {
+    // For such a writer, `refuse_updates` allows no row to be deleted, whichever topic it came from.
+    let is_updater = writer.has_declared && writer.may_change_rows && !writer.is_predecessor;
+    if writer.is_certain && *writer.topic != *topic && is_ambiguous && !is_updater {
         return Err(refused(format!(
             "topic {} is also written into {}, and no column tells its rows from those of {topic}",
             writer.topic, table.name
@@ -110,7 +112,7 @@ pub(super) fn refuse_updates(table: &str, count: u64, writer: &TableWriter) -> R
     Err(CommandError::Refused(format!(
         "{writer} may have updated rows of {table} that --delete-rows would delete, and it would not repeat \
          those updates; nothing was changed.{undeclared} If you do not need the updates, delete the rows with \
-         SQL and run the command again"
+         SQL and run the command again. Keep any rows that the other sink has created"
     )))
 }
 

@@ -100,7 +100,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let mut deletes = Vec::new();
         let mut writes = Vec::new();
         for plan in self.take_plans() {
-            let builder = StatementBuilder::<D>::new(&self.tables[plan.table], &plan.layout);
+            let builder = StatementBuilder::<D>::for_saved_script(&self.tables[plan.table], &plan.layout);
             let referenced = referenced(&mut tx, &builder, &plan.corrections).await?;
             if !referenced.is_empty() {
                 tracing::warn!("{}", cascade_warning(&builder.model.table().display()));

@@ -38,6 +38,8 @@ pub(super) struct Correction {
     pub(super) action: Action,
     /// Recognizes the row in a later comparison. Identical rows share an ID.
     pub(super) id: u64,
+    /// Whether a delete removes the copy of a row that must remain.
+    pub(super) is_duplicate: bool,
     /// The last record of the row.
     pub(super) record: RecordId,
     /// The expected row, which a delete does not have.
@@ -181,6 +183,7 @@ impl TablePlanner {
         let mut correction = Correction {
             action: Action::Delete,
             id: 0,
+            is_duplicate: finding.is_duplicate(),
             record,
             expected: finding.expected.map(|(_, row)| row.clone()).unwrap_or_default(),
             found: finding.found.cloned().unwrap_or_default(),

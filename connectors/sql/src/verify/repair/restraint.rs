@@ -49,8 +49,8 @@ impl Restraint {
             ),
             Self::Ambiguous => (
                 "ambiguous",
-                "no key shows which stored row belongs to which record, so these rows may have been edited \
-                 or imported",
+                "these rows cannot be told from imported, older or edited rows, so a repair could lose or \
+                 duplicate one. See \"Tables without a key\" in docs/operations/verifying.md",
             ),
             Self::NotSelected => ("not_selected", "--table or --offsets excludes these rows"),
             Self::Limit => ("limit", limit.as_str()),

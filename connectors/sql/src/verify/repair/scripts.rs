@@ -14,11 +14,13 @@ use tempfile::NamedTempFile;
 const REPAIR_HEADER: &str = "\
 -- This script was written by oncesink verify --repair. It does not notice newer records, so the sink
 -- must stay paused from before the script was written until it has run. Run it only once.
+-- Use psql with -v ON_ERROR_STOP=1, and sqlite3 with -bail, so that an error ends the script.
 ";
 
 const REVERSE_HEADER: &str = "\
 -- This script reverses a repair by oncesink verify, but not what triggers did during that repair.
 -- Pause the sink, and run the script only once.
+-- Use psql with -v ON_ERROR_STOP=1, and sqlite3 with -bail, so that an error ends the script.
 ";
 
 const UNFINISHED_HEADER: &str = "\

@@ -26,11 +26,17 @@ pub(super) struct StatementBuilder<'s, D: VerifiableDatabase> {
     pub(super) model: &'s TableModel<D::Table>,
     pub(super) layout: &'s ComparisonLayout,
     has_triggers: bool,
+    /// Whether the statements run later, when the rows may have moved to other addresses.
+    is_saved: bool,
 }
 
 impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
     pub(super) fn new(model: &'s TableModel<D::Table>, layout: &'s ComparisonLayout) -> Self {
-        Self { model, layout, has_triggers: trigger_warning(&model.objects).is_some() }
+        Self { model, layout, has_triggers: trigger_warning(&model.objects).is_some(), is_saved: false }
+    }
+
+    pub(super) fn for_saved_script(model: &'s TableModel<D::Table>, layout: &'s ComparisonLayout) -> Self {
+        Self { is_saved: true, ..Self::new(model, layout) }
     }
 
     /// Returns the statements of a correction, or `None` if newer records have made it obsolete. If records
@@ -42,7 +48,6 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
     ) -> Option<ReversibleStatement> {
         let Correction { expected, found, .. } = correction;
         let table = self.model.table().sql();
-        let limit = if is_unaddressable(self.layout) { " LIMIT 1" } else { "" };
         let all = Vec::from_iter(0..self.layout.width());
         match (correction.action, overwritten) {
             (Action::Insert | Action::Delete, Some(_)) => None,
@@ -55,7 +60,7 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
                 })
             }
             (Action::Delete, None) => Some(ReversibleStatement {
-                forward: format!("DELETE FROM {table} WHERE {}{limit}", self.stored_row(found, &all)),
+                forward: format!("DELETE FROM {table} WHERE {}", self.row_to_change(correction, &all)),
                 reverse: self.insert(found, &all),
             }),
             (Action::Update, _) => {
@@ -64,7 +69,7 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
                 let mut updated = found.clone();
                 written.iter().for_each(|nth| updated[*nth].clone_from(&expected[*nth]));
                 (!written.is_empty()).then(|| ReversibleStatement {
-                    forward: self.update(&updated, &written, &(self.stored_row(found, &written) + limit)),
+                    forward: self.update(&updated, &written, &self.row_to_change(correction, &written)),
                     reverse: self.update(found, &written, &self.repaired_row(&updated, &all, &written, &[])),
                 })
             }
@@ -108,6 +113,25 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
             let address = address.map(|(name, text)| format!("{name} = {}", D::text_literal(text)));
             all_of(address.chain([self.by_values(row, &all)]))
         })
+    }
+
+    /// Returns the end of a statement that selects the stored row of a correction.
+    fn row_to_change(&self, correction: &Correction, unchanged: &[usize]) -> String {
+        let row = &correction.found;
+        if !self.is_saved || self.layout.address.is_empty() {
+            let limit = if is_unaddressable(self.layout) { " LIMIT 1" } else { "" };
+            return self.stored_row(row, unchanged) + limit;
+        }
+        let table = self.model.table().sql();
+        let address = self.layout.address.join(", ");
+        let values = self.by_values(row, &Vec::from_iter(0..self.layout.width()));
+        let selection = format!("({address}) IN (SELECT {address} FROM {table} WHERE {values} LIMIT 1)");
+        if !correction.is_duplicate || self.layout.identity_columns == 0 {
+            return selection;
+        }
+        // The last copy must remain if somebody has removed the duplicate in the meantime.
+        let identity = self.by_values(row, &Vec::from_iter(0..self.layout.identity_columns));
+        format!("{selection} AND (SELECT count(*) FROM {table} WHERE {identity}) > 1")
     }
 
     /// Returns the end of a statement that selects a row which the repair has written. `copies` are the rows
