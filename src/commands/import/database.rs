@@ -153,7 +153,8 @@ fn mysql_time_zone(given: &mut JdbcParameters) -> Result<Option<SessionZone>, St
             let (hours, minutes) = time.split_once(':').unwrap_or((time, "00"));
             format!("{sign}{hours:0>2}:{minutes}")
         });
-    let zone = SessionZone::parse(&offset.unwrap_or(name))?;
+    let zone = SessionZone::parse(offset.as_ref().unwrap_or(&name))
+        .map_err(|error| format!("serverTimezone or connectionTimeZone is {name:?}: {error}"))?;
     Ok(Some(zone).filter(|zone| !zone.is_utc()))
 }
 

@@ -62,7 +62,10 @@ impl TargetOption {
         };
         let option = format!("session_time_zone = {}", toml_string(option.name()));
         self.add(&option);
-        Some(format!("the target has {option}, so that defaults and triggers use the database's time zone"))
+        Some(format!(
+            "the target has {option}, so that defaults and triggers use the database's time zone. To store \
+             the times of records as local times too, set zone in the table mapping"
+        ))
     }
 
     fn add(&mut self, option: &str) {

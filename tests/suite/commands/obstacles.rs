@@ -97,6 +97,28 @@ async fn check_finds_a_missing_privilege_on_plpgsql() {
     assert!(!output.contains("WARN"), "{output}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn check_finds_a_type_in_a_schema_that_the_role_may_not_use() {
+    let mut pipeline = TestPipeline::new("hidden_type", 1).await;
+    let Account { url, name } = Account::on_postgres(&pipeline.schema).await;
+    pipeline.url = url;
+    pipeline.sink_lines = "table.table = 't'".into();
+    let setup = format!(
+        "CREATE SCHEMA {name}_types; CREATE TYPE {name}_types.mood AS ENUM ('calm');
+         CREATE TABLE t (one {name}_types.mood, many {name}_types.mood[]); GRANT SELECT, INSERT ON t TO {name}"
+    );
+    pipeline.schema.execute(&setup).await;
+    // An array does not need the schema.
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"many":["calm"]}"#)]).await;
+    pipeline.run_until_end().await;
+    pipeline.cli("check").await.failed(0, "the type of column one is in a schema");
+
+    run_printed_fixes(&pipeline).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"one":"calm"}"#)]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 2);
+}
+
 async fn check_warns_about_a_trigger_that_upserts_of_existing_rows_do_not_fire<P: TestDatabase>() {
     const WARNING: &str = "BEFORE INSERT trigger on_insert does not run";
     let trigger = |event: &str| {

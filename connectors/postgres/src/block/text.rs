@@ -96,7 +96,7 @@ impl BlockText {
     fn declare(&mut self, table: &Table, sql: &str, input: &Input, nth: usize) -> Option<String> {
         let column = input.column;
         let variable = single_row::value(table, column);
-        let type_sql = table.column_type(column)?.stored_sql();
+        let type_sql = table.variable_type(column)?;
         let place = format!("oncesink_program[oncesink_at + {nth}]");
         self.line(&format!("{variable} {type_sql};"));
         let is_present = single_row::is_present(column);

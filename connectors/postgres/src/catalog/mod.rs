@@ -125,6 +125,20 @@ impl Table {
         self.types.get(column).and_then(Option::as_ref)
     }
 
+    /// Returns the type of a PL/pgSQL variable for the values of a column. An array of a user-defined type is
+    /// declared through its column, which needs no privilege on the schema of that type.
+    pub(crate) fn variable_type(&self, index: usize) -> Option<String> {
+        let column_type = self.column_type(index)?;
+        let column = &self.columns[index];
+        let is_custom_array =
+            column_type.element >= Some(types::FIRST_USER_OID) && column.type_name.ends_with("[]");
+        Some(if is_custom_array && index < self.omissions.len() {
+            format!("{}.{}%TYPE", self.sql(), crate::quote::identifier(&column.name))
+        } else {
+            column_type.stored_sql().to_owned()
+        })
+    }
+
     /// Returns the type to which the text of a column's values must be cast, if the server parses them.
     pub(crate) fn cast(&self, column: usize) -> Option<&TextCast> {
         self.column_type(column)?.cast.as_ref()

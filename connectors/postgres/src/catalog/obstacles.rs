@@ -1,5 +1,5 @@
-//! Finds the commands for which our role has no row-level security policy, and the triggers that see only new
-//! rows. The result does not depend on the mapping, because the mappings of a table share its description.
+//! Finds the policies and the types that our role lacks, and the triggers that see only new rows. The result does
+//! not depend on the mapping, because the mappings of a table share its description.
 
 use oncesink_sql::plan::replica::{SqlCommand, TableObject};
 
@@ -38,11 +38,35 @@ const INSERT_ONLY_TRIGGERS: &str = "
      GROUP BY t.tgrelid
     HAVING bool_and(t.tgtype & 16 = 0)";
 
+/// Lists the schemas that our role may not use, each with the statement that allows it.
+const UNUSABLE_SCHEMAS: &str = "
+    SELECT nspname::text, format('GRANT USAGE ON SCHEMA %I TO %I;', nspname, current_user)
+      FROM pg_catalog.pg_namespace WHERE NOT has_schema_privilege(oid, 'USAGE')";
+
+async fn add_unusable_types(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
+    let named = (0..table.columns.len()).filter_map(|column| Some((column, table.variable_type(column)?)));
+    let named = Vec::from_iter(named.filter(|(_, sql)| !sql.starts_with("\"pg_catalog\".")));
+    if named.is_empty() {
+        return Ok(());
+    }
+    let schemas: Vec<(String, String)> =
+        sqlx::query_as(UNUSABLE_SCHEMAS).persistent(false).fetch_all(tx.sql()).await?;
+    for (schema, fix) in schemas {
+        let prefix = format!("{}.", quote::identifier(&schema));
+        for (column, _) in named.iter().filter(|(_, sql)| sql.starts_with(&prefix)) {
+            let column = table.columns[*column].name.clone();
+            table.objects.push(TableObject::UnusableType { column, fix: fix.clone() });
+        }
+    }
+    Ok(())
+}
+
 pub(crate) async fn add_obstacles(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
     let query =
         sqlx::query_scalar(INSERT_ONLY_TRIGGERS).persistent(false).bind(table.oid).bind(tx.is_replica());
     let triggers: Vec<String> = query.fetch_all(tx.sql()).await?;
     table.objects.extend(triggers.into_iter().map(|name| TableObject::InsertOnlyTrigger { name }));
+    add_unusable_types(tx, table).await?;
     if !table.row_security {
         return Ok(());
     }

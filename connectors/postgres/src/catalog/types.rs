@@ -103,7 +103,7 @@ struct TypeEntry {
 }
 
 /// The first OID that is assigned to user-defined objects (`FirstNormalObjectId`).
-const FIRST_USER_OID: u32 = 16_384;
+pub(super) const FIRST_USER_OID: u32 = 16_384;
 
 impl TypeEntry {
     /// Returns the SQL name of the type. A user-defined type can be replaced by another with the same name.

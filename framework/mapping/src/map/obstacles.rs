@@ -1,4 +1,4 @@
-//! Reports the policies and triggers of a table that do not fit the commands of a mapping.
+//! Reports the policies, types and triggers of a table that do not fit the commands of a mapping.
 //!
 //! Invariant: none of them prevents a start, because the sink may still be able to write other records.
 
@@ -27,6 +27,10 @@ impl<T: Table> Mapping<T> {
                 );
                 Some(warning(message).failing_check())
             }
+            TableObject::UnusableType { column, fix } => Some(warning(format!(
+                "the type of column {column} is in a schema that the role may not use, so a record with a value \
+                 for it blocks its partition. Run: {fix}"
+            ))),
             // A copy has its own warning for every trigger.
             TableObject::InsertOnlyTrigger { name } if self.mode == Mode::Upsert && !self.section.is_copy() => {
                 Some(warning(format!(

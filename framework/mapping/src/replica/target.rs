@@ -121,7 +121,9 @@ fn describe<T: Table>(
              written for the copy. Run: {fix}"
         ),
         // These are not specific to a copy. See `Mapping::obstacles`.
-        TableObject::InsertOnlyTrigger { .. } | TableObject::MissingPolicy { .. } => return None,
+        TableObject::InsertOnlyTrigger { .. }
+        | TableObject::MissingPolicy { .. }
+        | TableObject::UnusableType { .. } => return None,
         TableObject::HiddenTriggers { fix } => format!(
             "triggers fire even with replica = true, and this account cannot see whether there are any. Run: {fix}"
         ),

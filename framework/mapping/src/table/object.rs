@@ -20,6 +20,8 @@ pub enum TableObject {
     InsertOnlyTrigger { name: String },
     /// Row-level security applies to the role, and no policy allows it this command.
     MissingPolicy { command: SqlCommand, role: String, fix: String },
+    /// The role may not use the schema of a column's type, which our statements name.
+    UnusableType { column: String, fix: String },
     /// The account may not list the table's triggers.
     HiddenTriggers { fix: String },
     /// An enforced unique index or exclusion constraint. Rows conflict only if they agree in `columns`.
