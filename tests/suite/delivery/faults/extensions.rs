@@ -121,7 +121,7 @@ async fn mode_update_works_on_a_table_that_rejects_row_locks() {
              INSERT INTO \"{topic}\" (seq) SELECT n FROM generate_series(0, 49) n WHERE n <> 33"
         ))
         .await;
-    reject_queries(&mut pipeline, "FOR UPDATE", "0A000").await;
+    reject_queries(&mut pipeline, "FOR (NO KEY )?UPDATE", "0A000").await;
     pipeline.produce(50).await;
     let (code, log) = command(&pipeline, &["run", "--until-end"]).await;
     assert_eq!((code, log.matches("0A000").count()), (0, 1), "{log}");

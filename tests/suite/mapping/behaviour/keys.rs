@@ -314,6 +314,9 @@ fn rows_that_change_places_under_a_unique_index() -> Case {
     ])
     .rows("SELECT id, place FROM t ORDER BY id", ["1|2", "2|3", "3|1"])
     .bad([("t", 0, 4, "unique", None)])
+    .differs(Database::Mysql, "MySQL reports the index in place of a column", |case| {
+        case.bad([("t", 0, 4, "unique", Some("place"))])
+    })
     .differs(Database::Sqlite, "SQLite reports the column of the index, while Postgres reports the constraint", |case| {
         case.bad([("t", 0, 4, "unique", Some("place"))])
     })
