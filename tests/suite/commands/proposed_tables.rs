@@ -75,7 +75,9 @@ async fn snake_case_and_offsets_are_offered<H: TestDatabase>() {
     assert!(said.contains("--offsets") && said.contains("as = \"epoch-ms\""), "{said}");
 
     let (folder, init) = (Folder::with_password_of(home.url()), format!("{init} --snake-case --offsets"));
-    assert!(!folder.says(&init, 0, "wrote").await.contains("hint"));
+    let said = folder.says(&init, 0, "wrote").await;
+    // The MySQL server of the tests does not use UTC.
+    assert!(said.lines().all(|line| !line.contains("hint") || line.contains("session_time_zone")), "{said}");
     assert_eq!(
         statements(&folder.says("oncesink preview --ddl", 0, "").await),
         statements(&folder.read("oncesink.sql"))

@@ -60,7 +60,6 @@ async fn a_check_constraint() {
     set_aside("checked", &check, "constraint check 23514 @t").await;
 }
 
-/// The server names the row: no search by halves for each of them.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_transactions_of_a_search_grow_with_the_number_of_bad_records() {
     let mut pipeline = pipeline::<Schema>("search_cost", 1, "batch = { linger = \"1 s\" }").await;
