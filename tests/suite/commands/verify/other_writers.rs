@@ -212,7 +212,7 @@ async fn the_text_tells_deleted_imported_and_excluded_rows_apart() {
     let (_, lines) = pipeline.command(&["verify", "--repair", "--offsets", &range]).run(PATIENCE).await;
     assert!(lines.iter().any(|line| line.text.contains("the rows that differ are excluded")), "{lines:?}");
     pipeline.schema.execute("INSERT INTO t VALUES (3, 3)").await;
-    let (_, text) = command(&pipeline, "verify").await;
+    let (_, text) = command(&pipeline, "verify --repair").await;
     assert!(text.contains("id = 2; T/0@1 deletes this row"), "{text}");
     assert!(text.contains("id = 3; no record produces this row"), "{text}");
 }
