@@ -34,7 +34,7 @@ const TRIGGERS: &str = "
 
 /// A query for the triggers on the other tables of a database.
 const OTHER_TRIGGERS: &str = "
-    SELECT TRIGGER_NAME, ACTION_STATEMENT FROM information_schema.TRIGGERS
+    SELECT TRIGGER_NAME, COALESCE(ACTION_STATEMENT, '') FROM information_schema.TRIGGERS
      WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE <> ?";
 
 /// The SQL modes of a script. They accept every value that a table can hold, such as a zero date.

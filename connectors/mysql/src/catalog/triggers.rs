@@ -16,8 +16,9 @@ use super::Table;
 use crate::quote;
 use crate::store::Tx;
 
+/// MariaDB hides the body of a trigger from an account without the TRIGGER privilege.
 const TRIGGERS: &str = "
-    SELECT TRIGGER_NAME, ACTION_STATEMENT, EVENT_MANIPULATION
+    SELECT TRIGGER_NAME, COALESCE(ACTION_STATEMENT, ''), EVENT_MANIPULATION
       FROM information_schema.TRIGGERS
      WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?";
 

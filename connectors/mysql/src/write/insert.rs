@@ -51,7 +51,13 @@ impl<'p> SqlBuilder<'p> {
     }
 
     /// Like [`Self::insert`], but proposes the row only if [`SqlBuilder::count`] has found none.
-    pub(super) fn insert_if_absent(&mut self, row: StepRow<'p>) {
+    pub(super) fn insert_if_absent(&mut self, row: StepRow<'p>, is_mariadb: bool) {
+        // MariaDB rejects an INSERT ... SELECT that omits a required column, before a trigger can fill it.
+        if is_mariadb {
+            self.push("IF @oncesink_count = 0 THEN ");
+            self.insert(&[row]);
+            return self.push("; END IF");
+        }
         self.insert_from(&[row], |sql, columns| {
             sql.push("SELECT ");
             sql.list(",", columns, |sql, column| sql.value(row, *column));

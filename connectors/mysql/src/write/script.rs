@@ -33,6 +33,7 @@ pub(super) struct Script<'p> {
     checks: Vec<(&'p Step<'p>, Check<'p>)>,
     /// The server's `max_allowed_packet`.
     limit: usize,
+    is_mariadb: bool,
     indexed: IndexedOperations,
     /// The custom statements that the script has prepared. Their names contain their positions.
     prepared: Vec<String>,
@@ -41,7 +42,14 @@ pub(super) struct Script<'p> {
 impl<'p> Script<'p> {
     pub(super) fn new(server: &ServerInfo, indexed: IndexedOperations) -> Self {
         let limit = server.max_allowed_packet;
-        Self { commands: Vec::new(), checks: Vec::new(), limit, indexed, prepared: Vec::new() }
+        Self {
+            commands: Vec::new(),
+            checks: Vec::new(),
+            limit,
+            is_mariadb: server.is_mariadb,
+            indexed,
+            prepared: Vec::new(),
+        }
     }
 
     /// Adds the statements for a step. It fails if a row does not fit into a packet.
@@ -102,6 +110,7 @@ impl<'p> Script<'p> {
 
     /// Exactly one of the UPDATE and the INSERT takes effect, even if the row appears between them.
     fn update_or_insert(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+        let is_mariadb = self.is_mariadb;
         for row in step.rows.chunks(1) {
             self.write(step, row, 1, &SqlBuilder::count)?;
             if step.work.mode == Mode::Upsert && row[0].has_changes(step.work) {
@@ -110,7 +119,7 @@ impl<'p> Script<'p> {
                     sql.push(" AND @oncesink_count > 0");
                 })?;
             }
-            self.write(step, row, 1, &|sql, row| sql.insert_if_absent(row[0]))?;
+            self.write(step, row, 1, &|sql, row| sql.insert_if_absent(row[0], is_mariadb))?;
         }
         Ok(())
     }
