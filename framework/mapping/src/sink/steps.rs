@@ -128,6 +128,16 @@ impl<T: Table> BatchChanges<T> {
         let mut steps = Vec::new();
         let mut work_index = 0;
         for interleaved in self.work.chunk_by(are_interleaved) {
+            // The rows of plain inserts are already in order, and sorting them would cost a copy.
+            if let [work] = interleaved
+                && work.changes.is_one_each
+                && work.changes.truncate.is_none()
+            {
+                let rows = work.changes.order.iter().map(|row| step_row(work, row));
+                self.append(&mut steps, work_index, self.write_operation(work), rows);
+                work_index += 1;
+                continue;
+            }
             let mut rows = Vec::new();
             for work in interleaved {
                 steps.extend(lock_step(work, work_index));
@@ -145,7 +155,12 @@ impl<T: Table> BatchChanges<T> {
             for run in rows
                 .chunk_by(|one, next| (one.work_index, one.operation) == (next.work_index, next.operation))
             {
-                self.append(&mut steps, run);
+                self.append(
+                    &mut steps,
+                    run[0].work_index,
+                    run[0].operation,
+                    run.iter().map(|pending| pending.row),
+                );
             }
         }
         steps
@@ -198,8 +213,13 @@ impl<T: Table> BatchChanges<T> {
     }
 
     /// Appends a step, or extends the last one if every server applies such rows strictly one after another.
-    fn append<'p>(&'p self, steps: &mut Vec<Step<'p, T>>, run: &[PendingRow<'p>]) {
-        let PendingRow { work_index, operation, .. } = run[0];
+    fn append<'p>(
+        &'p self,
+        steps: &mut Vec<Step<'p, T>>,
+        work_index: usize,
+        operation: Operation,
+        rows: impl ExactSizeIterator<Item = StepRow<'p>>,
+    ) {
         let work = &self.work[work_index];
         let is_ordered = match work.changes.write_order {
             WriteOrder::ByKey => false,
@@ -213,8 +233,8 @@ impl<T: Table> BatchChanges<T> {
                 && last.work.target == work.target
                 && last.work.changes.merge.version == work.changes.merge.version
         };
-        let rows = run.iter().map(|pending| pending.row);
         match steps.last_mut().filter(continues) {
+            _ if rows.len() == 0 => {}
             Some(last) => last.rows.extend(rows),
             None => steps.push(Step { work, work_index, operation, rows: rows.collect(), is_ordered }),
         }
@@ -264,6 +284,7 @@ fn proposed_rows_matter<T: Table>(work: &TableChanges<T>) -> bool {
         || behaviour.checked_columns.iter().filter(is_stored).any(may_differ)
 }
 
+#[inline]
 fn step_row<'p, T>(work: &'p TableChanges<T>, row: &PlacedRow) -> StepRow<'p> {
     let selected = work.changes.selected(row.set, row.group);
     StepRow {
