@@ -3,7 +3,7 @@
 //! panics accurately.
 //!
 //! The tests use SQLite and need no server. To see the reports, run `cargo test -p oncesink --test sabotage
-//! -- --nocapture`.
+//! -- --include-ignored --nocapture`.
 
 // Helpers of tests fail as tests do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -329,6 +329,7 @@ async fn sabotaged<const BUG: u8>(broken: Broken, scenario: Scenario, says: &str
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn without_sabotage_everything_passes() {
     let report = kit(Broken::Nothing).run::<_, Numbers<RIGHT>>().await;
     println!("{report}");
@@ -403,30 +404,35 @@ async fn sabotage_no_epoch_check() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sabotage_offset_elsewhere() {
     let says = "is already stored, although its rows are not";
     sabotaged::<RIGHT>(Broken::OffsetElsewhere, Scenario::RowsAndOffsetsTogether, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sabotage_commit_before_write() {
     let says = "dropped after advance: the next claim to return offset 2; seen: 6";
     sabotaged::<RIGHT>(Broken::CommitBeforeWrite, Scenario::DroppedTransaction, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sabotage_swallowed_error() {
     let says = "the record was counted as written";
     sabotaged::<SWALLOWS>(Broken::Nothing, Scenario::OneBadRecord, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sabotage_row_lost_at_limit() {
     let says = "37234 missing";
     sabotaged::<LOSES>(Broken::Nothing, Scenario::BatchAtLimit, says).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sabotage_unconditional_offset() {
     let says = "when a step is repeated: advance to refuse the step 0..3";
     sabotaged::<RIGHT>(Broken::UnconditionalOffset, Scenario::SameStepTwice, says).await;

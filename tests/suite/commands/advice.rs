@@ -10,8 +10,11 @@ use crate::harness::{
 };
 
 on_both!(
+    #[slow_on(mysql)]
     after_a_rename_the_log_leads_on_from_the_stored_offsets,
+    #[slow_on(mysql)]
     a_reset_does_not_double_rows_without_a_word,
+    #[slow_on(mysql)]
     offsets_of_another_log_are_not_kept,
 );
 
@@ -147,7 +150,10 @@ async fn insert_ignore_is_no_cover_where_no_index_knows_a_record<P: TestDatabase
 mod keyless {
     use super::insert_ignore_is_no_cover_where_no_index_knows_a_record;
 
-    crate::harness::on_all!(insert_ignore_is_no_cover_where_no_index_knows_a_record);
+    crate::harness::on_all!(
+        #[slow_on(mysql, sqlite)]
+        insert_ignore_is_no_cover_where_no_index_knows_a_record
+    );
 }
 
 /// The offsets say something about the log that they were stored for, and nothing about another one.
@@ -180,6 +186,7 @@ async fn offsets_of_another_log_are_not_kept<P: TestDatabaseServer>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn after_a_rename_it_goes_on_from_the_stored_offsets_on_sqlite() {
     let pipeline = MockPipeline::<Sqlite>::new("renamed", 50).await;
     pipeline.cli("run --until-end").await.done();

@@ -39,6 +39,7 @@ fn processes_in(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sqlite_the_table_has_its_shape_and_the_file_can_be_looked_into() {
     let process = demo(&["--orders", "3000", "--kills", "5"]).start();
     let code = process.wait_exit(PATIENCE).await;

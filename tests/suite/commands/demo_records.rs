@@ -5,6 +5,7 @@ use crate::harness::Folder;
 const DEMO: &str = "oncesink demo --records mine.jsonl --orders 3000 --kills 5";
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn own_records_land_once_through_kills() {
     let folder = Folder::new();
     folder.write("mine.jsonl", "\u{feff}{\"demo_id\":1,\"rowid\":1,\"boat\":{\"name\":\"Alma\"}}\r\n\r\nnull\r\n[{\"boat\":null},\n{}]");

@@ -6,7 +6,10 @@ use oncesink_test_support::kafka::Record;
 
 use crate::harness::{TestDatabase, TestPipeline, on_all};
 
-on_all!(pruning_keeps_what_commands_depend_on);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    pruning_keeps_what_commands_depend_on
+);
 
 #[test]
 fn stored_texts_are_printed_and_parsed_unchanged() {

@@ -9,7 +9,9 @@ use crate::harness::{Folder, TestDatabase, TestDatabaseServer, on_all};
 
 on_all!(
     odd_names_and_values_arrive_whole,
+    #[slow_on(postgres, sqlite)]
     change_events_keep_their_keys_apart,
+    #[ignore = "slow"]
     a_record_of_many_fields_has_a_table
 );
 

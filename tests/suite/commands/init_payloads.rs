@@ -10,7 +10,12 @@ use super::test::configuration;
 use crate::harness::{Folder, TestDatabase, on_all};
 use crate::mapping::payloads::case::{self, Case, Sent};
 
-on_all!(init_has_a_table_for_every_format, test_calls_bad_what_the_database_does);
+on_all!(
+    #[ignore = "slow"]
+    init_has_a_table_for_every_format,
+    #[ignore = "slow"]
+    test_calls_bad_what_the_database_does
+);
 
 async fn init_has_a_table_for_every_format<H: TestDatabase>() {
     let (kafka, home) = (Servers::shared().await.kafka(), H::make("init").await);

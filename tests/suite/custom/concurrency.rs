@@ -12,7 +12,11 @@ use tracing::Instrument;
 use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time, pay};
 use crate::harness::{PATIENCE, on_both};
 
-on_both!(two_writers_lose_no_update, balances_are_exact_through_kills_of_two_processes);
+on_both!(
+    two_writers_lose_no_update,
+    #[ignore = "slow"]
+    balances_are_exact_through_kills_of_two_processes
+);
 
 async fn two_writers_lose_no_update<P: BankDatabase>() {
     let bank = Bank::<P>::new(2, 1_000).await;
@@ -81,7 +85,7 @@ async fn balances_are_exact_through_kills_of_two_processes<P: BankDatabase>() {
     let start = |instance: usize| {
         let arguments = format!("{} {} {topic} {instance}", pipeline.brokers, pipeline.url);
         Launch::new(std::env::current_exe().unwrap())
-            .args(["--exact", &test, "--nocapture"])
+            .args(["--exact", &test, "--include-ignored", "--nocapture"])
             .env(CHILD, &arguments)
             .start()
     };

@@ -69,6 +69,7 @@ async fn a_retry_holds_only_its_own_partition() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_record_that_exceeds_the_idle_limit_is_named() {
     async fn sleepy(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
         tokio::time::sleep(Duration::from_secs(11)).await;

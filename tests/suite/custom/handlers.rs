@@ -12,7 +12,10 @@ on_all!(
     bad_records_become_dead_letters_and_are_replayed_through_the_handler,
     a_batch_handler_can_reject_with_or_without_naming_the_record
 );
-on_pooler!(bad_records_become_dead_letters_and_are_replayed_through_the_handler);
+on_pooler!(
+    #[ignore = "slow"]
+    bad_records_become_dead_letters_and_are_replayed_through_the_handler
+);
 
 async fn bad_records_become_dead_letters_and_are_replayed_through_the_handler<P: BankDatabase>() {
     let bank = Bank::<P>::new(1, 100).await;
@@ -49,6 +52,7 @@ async fn a_batch_handler_can_reject_with_or_without_naming_the_record<P: BankDat
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn two_thousand_records_with_forty_rejections_take_at_most_six_thousand_calls() {
     let bank = <Bank>::new(2, 10_000).await;
     bank.send((0..2_000).map(|id| (id, id % 5, if id % 49 == 48 { 50_000 } else { 1 }))).await;

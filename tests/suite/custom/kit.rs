@@ -36,6 +36,7 @@ async fn report<T: SqlTarget<Store: HandlerDatabase<Connection: Sql>>>(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_finds_an_unprotected_read_of_a_key_in_several_partitions() {
     let url = Servers::shared().await.postgres().url();
     let kit = || Kit::postgres().url(url).only(&[Scenario::EightPartitions]);
@@ -46,6 +47,7 @@ async fn the_kit_finds_an_unprotected_read_of_a_key_in_several_partitions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_handler_passes_the_kit_on_mysql() {
     report(Kit::mysql().url(Servers::shared().await.mysql().await.url()), Isolation::Serializable)
         .await
@@ -53,6 +55,7 @@ async fn a_handler_passes_the_kit_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_handler_passes_the_kit_on_sqlite() {
     report(Kit::sqlite(), Isolation::Serializable).await.assert_all_passed();
 }

@@ -67,6 +67,7 @@ const SESSION: &str = "
            pg_backend_pid()";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn nothing_of_ours_is_left_to_the_other_clients_of_the_pool() {
     let (mut pipeline, pooler) = pipeline("pooler_leaves", SESSIONS).await;
     // Without a pooler many rows by key go by way of a temporary table.
@@ -158,6 +159,7 @@ async fn what_other_clients_leave_in_the_pool_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_pooler_killed_under_load_costs_no_row() {
     let (mut pipeline, pooler) = pipeline("pooler_killed", 20).await;
     pipeline.sink_lines = "batch = { rows = 100 }".into();

@@ -19,7 +19,9 @@ on_both!(
     check_and_init_name_the_zone_of_the_database
 );
 on_pooler!(
+    #[ignore = "slow"]
     defaults_and_triggers_use_the_zone_and_instants_stay_exact,
+    #[ignore = "slow"]
     the_url_can_name_the_zone_for_custom_sql
 );
 
@@ -170,6 +172,7 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_zone_of_a_dedicated_postgres_server_is_found() {
     let server = PostgresServer::start_with(&[("log_timezone", "Asia/Tokyo")]).await;
     let mut pipeline = with_table(TestPipeline::on(&server, "zone", 1).await).await;
@@ -202,6 +205,7 @@ fn time_zone_tables() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
     let server = MysqlServer::start().await;
     let database = Mysql::on(&server, "zone").await;

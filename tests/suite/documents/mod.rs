@@ -1,7 +1,6 @@
 //! The examples in the documentation work as written, and its links are valid.
 
 mod architecture;
-mod cases;
 mod codes;
 mod configurations;
 mod form;

@@ -40,6 +40,7 @@ fn the_smallest_program_has_at_most_25_lines() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_smallest_program_writes_its_orders_and_stops_without_an_error() {
     let (kafka, schema) = (KafkaCluster::start(KafkaOptions::one()).await, database().await);
     kafka.create_topic("orders", 2, &[]).await;
@@ -111,6 +112,7 @@ async fn the_unit_test_of_the_service_passes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_service_passes_the_kit() {
     tests::each_payment_is_applied_once(Servers::shared().await.postgres().url()).await;
 }

@@ -20,6 +20,7 @@ fn movement(n: u64) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn custom_connector_keeps_the_promise_on_sqlite() {
     let kit = Kit::sqlite()
         .schema("CREATE TABLE movements (account, cents); CREATE TABLE balances (account PRIMARY KEY, cents)")
@@ -42,6 +43,7 @@ const ROWS: &str = "
 const HOOK: &str = "hook = \"CALL booked({bookings}, {cents})\"";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn transaction_hook_keeps_the_promise_on_postgres() {
     let booked = "CREATE PROCEDURE booked(n bigint, c bigint) LANGUAGE sql AS
         'UPDATE totals SET bookings = bookings + n, cents = cents + c'";
@@ -55,6 +57,7 @@ async fn transaction_hook_keeps_the_promise_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn transaction_hook_keeps_the_promise_on_mysql() {
     // An account that may do what the docs say, and nothing else.
     let database = Servers::shared().await.mysql().await.database("kit_grant").await;
@@ -70,6 +73,7 @@ async fn transaction_hook_keeps_the_promise_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_server_that_does_not_answer_is_told_once_with_what_names_it() {
     // Nobody listens at port 1.
     let mysql = kit::kit().url("mysql://app@127.0.0.1:1").run::<_, mysql::Bookings>().await;

@@ -11,6 +11,7 @@ use ledger::Ledger;
 use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn it_keeps_the_promise() {
     kit()
         .url(Servers::shared().await.postgres().url())

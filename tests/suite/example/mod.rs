@@ -24,6 +24,7 @@ fn example(name: &str) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn embedded_moves_each_balance_once_through_kills() {
     let pipeline = TestPipeline::new("embedded", 2).await;
     pipeline.schema.execute("CREATE TABLE movements (account bigint, cents bigint)").await;
@@ -59,6 +60,7 @@ async fn embedded_moves_each_balance_once_through_kills() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_connector_of_ones_own_on_sqlite_needs_no_server_and_survives_a_cut() {
     let source = std::fs::read_to_string("examples/custom_connector.rs").expect("the example");
     assert!(source.lines().count() < 100, "it should stay short: {} lines", source.lines().count());

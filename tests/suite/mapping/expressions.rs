@@ -10,12 +10,19 @@ use serde_json::{Value, json};
 use crate::harness::{Folder, TestDatabase, TestPipeline, on_all, on_both};
 
 on_all!(
+    #[slow_on(mysql)]
     every_write_mode_stores_the_result_and_not_the_field,
+    #[slow_on(mysql)]
     a_row_has_all_parameters_of_an_expression_or_none,
+    #[slow_on(mysql)]
     a_record_for_which_the_expression_fails_is_bad,
+    #[slow_on(mysql)]
     versions_and_soft_deletes_work_beside_an_expression,
+    #[slow_on(mysql)]
     rows_with_different_columns_get_their_own_results,
+    #[slow_on(mysql)]
     what_cannot_work_is_rejected_at_the_start,
+    #[slow_on(mysql)]
     verify_neither_runs_an_expression_nor_calls_its_table_equal,
 );
 

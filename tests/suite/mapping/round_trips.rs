@@ -92,17 +92,38 @@ async fn a_small_transaction_takes_five_round_trips_on_postgres() {
 }
 
 macro_rules! tests {
-    ($($name:ident),+ $(,)?) => {
+    ($($(#$attribute:tt)? $name:ident),+ $(,)?) => {
         mod postgres {
-            $(#[tokio::test] async fn $name() { super::on_postgres(stringify!($name), false).await; })+
+            $(crate::harness::test_on! {
+                postgres,
+                $(#$attribute)?
+                #[tokio::test]
+                async fn $name() {
+                    super::on_postgres(stringify!($name), false).await;
+                }
+            })+
         }
 
         mod postgres_pooled {
-            $(#[tokio::test] async fn $name() { super::on_postgres(stringify!($name), true).await; })+
+            $(crate::harness::test_on! {
+                postgres_pooled,
+                $(#$attribute)?
+                #[tokio::test]
+                async fn $name() {
+                    super::on_postgres(stringify!($name), true).await;
+                }
+            })+
         }
 
         mod mysql {
-            $(#[tokio::test] async fn $name() { super::on_mysql(stringify!($name)).await; })+
+            $(crate::harness::test_on! {
+                mysql,
+                $(#$attribute)?
+                #[tokio::test]
+                async fn $name() {
+                    super::on_mysql(stringify!($name)).await;
+                }
+            })+
         }
 
         #[test]
@@ -113,19 +134,31 @@ macro_rules! tests {
 }
 
 tests! {
+    #[slow_on(postgres_pooled)]
     inserts,
+    #[slow_on(postgres_pooled)]
     upserts,
     changes,
+    #[slow_on(postgres_pooled)]
     changes_with_toast,
+    #[slow_on(mysql)]
     changes_in_50_tables,
+    #[slow_on(postgres_pooled)]
     changes_with_cascade,
+    #[slow_on(postgres_pooled)]
     changes_with_unique_email,
+    #[slow_on(postgres_pooled)]
     changes_with_soft_deletes,
+    #[slow_on(postgres_pooled)]
     optional_inserts,
+    #[slow_on(postgres_pooled)]
     optional_inserts_with_defaults,
+    #[slow_on(postgres_pooled)]
     optional_insert_ignore,
     optional_upserts,
+    #[slow_on(postgres_pooled)]
     optional_upserts_with_defaults,
+    #[slow_on(postgres_pooled)]
     optional_upserts_with_newer,
     optional_updates,
     optional_sums,
@@ -135,9 +168,13 @@ tests! {
     statement,
     upsert_or_statement,
     orders_with_lines,
+    #[ignore = "slow"]
     inserts_that_violate_a_check,
+    #[ignore = "slow"]
     inserts_that_repeat_keys,
+    #[ignore = "slow"]
     upserts_that_violate_a_check,
+    #[ignore = "slow"]
     upserts_that_repeat_an_email,
     updates_of_missing_rows,
 }

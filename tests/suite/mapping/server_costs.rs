@@ -83,6 +83,7 @@ async fn repeated_keys_stay_merged_around_a_bad_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn partial_upserts_under_a_before_trigger_cause_no_server_error() {
     let server = server().await;
     let setup = "CREATE TABLE t (id integer PRIMARY KEY, name text NOT NULL, phone text, updated_at timestamptz);

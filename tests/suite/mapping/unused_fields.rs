@@ -9,7 +9,9 @@ use oncesink_test_support::{eventually, eventually_within};
 use crate::harness::{PATIENCE, Sqlite, TestDatabase, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
+    #[slow_on(mysql)]
     a_start_whose_first_records_are_all_bad_does_not_begin,
+    #[slow_on(mysql)]
     a_flood_of_bad_records_stops_its_partition_until_a_person_speaks,
 );
 

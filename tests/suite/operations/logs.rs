@@ -57,6 +57,7 @@ async fn stops_without_a_word_of(what: &str, value: &str, column: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn no_record_content_for_records_that_we_refuse() {
     let cases = [
         ("no JSON", "{\"note\": $", "ALTER seq TYPE bigint"),

@@ -52,6 +52,7 @@ async fn a_password_that_ends_its_part_of_the_url_is_not_told_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_password_that_ends_its_part_of_the_url_is_not_told_on_mysql() {
     tell_nothing("mysql").await;
 }

@@ -21,6 +21,7 @@ async fn main() -> ExitCode {
     let mut command = Command::new(program);
     command.args(arguments);
 
+    oncesink_test_support::raise_open_file_limit();
     let (kafka, postgres, mysql) = tokio::join!(
         KafkaCluster::start(KafkaOptions::shared()),
         PostgresServer::start(),

@@ -10,6 +10,12 @@ use std::process::{Command, Stdio};
 
 use crate::cache;
 
+/// Returns whether `micromamba` is on the search path.
+pub(crate) fn is_available() -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).any(|folder| folder.join("micromamba").is_file())
+}
+
 /// Returns the folder with the programs of the newest release of `version`, such as `8.4`. `otherwise` is the
 /// advice for a user who has no `micromamba`.
 pub(crate) fn programs(package: &str, version: &str, otherwise: &str) -> PathBuf {

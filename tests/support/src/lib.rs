@@ -48,7 +48,7 @@ pub use eventually::{eventually, eventually_within};
 pub use names::{topic, unique};
 pub use ports::free as free_port;
 pub use secured::Secured;
-pub use servers::{KAFKA_VARIABLE, MYSQL_VARIABLE, POSTGRES_VARIABLE, Servers};
+pub use servers::{KAFKA_VARIABLE, MYSQL_VARIABLE, POSTGRES_VARIABLE, Servers, raise_open_file_limit};
 pub use sockets::tcp_ports;
 
 /// Returns the number of random inputs to try: `all` under `scripts/test --all`, and otherwise a third of it.

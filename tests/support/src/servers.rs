@@ -39,6 +39,7 @@ impl Servers {
     }
 
     fn find_or_start() -> Self {
+        raise_open_file_limit();
         let (kafka, postgres) = thread::scope(|scope| {
             let kafka = scope.spawn(|| named(KAFKA_VARIABLE).unwrap_or_else(own_kafka));
             let postgres = named(POSTGRES_VARIABLE).unwrap_or_else(own_postgres);
@@ -70,6 +71,18 @@ impl Servers {
 static OWN_KAFKA: Mutex<Option<KafkaCluster>> = Mutex::new(None);
 static OWN_POSTGRES: Mutex<Option<PostgresServer>> = Mutex::new(None);
 static OWN_MYSQL: Mutex<Option<MysqlServer>> = Mutex::new(None);
+
+/// A login shell usually allows 1,024 open files, which the servers and the parallel tests can exceed. Child
+/// processes inherit the new limit.
+pub fn raise_open_file_limit() {
+    const WANTED: libc::rlim_t = 20_000;
+    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: The pointer is valid for the duration of the call.
+    assert_eq!(unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) }, 0);
+    limit.rlim_cur = limit.rlim_cur.max(WANTED).min(limit.rlim_max);
+    // SAFETY: The pointer is valid for the duration of the call.
+    assert_eq!(unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit) }, 0);
+}
 
 fn named(variable: &str) -> Option<String> {
     env::var(variable).ok().filter(|value| !value.is_empty())

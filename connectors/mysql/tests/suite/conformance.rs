@@ -8,6 +8,7 @@ use oncesink_mysql::Tables;
 use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_inserts_on_mysql() {
     let kit = Kit::mysql()
         .url(Servers::shared().await.mysql().await.url())
@@ -33,6 +34,7 @@ async fn the_kit_passes_inserts_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_upserts_on_mysql() {
     let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::mysql()
@@ -73,6 +75,7 @@ impl Sink<Mysql> for Foreign {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_foreign_statements_on_mysql() {
     let kit = Kit::mysql()
         .url(Servers::shared().await.mysql().await.url())

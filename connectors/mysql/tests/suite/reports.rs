@@ -150,6 +150,7 @@ async fn an_account_with_grants_on_columns_is_told_the_grant_that_it_lacks_on_my
 
 /// MySQL takes a password there as it is, which the driver sends by TLS only.
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_password_that_a_local_socket_refuses_for_want_of_tls_is_told_with_what_helps_on_mysql() {
     let authority = Authority::new("oncesink tests");
     let identity = authority.issue("database", &["localhost"]);

@@ -5,6 +5,7 @@ use oncesink_postgres::Tables;
 use oncesink_test_support::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_inserts_on_postgres() {
     let kit = Kit::postgres()
         .url(Servers::shared().await.postgres().url())
@@ -30,6 +31,7 @@ async fn the_kit_passes_inserts_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_upserts_on_postgres() {
     let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::postgres()

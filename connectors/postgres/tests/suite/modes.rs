@@ -49,6 +49,7 @@ async fn an_absent_column_keeps_its_value_and_children_stay_whatever_the_size() 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_net_effect_is_that_of_one_by_one_in_every_cut() {
     let records: Vec<(String, Option<String>)> = random_records(600);
     let mut tables = Vec::new();

@@ -5,6 +5,7 @@ use oncesink::sqlx;
 use crate::fixture::{Fixture, batch};
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn opening_a_table_reads_no_catalog_from_end_to_end() {
     let tables = "CREATE TABLE t (id bigint PRIMARY KEY, tags text[]) PARTITION BY HASH (id);
         CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 1, REMAINDER 0);

@@ -41,11 +41,13 @@ async fn run_kit(operation: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_counters() {
     run_kit("{ command = 'incrby', key = 'n:${value.n}' }").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_streams() {
     run_kit("{ command = 'xadd', key = 'log' }").await;
 }

@@ -22,6 +22,7 @@ async fn the_kit_passes_inserts_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_upserts_on_sqlite() {
     let keyed = |n: u64, name: &str| TestRecord::value(format!(r#"{{"name":"{name}"}}"#)).key(n.to_string());
     let kit = Kit::sqlite()

@@ -8,7 +8,8 @@
 //! [`scenarios`] says which faults are combined, and [`search`] runs the search and checks the invariants.
 //! [`mutants`] removes guarantees and checks that the search notices.
 //!
-//! `cargo test -p oncesink-engine --lib -- --nocapture model_check::` prints how many states there were.
+//! `cargo test -p oncesink-engine --lib -- --include-ignored --nocapture model_check::` prints the number of
+//! states.
 
 mod action;
 mod consumer;

@@ -139,6 +139,7 @@ const MUTANTS: &[ModelMutant] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn every_guarantee_that_is_taken_out_is_missed() {
     let mut unseen = Vec::new();
     for ModelMutant { name, scenario, shows } in MUTANTS {

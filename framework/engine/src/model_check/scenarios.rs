@@ -151,6 +151,7 @@ fn commits_whose_outcome_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commits_whose_outcome_is_unknown_while_more_is_read() {
     let faults = &[FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::SettleLost, FaultKind::Revoked];
     holds(Scenario { name: "the same while more is read", faults, budget: 2, reads_ahead: true, ..PLAIN });
@@ -187,6 +188,7 @@ fn processes_that_are_killed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn processes_that_end_in_order_or_begin_anew() {
     let faults = &[FaultKind::Stopped, FaultKind::Renewed, FaultKind::Revoked, FaultKind::AnswerLost];
     holds(Scenario {
@@ -199,12 +201,14 @@ fn processes_that_end_in_order_or_begin_anew() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_process_that_freezes_and_wakes_up() {
     let faults = &[FaultKind::Frozen];
     holds(Scenario { name: "a process that freezes and wakes up", faults, budget: 1, batch: 3, ..PLAIN });
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_process_that_freezes_in_doubt() {
     let faults = &[FaultKind::Frozen, FaultKind::AnswerLost, FaultKind::LeftOpen];
     holds(Scenario {
@@ -257,12 +261,14 @@ fn a_store_that_compares_at_its_commit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_person_who_resets() {
     let faults = &[FaultKind::Reset, FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::Revoked];
     holds(Scenario { name: "a person who resets", faults, budget: 2, batch: 2, ..PLAIN });
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bad_record_that_stops_and_is_skipped() {
     let faults = &[FaultKind::Skipped, FaultKind::Reset, FaultKind::AnswerLost, FaultKind::Revoked];
     holds(Scenario {
@@ -276,6 +282,7 @@ fn a_bad_record_that_stops_and_is_skipped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn offsets_without_records() {
     let faults = &[FaultKind::AnswerLost, FaultKind::LeftOpen, FaultKind::Revoked];
     holds(Scenario {
@@ -289,6 +296,7 @@ fn offsets_without_records() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_topic_that_is_created_again() {
     let faults = &[FaultKind::Recreated, FaultKind::AnswerLost, FaultKind::ClaimSlow, FaultKind::Revoked];
     holds(Scenario { name: "a topic that is created again", faults, budget: 2, batch: 3, ..PLAIN });

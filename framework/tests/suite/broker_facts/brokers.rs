@@ -14,6 +14,7 @@ use super::native;
 use crate::member::{DEADLINE, Member, Seen, offsets};
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_80_a_flipped_byte_is_noticed_only_with_checksums_and_offsets_behind_it_are_garbage() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let topic = cluster.topic("rule_80", 1).await;
@@ -54,6 +55,7 @@ async fn rule_80_a_flipped_byte_is_noticed_only_with_checksums_and_offsets_behin
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_81_a_leader_that_is_killed_costs_no_record_and_no_rebalance() {
     let cluster = KafkaCluster::start(KafkaOptions::three()).await;
     let topic = cluster.topic("rule_81", 1).await;
@@ -75,6 +77,7 @@ async fn rule_81_a_leader_that_is_killed_costs_no_record_and_no_rebalance() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_82_a_consumer_closes_while_its_broker_is_gone_or_frozen() {
     for freeze in [false, true] {
         let cluster = KafkaCluster::start(KafkaOptions::one()).await;

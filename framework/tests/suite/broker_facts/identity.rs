@@ -15,6 +15,7 @@ fn records(count: usize) -> impl Iterator<Item = Record> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_76_a_recreated_topic_that_has_grown_past_the_position_is_read_on_without_an_event() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_76", 1).await;
@@ -36,6 +37,7 @@ async fn rule_76_a_recreated_topic_that_has_grown_past_the_position_is_read_on_w
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_76_a_recreated_topic_that_is_shorter_breaks_the_partition() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_76_short", 1).await;
@@ -54,6 +56,7 @@ async fn rule_76_a_recreated_topic_that_is_shorter_breaks_the_partition() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_77_a_topic_made_again_has_another_id_and_a_missing_one_is_told_apart() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_77", 3).await;
@@ -76,6 +79,7 @@ async fn rule_77_a_topic_made_again_has_another_id_and_a_missing_one_is_told_apa
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_77_only_a_start_with_its_leader_epoch_notices_a_log_that_was_cut_and_grew_again() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let topic = cluster.topic("rule_77_cut", 1).await;

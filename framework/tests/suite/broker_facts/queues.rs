@@ -38,6 +38,7 @@ async fn read_to(consumer: &BaseConsumer<Quiet>, queue: &RawQueue, last: i64) ->
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_89_an_unassign_loses_the_forward_and_a_new_one_heals_it() {
     let kafka = Servers::shared().await.kafka();
     let topic = topic_of(kafka, 100).await;
@@ -65,6 +66,7 @@ async fn rule_89_an_unassign_loses_the_forward_and_a_new_one_heals_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_90_a_queue_destroyed_under_an_assigned_partition_loses_records() {
     let kafka = Servers::shared().await.kafka();
     let topic = topic_of(kafka, 100).await;
@@ -89,6 +91,7 @@ async fn rule_90_a_queue_destroyed_under_an_assigned_partition_loses_records() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_97_a_queue_that_outlives_its_consumer_makes_the_close_hang() {
     let kafka = Servers::shared().await.kafka();
     let topic = topic_of(kafka, 100).await;

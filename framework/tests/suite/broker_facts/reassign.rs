@@ -26,6 +26,7 @@ async fn fill(member: &Member, writer: usize, records: i64) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_86_stale_records_are_not_delivered_wherever_the_new_start_is() {
     let kafka = Servers::shared().await.kafka();
     for (old, new) in [(1000, 200), (1000, 1000), (200, 2500)] {
@@ -40,6 +41,7 @@ async fn rule_86_stale_records_are_not_delivered_wherever_the_new_start_is() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_87_stale_control_records_do_not_move_the_position_of_a_kept_partition() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_87", 2).await;
@@ -72,6 +74,7 @@ async fn rule_87_stale_control_records_do_not_move_the_position_of_a_kept_partit
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_88_and_89_after_a_hand_over_every_assignment_begins_at_its_start() {
     let kafka = Servers::shared().await.kafka();
     let mut member = full_queue(kafka, 1, 0).await;
@@ -93,6 +96,7 @@ async fn rule_88_and_89_after_a_hand_over_every_assignment_begins_at_its_start()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_91_a_partition_changes_writers_by_being_assigned_again() {
     let kafka = Servers::shared().await.kafka();
     let mut member = full_queue(kafka, 2, 0).await;

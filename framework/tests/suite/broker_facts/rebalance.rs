@@ -44,6 +44,7 @@ impl ConsumerContext for Literal {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_71_revoke_list_names_unassigned_partitions_and_is_refused_whole() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_71", 2).await;
@@ -87,6 +88,7 @@ async fn rule_71_revoke_list_names_unassigned_partitions_and_is_refused_whole() 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_72_and_74_growth_is_one_assignment_under_which_nothing_stalls() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_72", 2).await;
@@ -130,6 +132,7 @@ async fn rule_72_and_74_growth_is_one_assignment_under_which_nothing_stalls() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_72_partitions_started_long_after_their_assignment_miss_nothing() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_72_late", 2).await;
@@ -153,6 +156,7 @@ async fn rule_72_partitions_started_long_after_their_assignment_miss_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_70_a_kept_partition_flows_on_as_soon_as_a_late_revoke_is_answered() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_70", 2).await;

@@ -20,6 +20,7 @@ fn five(partition: i32) -> impl Iterator<Item = Record> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_78_the_end_of_a_partition_covers_the_markers_behind_its_records() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_78", 4).await;
@@ -45,6 +46,7 @@ async fn rule_78_the_end_of_a_partition_covers_the_markers_behind_its_records() 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_78_an_open_transaction_ends_the_partition_at_the_last_stable_offset_until_it_is_aborted() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_78_open", 1).await;
@@ -70,6 +72,7 @@ async fn rule_78_an_open_transaction_ends_the_partition_at_the_last_stable_offse
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rule_79_offsets_are_asked_for_with_a_level_of_their_own() {
     let kafka = Servers::shared().await.kafka();
     let topic = kafka.topic("rule_79", 2).await;

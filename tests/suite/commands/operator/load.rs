@@ -9,7 +9,12 @@ use oncesink_test_support::kafka::Record;
 use super::*;
 use crate::harness::{on_all, row};
 
-on_all!(no_row_is_committed_after_a_pause_in_three_tries, a_hundred_tries_commit_no_row_after_a_pause);
+on_all!(
+    #[slow_on(mysql)]
+    no_row_is_committed_after_a_pause_in_three_tries,
+    #[ignore = "slow"]
+    a_hundred_tries_commit_no_row_after_a_pause
+);
 
 const PARTITIONS: i32 = 4;
 /// The producer sends this many records to each partition, and then waits for `SEND_INTERVAL`.

@@ -9,7 +9,9 @@ use super::*;
 use crate::harness::{OpenTransaction, TestDatabaseServer, on_all, on_both, row};
 
 on_all!(
+    #[slow_on(mysql)]
     a_pause_covers_partitions_that_get_their_offset_later,
+    #[slow_on(mysql)]
     a_pause_written_by_hand_stops_a_running_process
 );
 

@@ -5,7 +5,10 @@ use oncesink_test_support::kafka::Record;
 use super::*;
 use crate::harness::{on_all, row};
 
-on_all!(one_command_saves_a_range_of_bad_records_and_writes_the_good_ones);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    one_command_saves_a_range_of_bad_records_and_writes_the_good_ones
+);
 
 /// Returns records with these offsets. The timestamp of each is a minute plus its offset in seconds.
 fn records(offsets: std::ops::Range<i64>, is_bad: impl Fn(i64) -> bool) -> Vec<Record> {

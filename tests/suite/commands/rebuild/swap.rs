@@ -8,7 +8,10 @@ use oncesink_test_support::kafka::Record;
 use super::{launch, run, run_in};
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
 
-on_all!(a_rebuilt_table_continues_with_its_own_group_only);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_rebuilt_table_continues_with_its_own_group_only
+);
 
 /// Returns the pipeline's configuration with another consumer group and this table.
 fn second_group<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str) -> String {

@@ -6,7 +6,10 @@ use serde_json::{Value, json};
 use super::run_in;
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all, row};
 
-on_all!(rows_are_deleted_and_written_again_once_beside_a_running_sink);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    rows_are_deleted_and_written_again_once_beside_a_running_sink
+);
 
 /// The names contain what our own statements use for placeholders.
 const OFFSET_COLUMNS: &str = "table.columns.\"p@rt$1\" = \"partition\"\ntable.columns.off = \"offset\"\n";

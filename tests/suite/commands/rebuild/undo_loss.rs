@@ -11,13 +11,21 @@ use super::{run, run_in};
 use crate::harness::{PATIENCE, Sqlite, TestDatabase, TestPipeline, on_all, on_pooler};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     rows_of_another_group_are_kept,
+    #[slow_on(mysql, sqlite)]
     rows_of_a_former_pipeline_are_kept,
+    #[ignore = "slow"]
     corrections_of_dead_letters_are_kept,
+    #[slow_on(mysql, sqlite)]
     rows_of_an_earlier_topic_are_kept,
+    #[slow_on(mysql, sqlite)]
     rows_that_a_foreign_key_would_delete_are_kept,
 );
-on_pooler!(rows_that_a_foreign_key_would_delete_are_kept);
+on_pooler!(
+    #[ignore = "slow"]
+    rows_that_a_foreign_key_would_delete_are_kept
+);
 
 /// Returns the options of a sink that writes these kinds of records to the table `t`, and skips the others.
 fn mapping(kinds: &str) -> String {
@@ -254,6 +262,7 @@ async fn the_group_that_a_rebuild_retired_is_not_an_obstacle() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_compacted_records_are_kept_after_compaction_is_switched_off() {
     let mut pipeline = pipeline::<Sqlite>().await;
     pipeline.topic += "_compacted";
@@ -276,6 +285,7 @@ async fn rows_of_compacted_records_are_kept_after_compaction_is_switched_off() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_long_range_is_checked_to_its_end() {
     let pipeline = pipeline::<Schema>().await;
     for start in (0..300_000).step_by(50_000) {

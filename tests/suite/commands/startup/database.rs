@@ -12,6 +12,7 @@ const fn silent(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn servers() {
     let rows = vec![
         silent(

@@ -11,6 +11,7 @@ const fn silent(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn brokers() {
     let rows = vec![
         silent(

@@ -7,12 +7,19 @@ use super::{EQUAL, INSERT, command, load, numbered, pipeline, succeed, verify};
 use crate::harness::{Sqlite, TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     a_deleted_dead_letter_leaves_a_doubt_until_its_record_expires,
+    #[slow_on(mysql, sqlite)]
     dead_letters_have_rows_only_after_a_replay,
+    #[slow_on(mysql, sqlite)]
     a_corrected_dead_letter_is_expected_as_it_was_replayed,
+    #[slow_on(mysql, sqlite)]
     skipped_bad_records_are_found_again_by_the_constraints,
+    #[slow_on(mysql, sqlite)]
     the_start_and_every_skip_and_reset_decide_what_is_expected,
+    #[slow_on(mysql, sqlite)]
     rows_that_a_reset_deleted_are_not_expected,
+    #[slow_on(mysql, sqlite)]
     duplicates_are_left_out_as_the_inbox_left_them_out,
 );
 

@@ -5,7 +5,10 @@ use oncesink_test_support::postgres::Schema;
 use super::*;
 use crate::harness::{Mysql, TestDatabaseServer, on_all};
 
-on_all!(each_topic_that_cannot_be_compared_is_named);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    each_topic_that_cannot_be_compared_is_named
+);
 
 async fn each_topic_that_cannot_be_compared_is_named<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::of("verify", 1).await;

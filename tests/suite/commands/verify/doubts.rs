@@ -7,7 +7,12 @@ use serde_json::json;
 use super::*;
 use crate::harness::{Mysql, Sqlite, ended, on_all};
 
-on_all!(an_opening_balance_is_unverified, an_expired_record_explains_only_rows_with_higher_versions);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    an_opening_balance_is_unverified,
+    #[slow_on(mysql, sqlite)]
+    an_expired_record_explains_only_rows_with_higher_versions
+);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_expired_record_explains_one_row() {

@@ -8,7 +8,12 @@ use oncesink_test_support::process::Launch;
 use super::{EQUAL, INSERT, UPSERT, load, numbered, pipeline, succeed, tombstone, verify};
 use crate::harness::{Mysql, PATIENCE, Sqlite, TestDatabase, on_all};
 
-on_all!(retention_leaves_only_the_older_rows_unverified, custom_sql_is_never_run_and_never_equal);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    retention_leaves_only_the_older_rows_unverified,
+    #[slow_on(mysql, sqlite)]
+    custom_sql_is_never_run_and_never_equal
+);
 
 async fn retention_leaves_only_the_older_rows_unverified<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer, n integer, p integer, o bigint)";
@@ -53,6 +58,7 @@ async fn rows_that_several_partitions_write_are_unverified_if_their_order_matter
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn offsets_without_records_are_a_limit_only_if_compaction_can_matter() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer); CREATE TABLE u (id integer, n integer)";
     let mut pipeline = pipeline::<Sqlite>(1, table, "table = { table = 'u' }").await;

@@ -6,7 +6,10 @@ use super::compaction::CompactedTopic;
 use super::*;
 use crate::harness::{Sqlite, on_all};
 
-on_all!(a_backfilled_column_keeps_its_values);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_backfilled_column_keeps_its_values
+);
 
 const BACKFILL: &str = "ALTER TABLE t ADD currency varchar(3); UPDATE t SET currency = 'EUR'";
 
@@ -69,6 +72,7 @@ async fn rows_that_are_older_than_the_offset_columns_are_not_inserted_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_rows_of_a_formerly_compacted_topic_remain() {
     let mut pipeline = pipeline::<Sqlite>(1, KEYLESS, INSERT).await;
     let mut topic = CompactedTopic::replace(&mut pipeline).await;

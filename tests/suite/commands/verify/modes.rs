@@ -7,12 +7,19 @@ use super::{EQUAL, INSERT, UPSERT, load, numbered, pipeline, tombstone, verify};
 use crate::harness::{TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     inserts_without_a_key_are_compared_as_whole_rows,
+    #[slow_on(mysql, sqlite)]
     upserts_and_deletes_are_compared_by_key,
+    #[slow_on(mysql, sqlite)]
     change_events_with_versions_and_soft_deletes_are_compared,
+    #[slow_on(mysql, sqlite)]
     sums_are_compared_in_any_order_of_the_partitions,
+    #[slow_on(mysql, sqlite)]
     several_mappings_and_topics_are_replayed_together,
+    #[slow_on(mysql, sqlite)]
     values_are_compared_exactly_and_defaults_only_if_they_are_constant,
+    #[slow_on(mysql, sqlite)]
     updates_are_compared_with_the_rows_that_they_touch,
 );
 

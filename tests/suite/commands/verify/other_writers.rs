@@ -5,7 +5,10 @@ use oncesink_test_support::postgres::Schema;
 use super::*;
 use crate::harness::{Mysql, Sqlite, on_all};
 
-on_all!(a_trigger_on_another_table_prevents_a_repair);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_trigger_on_another_table_prevents_a_repair
+);
 
 /// Writes records with a second sink, which has its own topic and group. Returns the name of both.
 pub(super) async fn load_by_another_sink<P: TestDatabase>(

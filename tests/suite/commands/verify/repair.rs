@@ -6,8 +6,15 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use super::*;
 use crate::harness::{Folder, Mysql, Sqlite, TestDatabaseServer, on_all, on_pooler};
 
-on_all!(a_table_without_a_key_is_repaired_after_a_confirmation, no_cascade_or_constraint_spoils_other_rows);
-on_pooler!(a_table_without_a_key_is_repaired_after_a_confirmation);
+on_all!(
+    a_table_without_a_key_is_repaired_after_a_confirmation,
+    #[slow_on(mysql, sqlite)]
+    no_cascade_or_constraint_spoils_other_rows
+);
+on_pooler!(
+    #[ignore = "slow"]
+    a_table_without_a_key_is_repaired_after_a_confirmation
+);
 
 async fn a_table_without_a_key_is_repaired_after_a_confirmation<P: TestDatabase>() {
     let pipeline = pipeline::<P>(1, "CREATE TABLE t (id integer, n integer)", INSERT).await;

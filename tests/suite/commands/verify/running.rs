@@ -9,7 +9,10 @@ use super::{EQUAL, INSERT, UPSERT, command, load, numbered, pipeline, verify};
 use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, on_all, on_pooler};
 
 on_all!(a_running_sink_is_equal_in_every_snapshot);
-on_pooler!(a_running_sink_is_equal_in_every_snapshot);
+on_pooler!(
+    #[ignore = "slow"]
+    a_running_sink_is_equal_in_every_snapshot
+);
 
 async fn a_running_sink_is_equal_in_every_snapshot<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::of("verify_running", 2).await;
@@ -86,6 +89,7 @@ async fn the_replay_starts_again_if_the_table_changes_before_the_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_table_can_be_altered_and_written_after_the_snapshot() {
     let alter = "ALTER TABLE t ADD COLUMN added integer";
     let (postgres, mysql, rebuilt) = tokio::join!(

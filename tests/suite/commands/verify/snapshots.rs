@@ -3,7 +3,10 @@
 use super::*;
 use crate::harness::on_all;
 
-on_all!(an_update_that_was_lost_to_a_snapshot_is_found_and_repaired);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    an_update_that_was_lost_to_a_snapshot_is_found_and_repaired
+);
 
 async fn an_update_that_was_lost_to_a_snapshot_is_found_and_repaired<P: TestDatabase>() {
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer, __lsn bigint NOT NULL)";

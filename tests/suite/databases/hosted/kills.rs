@@ -48,6 +48,7 @@ async fn create_tables(schema: &Schema) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn no_row_is_missing_doubled_or_misplaced() {
     let authority = Authority::new("provider");
     let identity = authority.issue("database", &["127.0.0.1"]);

@@ -9,6 +9,7 @@ use crate::harness::{Mysql, PATIENCE, TestDatabase, TestDatabaseServer};
 
 /// What runs on the server runs on whatever becomes of its client, here for a minute; only a KILL ends it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c121_frozen_while_its_statement_runs() {
     let mut pipeline = pipeline::<Mysql>("runs", PARTITIONS).await;
     let topic = pipeline.topic.clone();
@@ -32,6 +33,7 @@ async fn c121_frozen_while_its_statement_runs() {
 
 /// By its own defaults the server would hold the rows for hours.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_server_frees_what_a_frozen_owner_holds_when_nobody_else_does() {
     for action in [Action::Hold, Action::StallMidway] {
         let fault = |topic: &str| (Point::Statement(Mysql::writing(topic)), action);

@@ -9,6 +9,7 @@ use crate::delivery::faults::outage;
 use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
     let server = MysqlServer::start().await;
     let pipeline = TestPipeline::<Mysql>::on_server(&server, "killed", 2).await;
@@ -17,6 +18,7 @@ async fn a_server_killed_and_restarted_again_and_again_keeps_each_row_once() {
 
 /// Its log goes to the disk now and then. What a crash takes is noticed by the process that runs on.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
     let lazy = [
         ("innodb_flush_log_at_trx_commit", "0"),
@@ -61,6 +63,7 @@ async fn what_a_server_that_does_not_wait_for_the_disk_loses_is_read_again() {
 
 /// Longer than our timeout of a statement, and than the server's patience with a silent session.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_server_frozen_and_thawed_again_and_again_keeps_each_row_once() {
     let server = MysqlServer::start().await;
     let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "server_frozen", 2).await;

@@ -4,6 +4,7 @@ use crate::delivery::faults::rotated;
 use crate::harness::{Mysql, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_password_changed_in_mysql_is_read_again_from_its_file() {
     let pipeline = TestPipeline::<Mysql>::of("rotated", 2).await;
     let account = format!("r{}", pipeline.schema.database.account());

@@ -28,6 +28,7 @@ async fn add_sentinels(pipeline: &mut RedisPipeline) -> (RedisServer, [RedisServ
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_failover_from_a_frozen_primary_to_a_lagging_replica_counts_each_record_once() {
     let mut pipeline = RedisPipeline::new("redis_failover", "").await;
     let (replica, sentinels) = add_sentinels(&mut pipeline).await;

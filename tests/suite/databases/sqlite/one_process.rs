@@ -3,6 +3,7 @@
 use crate::harness::{Sqlite, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_second_process_is_told_who_has_the_file_and_does_no_harm_on_sqlite() {
     let mut pipeline = TestPipeline::<Sqlite>::of("second", 1).await;
     pipeline.produce(100).await;

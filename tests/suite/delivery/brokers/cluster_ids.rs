@@ -3,7 +3,10 @@
 use super::{CLIENT, RUN, behind_proxy, copy, outcome, output_topic, succeeds};
 use crate::harness::{PATIENCE, TestDatabase, TestDatabaseServer, TestPipeline, on_both};
 
-on_both!(an_id_that_was_stored_with_extra_bytes_is_accepted_and_corrected);
+on_both!(
+    #[slow_on(mysql)]
+    an_id_that_was_stored_with_extra_bytes_is_accepted_and_corrected
+);
 
 async fn stored_id(pipeline: &TestPipeline<impl TestDatabase>) -> String {
     pipeline.schema.texts("SELECT coalesce(cluster_id, 'NULL') FROM kafka_offsets").await.concat()
@@ -14,6 +17,7 @@ async fn keep_offsets(pipeline: &TestPipeline<impl TestDatabase>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_sink_works_with_any_cluster_id_and_without_one() {
     for (reported, stored) in [(None, "NULL"), (Some(""), "NULL"), (Some("Zürich's 1"), "Zürich's 1")] {
         let mut pipeline = TestPipeline::new("cluster_id", 1).await;

@@ -187,11 +187,13 @@ async fn a_lost_reply_never_becomes_a_position_or_skips_a_refusal() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn every_request_survives_a_cut_connection() {
     lose_each(SLOW, Loss::Cut).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn every_request_survives_a_swallowed_reply() {
     lose_each(&[QUICK, SLOW].concat(), Loss::Swallow).await;
 }

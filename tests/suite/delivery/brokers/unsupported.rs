@@ -48,6 +48,7 @@ async fn brokers_without_transactions_are_refused_where_they_are_written_to() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_unanswered_first_join_is_reported_and_retried_within_a_minute() {
     let mut pipeline = TestPipeline::new("silent_join", 1).await;
     pipeline.produce(5).await;

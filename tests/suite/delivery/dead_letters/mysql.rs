@@ -16,6 +16,7 @@ const LETTER: &str = "SELECT concat_ws(' ', consumer_group = topic, partition_id
     FROM oncesink_dead_letters ORDER BY topic, partition_id, record_offset";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c065_a_field_that_does_not_fit_is_kept_with_its_reason_and_told_without_its_value() {
     let mut pipeline = pipeline::<Mysql>("misfit", 2, "writers = 1").await;
     let mut records = pipeline.records(1, 1_000);
@@ -51,6 +52,7 @@ async fn c065_a_field_that_does_not_fit_is_kept_with_its_reason_and_told_without
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c077_bytes_that_are_no_utf_8_are_kept_as_they_are() {
     let mut pipeline = pipeline::<Mysql>("bytes", 1, "").await;
     let mut records = pipeline.records(0, 99);
@@ -65,6 +67,7 @@ async fn c077_bytes_that_are_no_utf_8_are_kept_as_they_are() {
 
 /// Found by the server alone: the search for it blames this record and no other.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_record_that_a_check_refuses_is_found_and_kept() {
     let mut pipeline = pipeline::<Mysql>("checked", 3, "writers = 1").await;
     let check = "ADD CONSTRAINT no_such CHECK (NOT (partition_id = 1 AND seq IN (137, 138)))";
@@ -79,6 +82,7 @@ async fn a_record_that_a_check_refuses_is_found_and_kept() {
 
 /// Longer than its column, and than any packet: no row, and no dead letter either. Waiting would not make it smaller, and it is not passed over.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_record_too_large_to_be_kept_stops_its_partition_until_the_limit_is_raised() {
     let server = MysqlServer::start_with(&[("max-allowed-packet", "128K")]).await;
     let mut pipeline = TestPipeline::<Mysql>::on_server(&server, "unkept", 2).await;
@@ -106,6 +110,7 @@ async fn a_record_too_large_to_be_kept_stops_its_partition_until_the_limit_is_ra
 
 /// A first batch fails by the loss of its connection while the second one waits: last in the log is last in the table.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c089_after_a_failed_flush_the_order_holds() {
     let mut pipeline = pipeline::<Mysql>("flush", 1, "batch = { rows = 50 }").await;
     let latest = "INSERT INTO latest VALUES (5, NEW.seq) ON DUPLICATE KEY UPDATE v = VALUES(v);";

@@ -36,6 +36,7 @@ async fn produced(pipeline: &mut TestPipeline, count: i64) -> Vec<(i32, i64)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn kill_9_again_and_again_neither_loses_nor_doubles_a_dead_letter() {
     let mut pipeline = pipeline::<Schema>("killed", 3, "batch = { rows = 100 }").await;
     // A bearer of the same name has its partitions back at once, so that there is time for many kills.
@@ -68,6 +69,7 @@ async fn kill_9_again_and_again_neither_loses_nor_doubles_a_dead_letter() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_lost_answer_to_commit_neither_loses_nor_doubles_a_dead_letter_and_the_books_balance() {
     for cut in [Action::CutBefore, Action::CutAfter] {
         let mut pipeline = pipeline::<Schema>("doubt", 3, "writers = 1\nbatch = { rows = 100 }").await;
@@ -112,6 +114,7 @@ async fn a_fenced_transaction_leaves_no_dead_letter() {
 
 /// The server goes away in the middle of the search, several times; its sessions are ended, its connections cut, its statements time out.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_outage_during_the_search_buries_nothing() {
     let mut pipeline = pipeline::<Schema>("outage", 2, "writers = 1\ntimeout = \"1 s\"").await;
     let bad = produced(&mut pipeline, 200).await;

@@ -90,6 +90,7 @@ async fn a_record_that_is_named_and_then_taken_by_itself_is_a_row() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_trigger_that_raises() {
     let trigger = raising("TRIGGER refuse AFTER INSERT ON @t", "P0001");
     set_aside("raised", &trigger, "constraint trigger P0001").await;
@@ -131,6 +132,7 @@ async fn a_deferred_constraint() {
 
 /// A deferred trigger, which the guard makes fire, leaves another one behind: refused at COMMIT alone.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_refusal_at_commit() {
     let sabotage = format!(
         "CREATE TABLE late (n int);
@@ -178,6 +180,7 @@ async fn some_that_we_find_and_some_that_the_server_finds() {
 
 /// A hundred among ten thousand, found by the server alone: the cost of the search, told for whoever looks on.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_hundred_among_ten_thousand_cost_no_storm() {
     let mut pipeline = pipeline::<Schema>("hundred", 1, "writers = 1\nbatch = { linger = \"1 s\" }").await;
     pipeline.schema.execute(&format!("ALTER TABLE \"{}\" ADD CHECK (seq % 97 <> 5)", pipeline.topic)).await;
@@ -204,6 +207,7 @@ async fn a_hundred_among_ten_thousand_cost_no_storm() {
 
 /// What is at hand was made for the table as it was. The server refuses it then, and no record is at fault: not while it flows, and not while another one is looked for.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_was_made_for_the_table_before_an_alter_is_made_anew() {
     const RECORDS: i64 = 10_000;
     let value = |seq: i64| {

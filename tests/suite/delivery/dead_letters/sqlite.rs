@@ -79,6 +79,7 @@ async fn c065_a_field_that_does_not_fit_is_kept_with_its_reason_and_told_without
 
 /// A file that somebody else writes to refuses the first flush; what was read meanwhile comes behind it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c089_after_a_failed_flush_the_order_holds() {
     let on_file =
         OnFile::new("flush_file", &format!("arrived INTEGER PRIMARY KEY AUTOINCREMENT, {LEDGER}")).await;

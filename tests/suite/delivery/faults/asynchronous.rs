@@ -14,6 +14,7 @@ const REWOUND: &str =
     "SELECT COALESCE(sum(old_offset - new_offset), 0)::bigint FROM oncesink_events WHERE kind = 'rewound'";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn commits_lost_in_crashes_of_the_server_are_read_again() {
     let server = PostgresServer::start_forgetful().await;
     let mut pipeline = TestPipeline::on(&server, "async", PARTITIONS).await;

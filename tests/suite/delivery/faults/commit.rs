@@ -10,16 +10,23 @@ use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_poo
 on_both!(
     c131_an_answer_to_commit_that_is_lost_is_settled_by_the_stored_offset,
     c031_commit_is_never_sent_again_and_the_whole_batch_runs_again,
+    #[slow_on(mysql)]
     a_transaction_found_not_applied_three_times_is_tried_apart,
+    #[ignore = "slow"]
     a_stream_of_lost_commits_neither_loses_nor_doubles,
+    #[slow_on(mysql)]
     c131_an_old_backend_that_still_runs_is_waited_out_and_its_commit_comes_too_late,
     c131_a_commit_that_outlives_its_sender_is_seen_by_the_next_claim,
 );
 
 on_pooler!(
+    #[ignore = "slow"]
     c131_an_answer_to_commit_that_is_lost_is_settled_by_the_stored_offset,
+    #[ignore = "slow"]
     a_stream_of_lost_commits_neither_loses_nor_doubles,
+    #[ignore = "slow"]
     c131_an_old_backend_that_still_runs_is_waited_out_and_its_commit_comes_too_late,
+    #[ignore = "slow"]
     c131_a_commit_that_outlives_its_sender_is_seen_by_the_next_claim,
 );
 

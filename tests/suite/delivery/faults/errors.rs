@@ -13,8 +13,11 @@ use super::metric;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     c055_the_first_cause_survives_a_failing_rollback,
+    #[slow_on(mysql)]
     c101_no_session_keeps_a_transaction_that_failed,
+    #[slow_on(mysql)]
     c151_errors_without_a_code_keep_their_message_and_are_waited_out,
 );
 

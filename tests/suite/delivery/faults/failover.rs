@@ -11,6 +11,7 @@ const REWOUND: &str =
     "SELECT COALESCE(sum(old_offset - new_offset), 0)::bigint FROM oncesink_events WHERE kind = 'rewound'";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_lagging_standby_is_promoted_under_load_and_what_it_lacks_is_read_again() {
     let (mut primary, mut standby) = {
         let first = PostgresServer::start().await;

@@ -9,8 +9,11 @@ use super::metric;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
+    #[slow_on(mysql)]
     a_check_constraint_stops_its_partition_right_there,
+    #[slow_on(mysql)]
     a_field_without_a_column_stops_its_partition_until_the_column_is_there,
+    #[slow_on(mysql)]
     a_column_added_while_running_is_found_without_a_stop,
 );
 

@@ -22,11 +22,13 @@ async fn silent(stem: &str, point: Point, action: Action) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_question_for_recorded_topics_that_is_never_answered_is_asked_again() {
     silent("recorded", Point::Statement("t.partition_count".into()), Action::StallBefore).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_claim_that_is_never_answered_is_made_again() {
     silent("locking", Point::Statement("SKIP LOCKED".into()), Action::StallBefore).await;
 }

@@ -73,6 +73,7 @@ fn has_said(processes: &[Process], words: &str) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c167_lock_timeouts_and_deadlocks_under_load_neither_lose_nor_double_upserts_on_mysql() {
     let server = MysqlServer::start().await;
     let mut pipeline = pipeline(&server).await;

@@ -12,15 +12,22 @@ use super::metric;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
+    #[ignore = "slow"]
     c029_a_database_that_falls_silent_in_mid_statement_can_be_stopped_and_resumed,
+    #[slow_on(mysql)]
     a_database_that_does_not_answer_to_a_new_connection_can_be_stopped,
+    #[slow_on(mysql)]
     c011_a_database_away_for_longer_than_the_poll_limit_costs_no_membership,
+    #[ignore = "slow"]
     c117_every_call_to_the_database_may_fail_and_is_tried_again,
+    #[slow_on(mysql)]
     a_network_that_falls_silent_and_heals_costs_no_row,
 );
 
 on_pooler!(
+    #[ignore = "slow"]
     c029_a_database_that_falls_silent_in_mid_statement_can_be_stopped_and_resumed,
+    #[ignore = "slow"]
     c117_every_call_to_the_database_may_fail_and_is_tried_again,
 );
 

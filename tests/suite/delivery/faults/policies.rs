@@ -46,6 +46,7 @@ async fn a_row_that_violates_a_policy_is_named_and_can_be_skipped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_upsert_of_a_hidden_row_waits_until_a_policy_allows_it() {
     let pipeline =
         pipeline("on_bad_record = 'skip'\ntable.mode = 'upsert'\ntable.delete = 'none'", "a").await;

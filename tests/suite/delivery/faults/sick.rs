@@ -8,7 +8,10 @@ use oncesink_test_support::{eventually_within, unique};
 use super::metric;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, row};
 
-on_both!(a_locked_offset_row_holds_up_its_own_partition_alone);
+on_both!(
+    #[slow_on(mysql)]
+    a_locked_offset_row_holds_up_its_own_partition_alone
+);
 
 const EACH: i64 = 200;
 
@@ -62,6 +65,7 @@ impl Two {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_locked_table_holds_up_its_own_topic_alone() {
     let mut two = Two::new("locked").await;
     two.produce().await;

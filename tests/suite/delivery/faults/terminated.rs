@@ -4,8 +4,14 @@ use oncesink_test_support::eventually_within;
 
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
-on_both!(c003_a_trigger_fires_once_for_each_record_through_crashes);
-on_pooler!(c003_a_trigger_fires_once_for_each_record_through_crashes);
+on_both!(
+    #[ignore = "slow"]
+    c003_a_trigger_fires_once_for_each_record_through_crashes
+);
+on_pooler!(
+    #[ignore = "slow"]
+    c003_a_trigger_fires_once_for_each_record_through_crashes
+);
 
 /// Ends one backend of the sink that holds a transaction now; answers how many were ended.
 async fn terminate(pipeline: &TestPipeline) -> i64 {

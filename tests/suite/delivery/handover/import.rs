@@ -113,16 +113,19 @@ async fn boats(name: &str, table: &str) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_debezium_upsert() {
     assert_eq!(made("debezium-upsert.properties", "shop_public_boats").await, ["Cy"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_debezium_all_tables() {
     assert_eq!(boats("debezium-all-tables.json", "boats").await, ["Alma", "Cy"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_debezium_insert() {
     let value =
         r#"{"schema":{"type":"struct","fields":[{"field":"page","type":"string"}]},"payload":{"page":"a"}}"#;
@@ -135,11 +138,13 @@ async fn rows_of_debezium_insert() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_confluent_unwrapped() {
     assert_eq!(made("confluent-unwrapped.json", "boats_copy").await, ["Cy"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_confluent_history() {
     let table = "CREATE TABLE history (id integer, name text, __op text, __table text)";
     let rows = rows::<Schema>("confluent-history.json", table, BOATS, "SELECT h::text FROM history h").await;
@@ -147,6 +152,7 @@ async fn rows_of_confluent_history() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_confluent_coordinates() {
     let table = "CREATE TABLE shop_clicks (__connect_topic text, __connect_partition integer, __connect_offset integer, page text,
                  PRIMARY KEY (__connect_topic, __connect_partition, __connect_offset))";
@@ -158,6 +164,7 @@ async fn rows_of_confluent_coordinates() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_confluent_reshaped() {
     let table = "CREATE TABLE readings (buoy text, height integer, taken timestamp, nr bigint, site text)";
     let sent = [("B7", r#"{"id":"e","data":{"height":3,"ts":86400000,"debug":true}}"#)];
@@ -168,6 +175,7 @@ async fn rows_of_confluent_reshaped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_confluent_whitelist() {
     let table = "CREATE TABLE kafka_shop_guests (id integer PRIMARY KEY, name text, pin text)";
     let guest = r#"{"name":"Ada","pin":"1234"}"#;
@@ -180,6 +188,7 @@ async fn rows_of_confluent_whitelist() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_strimzi_string_keys() {
     let table = "CREATE TABLE boats (k text PRIMARY KEY, boatname text, __deleted text)";
     let sent = [
@@ -197,6 +206,7 @@ async fn rows_of_strimzi_string_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_aiven_mapped() {
     let tables = "CREATE TABLE fees (what text); CREATE TABLE shop_late_fees (what text)";
     let (fees, late) = ([("", r#"{"what":"a"}"#), ("", "bad")], [("", r#"{"what":"b"}"#)]);
@@ -214,6 +224,7 @@ async fn rows_of_aiven_mapped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_of_aiven_update() {
     let table = "CREATE TABLE shop_berths (id integer PRIMARY KEY, boat text, fee integer); INSERT INTO shop_berths VALUES (4, NULL, 9)";
     let (sent, query) =

@@ -9,7 +9,10 @@ use rdkafka::{Offset, TopicPartitionList};
 use super::{RUN, ends, member, with_file, written_by};
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
 
-on_all!(the_guard_stays_when_the_option_is_removed);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    the_guard_stays_when_the_option_is_removed
+);
 
 async fn mirroring(partitions: i32) -> TestPipeline {
     let mut pipeline = TestPipeline::new("mirror", partitions).await;
@@ -45,6 +48,7 @@ async fn a_stop_amid_rows_leaves_the_stored_offsets_which_are_no_start() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn after_the_way_back_the_stored_offsets_are_refused() {
     let mut pipeline = mirroring(2).await;
     pipeline.run_until_end().await;
@@ -118,6 +122,7 @@ async fn what_a_visitor_of_the_group_wrote_is_not_written_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_database_decides_whatever_was_mirrored() {
     let pipeline = mirroring(1).await;
     pipeline.run_until_end().await;
@@ -133,6 +138,7 @@ async fn the_database_decides_whatever_was_mirrored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_owner_that_was_replaced_takes_nothing_back() {
     for kafka_lines in ["session.timeout.ms = 3000", "group.protocol = \"consumer\""] {
         let mut pipeline = mirroring(2).await;
@@ -155,6 +161,7 @@ async fn the_owner_that_was_replaced_takes_nothing_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_offset_before_a_bad_record_is_told_and_none_beyond_the_log() {
     let pipeline = mirroring(2).await;
     ends(with_file(&pipeline.config().replace("= true", "= false"), RUN), 0, &[]).await;

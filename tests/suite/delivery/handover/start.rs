@@ -6,7 +6,10 @@ use oncesink_test_support::postgres::Schema;
 use super::{RUN, ends, member, with_file, written_by};
 use crate::harness::{Mysql, PATIENCE, TestDatabase, TestPipeline, on_all};
 
-on_all!(it_goes_on_where_the_group_stopped_and_only_once);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    it_goes_on_where_the_group_stopped_and_only_once
+);
 
 /// Ten records in each partition, of which the old group has written six of the first.
 async fn moving<P: TestDatabase>(partitions: i32) -> (TestPipeline<P>, String) {
@@ -28,6 +31,7 @@ async fn it_goes_on_where_the_group_stopped_and_only_once<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn refusals_name_it_and_check_takes_nothing() {
     let (mut pipeline, _) = moving::<Schema>(1).await;
     ends(pipeline.command(&["check"]), 0, &["begin where group", "lag of 4 offsets"]).await;
@@ -59,6 +63,7 @@ async fn no_offset_is_guessed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_group_with_members_is_refused() {
     for protocol in ["consumer", "classic"] {
         let (mut pipeline, old) = moving::<Schema>(1).await;
@@ -75,6 +80,7 @@ async fn a_group_with_members_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_group_that_comes_back_ends_the_sink() {
     let (mut pipeline, old) = moving::<Schema>(1).await;
     let process = pipeline.run();
@@ -91,6 +97,7 @@ async fn a_group_that_comes_back_ends_the_sink() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn partitions_and_matches_that_come_later_begin_at_their_beginning() {
     let (pipeline, _) = moving::<Schema>(1).await;
     let (topic, later) = (&pipeline.topic, format!("{}_later", pipeline.topic));

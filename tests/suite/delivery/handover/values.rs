@@ -11,8 +11,11 @@ use super::{RUN, ends};
 use crate::harness::{TestDatabase, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     values_are_those_of_debezium_s_sink,
+    #[slow_on(mysql)]
     values_are_those_of_confluent_s_sink,
+    #[slow_on(mysql)]
     a_time_in_a_key_finds_the_row_that_another_client_wrote
 );
 

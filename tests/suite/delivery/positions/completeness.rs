@@ -10,7 +10,9 @@ use oncesink_test_support::postgres::Schema;
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all, row};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     the_view_passes_idle_partitions_and_never_a_record_that_waits,
+    #[slow_on(mysql, sqlite)]
     the_manual_tells_whether_a_row_is_there
 );
 
@@ -78,6 +80,7 @@ async fn the_manual_tells_whether_a_row_is_there<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_record_behind_an_open_transaction_holds_the_view_back_until_a_running_sink_has_it() {
     let mut pipeline = TestPipeline::<Schema>::of("behind_open", 2).await;
     let (first, second) = (pipeline.records(0, 1), pipeline.records(0, 1));

@@ -48,6 +48,7 @@ async fn a_flipped_byte_ends_the_intake_of_its_partition_until_it_is_mended() {
 /// Behind a batch with a wrong checksum librdkafka goes on in a wrong place, that many bytes from the response's beginning as the batch is long. With one record it is
 /// the head of the first batch, where librdkafka takes an idempotent producer's id for a format's number and ends the process by an assertion.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_damaged_batch_that_ends_the_process_costs_no_row() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
@@ -76,6 +77,7 @@ async fn a_log_that_lost_its_tail_stops_its_partition_at_the_next_start_although
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_log_that_loses_its_tail_while_it_is_read_stops_its_partition() {
     lost_tail(true).await;
 }

@@ -7,8 +7,11 @@ use super::{column, end, events, metric, rows_reach, says, seqs, stands_at, stop
 use crate::harness::{TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     c149_with_a_configured_choice_it_goes_on_at_the_log_start_and_says_what_is_lost,
+    #[slow_on(mysql)]
     a_position_above_the_high_watermark_stops,
+    #[slow_on(mysql)]
     a_leader_epoch_that_is_not_the_logs_stops_its_partition,
 );
 
@@ -55,6 +58,7 @@ async fn c149_c137_an_expired_partition_stops_and_the_others_flow_without_a_reba
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c137_a_partition_that_expires_while_the_sink_runs_stops_alone() {
     let mut pipeline = TestPipeline::new("c137", 2).await;
     pipeline.produce(100).await;

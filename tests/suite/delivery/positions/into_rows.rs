@@ -6,7 +6,9 @@ use super::{command_with, end, numbered, says, with_topic};
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     a_renamed_group_is_refused_until_the_file_says_accept,
+    #[slow_on(mysql)]
     a_first_start_waits_for_a_table_that_is_locked,
 );
 

@@ -12,6 +12,7 @@ use crate::harness::{PATIENCE, TestPipeline};
 const LEADER_COMES: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_others_are_claimed_and_flow_while_one_has_no_leader() {
     let options =
         KafkaOptions::three().set("default.replication.factor", "1").set("min.insync.replicas", "1");

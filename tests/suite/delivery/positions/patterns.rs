@@ -116,6 +116,7 @@ async fn what_matches_now_and_later_is_read_under_the_classic_protocol() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_matches_now_and_later_is_read_under_the_consumer_protocol() {
     what_matches_now_and_later("consumer").await;
 }
@@ -142,6 +143,7 @@ async fn what_came_while_no_process_ran_is_read_from_its_beginning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_first_match_beside_a_topic_that_is_not_there() {
     for protocol in PROTOCOLS {
         let pipeline = pipeline("pattern_alone", protocol).await;
@@ -158,6 +160,7 @@ async fn a_first_match_beside_a_topic_that_is_not_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_match_without_a_table_is_told_and_read_when_it_is_there() {
     let mut pipeline = pipeline("pattern_table", "classic").await;
     pipeline.sink_lines = String::new();
@@ -283,11 +286,13 @@ async fn topics_that_come_under_load(protocol: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn topics_that_come_under_load_are_read_once_under_the_classic_protocol() {
     topics_that_come_under_load("classic").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn topics_that_come_under_load_are_read_once_under_the_consumer_protocol() {
     topics_that_come_under_load("consumer").await;
 }

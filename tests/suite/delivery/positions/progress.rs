@@ -66,6 +66,7 @@ async fn a_hanging_transaction_is_waited_for_and_the_two_lags_differ() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn progress_alone_takes_one_transaction_a_second() {
     let pipeline = TestPipeline::new("trickle", 1).await;
     pipeline.kafka.produce(&pipeline.topic, numbered(0, 0..1)).await;

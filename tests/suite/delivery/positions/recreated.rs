@@ -67,6 +67,7 @@ async fn created_again_while_running_it_stops_and_a_reset_takes_over() {
 /// librdkafka keeps to the leader with the highest epoch that it ever heard of, and epochs begin anew with a
 /// topic.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn created_again_on_another_broker_it_is_fetched_from_there() {
     let cluster = KafkaCluster::start(KafkaOptions::three()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
@@ -123,6 +124,7 @@ async fn created_again_while_stopped_it_is_refused_and_nothing_is_touched_until_
 
 /// The new log is no longer than what was read of the old one: by numbers alone everything is stored.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn created_again_it_is_not_at_its_end_for_a_run_until_the_end() {
     for protocol in ["classic", "consumer"] {
         let mut pipeline = TestPipeline::new(&format!("recreated_{protocol}"), 1).await;

@@ -7,7 +7,9 @@ use super::{end, events, metric, rows_reach, stands_at};
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     a_restore_with_the_fence_of_an_earlier_owner_is_noticed_by_an_idle_owner,
+    #[slow_on(mysql)]
     lost_commits_under_the_same_fence_are_noticed_by_an_idle_owner,
 );
 

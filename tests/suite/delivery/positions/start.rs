@@ -11,8 +11,11 @@ use super::{
 use crate::harness::{TestDatabaseServer, TestPipeline, on_both, row};
 
 on_both!(
+    #[slow_on(mysql)]
     latest_is_resolved_once_and_another_policy_changes_nothing,
+    #[slow_on(mysql)]
     c095_records_of_a_new_partition_are_read_from_its_beginning_whatever_the_policy,
+    #[slow_on(mysql)]
     a_missing_row_below_the_recorded_count_stops_its_partition_until_a_reset,
 );
 

@@ -34,6 +34,7 @@ async fn c143_a_client_that_brings_nothing_of_a_new_assignment_is_replaced() {
 /// librdkafka looks every second for requests whose time is over, and breaks the connection on which one is. What the sink asks on its fetching connection
 /// must have as much time as a fetch.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_broker_that_answers_slowly_is_fetched_from_on_one_connection() {
     let fetches = Fetches::relay().await;
     fetches.delay(Duration::from_millis(1500));

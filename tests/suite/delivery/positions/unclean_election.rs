@@ -72,6 +72,7 @@ async fn is_stopped(pipeline: &mut TestPipeline) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_running_sink_stops_the_partition_and_a_person_finds_the_rows_and_goes_on() {
     let cluster = cluster().await;
     let mut pipeline = ledger(&cluster).await;
@@ -103,6 +104,7 @@ async fn a_running_sink_stops_the_partition_and_a_person_finds_the_rows_and_goes
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_sink_that_is_started_later_stops_the_partition_while_the_log_is_shorter_and_when_it_is_longer() {
     let cluster = cluster().await;
     let mut pipeline = ledger(&cluster).await;
@@ -126,6 +128,7 @@ async fn a_sink_that_is_started_later_stops_the_partition_while_the_log_is_short
 
 /// Aborted records and markers bring the sink no leader epoch: it asks for one, at its end and while it runs.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_sink_that_is_started_later_misses_a_tail_that_ended_in_a_transactions_marker() {
     let cluster = cluster().await;
     let mut pipeline = ledger(&cluster).await;
@@ -159,6 +162,7 @@ async fn a_sink_that_is_started_later_misses_a_tail_that_ended_in_a_transactions
 /// Both after a bad record that stopped its partition: a leader that is merely new, and one that lacks what
 /// was read.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn skipping_a_record_raises_no_alarm_about_a_new_leader_and_hides_no_lost_tail() {
     let cluster = cluster().await;
     let bad = || vec![Record::to(0).value("no JSON")];

@@ -8,7 +8,12 @@ use oncesink_test_support::kafka::Record;
 use super::{column, end, events, numbered, rows_reach, says, seqs, stands_at, stops, verb};
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
-on_both!(a_stopped_partition_notices_a_skip, a_pause_in_the_row_is_obeyed_until_a_resume,);
+on_both!(
+    #[slow_on(mysql)]
+    a_stopped_partition_notices_a_skip,
+    #[slow_on(mysql)]
+    a_pause_in_the_row_is_obeyed_until_a_resume,
+);
 
 /// A word is noticed within two seconds; the rest is for a busy machine.
 const NOTICED: Duration = Duration::from_secs(30);

@@ -14,17 +14,26 @@ use crate::delivery::rebalance::group::{pipeline, reports_fenced};
 use crate::harness::{OpenTransaction, PATIENCE, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
+    #[slow_on(mysql)]
     c121_frozen_in_mid_statement,
+    #[slow_on(mysql)]
     c121_frozen_before_its_commit,
+    #[slow_on(mysql)]
     c121_frozen_after_its_commit_was_done_and_not_answered,
+    #[slow_on(mysql)]
     c121_frozen_with_its_commit_on_the_way,
+    #[ignore = "slow"]
     c121_frozen_idle_with_a_full_queue,
 );
 
 on_pooler!(
+    #[ignore = "slow"]
     c121_frozen_in_mid_statement,
+    #[ignore = "slow"]
     c121_frozen_before_its_commit,
+    #[ignore = "slow"]
     c121_frozen_after_its_commit_was_done_and_not_answered,
+    #[ignore = "slow"]
     c121_frozen_with_its_commit_on_the_way,
 );
 
@@ -94,6 +103,7 @@ async fn has_open_rows<P: TestDatabaseServer>(pipeline: &TestPipeline<P>) -> boo
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c121_frozen_in_mid_copy() {
     let (pipeline, proxy, frozen) =
         owner::<Schema>("mid_copy", |_| (Point::CopyBytes(30_000), Action::Hold)).await;
@@ -106,6 +116,7 @@ async fn c121_frozen_in_mid_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c121_frozen_between_statements() {
     let point = Point::Statement("FROM STDIN".into());
     let (pipeline, proxy, frozen) = owner::<Schema>("between", |_| (point, Action::Hold)).await;

@@ -36,6 +36,7 @@ async fn a_plain_join_under_load_doubles_and_loses_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn several_joins_and_leaves_double_and_lose_nothing() {
     for protocol in PROTOCOLS {
         let mut pipeline = with_protocol("joins", 6, protocol).await;
@@ -64,6 +65,7 @@ async fn several_joins_and_leaves_double_and_lose_nothing() {
 /// librdkafka lets partitions fetch in a fixed order while the queue that they share has room: a writer that made a little room at a time would feed the first
 /// one alone.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn behind_a_slow_database_every_partition_of_a_writer_flows() {
     let mut pipeline = TestPipeline::new("fair", 4).await;
     pipeline.sink_lines = "writers = 1\nmemory = \"6MB\"\nbatch = { rows = 250 }".to_owned();

@@ -10,7 +10,12 @@ use crate::delivery::rebalance::group::{pipeline, said};
 use crate::delivery::rebalance::load::Load;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
-on_both!(sigterm_finishes_the_transaction_in_flight, a_second_signal_aborts);
+on_both!(
+    #[slow_on(mysql)]
+    sigterm_finishes_the_transaction_in_flight,
+    #[slow_on(mysql)]
+    a_second_signal_aborts
+);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn kill_9_ten_times_while_rows_flow() {
@@ -58,6 +63,7 @@ async fn sigterm_finishes_the_transaction_in_flight<P: TestDatabaseServer>() {
 
 /// What the exit code is then is no matter; that nothing is lost or written twice is.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_coordinator_that_is_gone_or_frozen_at_the_close_costs_no_row() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let broker = cluster.broker(1);

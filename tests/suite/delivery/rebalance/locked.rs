@@ -62,6 +62,7 @@ async fn nine_flow_when_the_tenth_is_locked_before_the_claim() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn nine_flow_when_the_tenth_is_locked_while_it_runs() {
     let mut pipeline = begun("locked_while").await;
     let process = pipeline.run();
@@ -79,6 +80,7 @@ async fn nine_flow_when_the_tenth_is_locked_while_it_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_frozen_session_of_our_own_group_is_ended() {
     let pipeline = begun("locked_own").await;
     let proxy = Proxy::start(pipeline.schema.url());

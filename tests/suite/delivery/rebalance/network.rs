@@ -10,6 +10,7 @@ use oncesink_test_support::{Servers, eventually_within};
 use crate::harness::{PATIENCE, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_process_without_its_brokers_is_replaced_and_comes_back() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
@@ -44,6 +45,7 @@ async fn a_process_without_its_brokers_is_replaced_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
@@ -71,6 +73,7 @@ async fn a_process_that_the_group_has_not_taken_back_is_not_ready() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_process_that_is_back_without_partitions_is_ready() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));

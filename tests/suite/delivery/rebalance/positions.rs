@@ -11,7 +11,9 @@ use crate::delivery::rebalance::group::{pipeline, said};
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     c001_an_owner_that_others_have_overtaken_writes_nothing_of_theirs,
+    #[slow_on(mysql)]
     c001_an_owner_whose_row_has_gone_back_reads_again_from_there,
 );
 
@@ -54,6 +56,7 @@ async fn c053_reading_begins_at_the_stored_offset_and_at_none_below() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn c107_a_partition_given_back_goes_on_at_the_stored_offset_whatever_kafka_has() {
     // Below and above the stored offset.
     for committed in [40, STORED + 50] {

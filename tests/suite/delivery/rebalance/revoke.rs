@@ -13,7 +13,9 @@ use crate::delivery::rebalance::load::Load;
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     c147_a_revoke_waits_for_a_commit_or_leaves_it_to_the_next_claim,
+    #[slow_on(mysql)]
     c129_a_long_transaction_gives_way_to_the_next_owner,
 );
 

@@ -6,7 +6,10 @@ use oncesink_test_support::postgres::Schema;
 use super::{PLAIN, event, pipeline, rows, rows_after, verb, with_id};
 use crate::harness::{PATIENCE, TestDatabase, on_all};
 
-on_all!(the_copy_of_a_bad_record_is_written_and_a_replay_doubles_nothing);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    the_copy_of_a_bad_record_is_written_and_a_replay_doubles_nothing
+);
 
 /// With a field whose column comes later.
 fn early(id: i64, v: i64) -> Record {

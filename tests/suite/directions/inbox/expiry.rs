@@ -6,7 +6,10 @@ use oncesink_test_support::postgres::Schema;
 use super::{PLAIN, event, passed, pipeline, rows, rows_after, verb};
 use crate::harness::{PATIENCE, TestDatabase, on_all};
 
-on_all!(old_ids_of_the_group_go_piece_by_piece);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    old_ids_of_the_group_go_piece_by_piece
+);
 
 const AGE: &str = "UPDATE oncesink_seen SET seen_at = '2001-01-01 00:00:00'";
 

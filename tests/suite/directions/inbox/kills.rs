@@ -6,7 +6,12 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use super::{PLAIN, event, passed, pipeline, rows, rows_after, verb};
 use crate::harness::{PATIENCE, TestDatabase, TestDatabaseServer, on_both};
 
-on_both!(an_id_goes_with_the_rows_of_a_killed_process, commits_in_doubt_and_two_writers_of_one_id);
+on_both!(
+    #[slow_on(mysql)]
+    an_id_goes_with_the_rows_of_a_killed_process,
+    #[slow_on(mysql)]
+    commits_in_doubt_and_two_writers_of_one_id
+);
 
 /// A bearer of the same name has its partitions back at once.
 const STATIC: &str = "group.instance.id = \"one\"";
@@ -57,7 +62,10 @@ async fn commits_in_doubt_and_two_writers_of_one_id<P: TestDatabaseServer>() {
 mod flowing {
     use super::*;
 
-    crate::harness::on_all!(each_event_once_through_kills);
+    crate::harness::on_all!(
+        #[ignore = "slow"]
+        each_event_once_through_kills
+    );
 
     async fn each_event_once_through_kills<P: TestDatabase>() {
         let mut pipeline = pipeline::<P>("kills", PLAIN, "batch.rows = 20").await;

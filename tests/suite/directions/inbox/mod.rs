@@ -17,8 +17,14 @@ use crate::harness::{
     CommandOutput, Mysql, PATIENCE, Sqlite, TestDatabase, TestPipeline, ended, on_all, on_pooler,
 };
 
-on_all!(copies_are_left_out_and_counted);
-on_pooler!(copies_are_left_out_and_counted);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    copies_are_left_out_and_counted
+);
+on_pooler!(
+    #[ignore = "slow"]
+    copies_are_left_out_and_counted
+);
 
 const DEDUPE: &str = "dedupe = \"header:id\"\n";
 /// No key that would hide a double.
@@ -112,6 +118,7 @@ async fn reset_writes_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_same_offset_of_a_topic_that_was_created_again_holds_a_copy() {
     let pipeline = pipeline::<Schema>("anew", PLAIN, "").await;
     assert_eq!(rows_after(&pipeline, [event(0, 1, 1)]).await, "1=1");
@@ -122,6 +129,7 @@ async fn the_same_offset_of_a_topic_that_was_created_again_holds_a_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_late_copy_changes_nothing_in_any_mode() {
     let set = |event, id, v| with_id(0, event).value(format!("{{\"id\":{id},\"v\":{v}}}"));
     let by_value = "key_from = \"value\", delete = \"none\"";

@@ -6,7 +6,12 @@ use oncesink_test_support::postgres::Schema;
 use super::{PLAIN, event, passed, pipeline, rows_after, verb};
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline, on_all};
 
-on_all!(equal_ids_of_different_sources_are_different_events, a_change_of_dedupe_needs_a_decision);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    equal_ids_of_different_sources_are_different_events,
+    #[slow_on(mysql, sqlite)]
+    a_change_of_dedupe_needs_a_decision
+);
 
 const REFUSED: i32 = oncesink_cli::Exit::Refused as i32;
 

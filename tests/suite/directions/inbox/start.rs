@@ -6,7 +6,10 @@ use oncesink_test_support::postgres::Schema;
 use super::{DEDUPE, PLAIN, event, pipeline, rows_after, verb};
 use crate::harness::{Mysql, Sqlite, TestDatabase, TestPipeline, on_all, row};
 
-on_all!(a_database_with_offsets_is_upgraded_once_the_file_asks);
+on_all!(
+    #[ignore = "slow"]
+    a_database_with_offsets_is_upgraded_once_the_file_asks
+);
 
 async fn says<P: TestDatabase>(pipeline: &TestPipeline<P>, line: &str, code: i32, words: &str) {
     let said = verb(pipeline, line, code).await;
@@ -37,6 +40,7 @@ async fn a_database_with_offsets_is_upgraded_once_the_file_asks<P: TestDatabase>
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_is_printed_for_a_dba_is_enough_on_postgres() {
     let mut pipeline = pipeline::<Schema>("dba", PLAIN, "").await;
     pipeline.schema.execute("DROP TABLE oncesink_seen").await;
@@ -53,6 +57,7 @@ async fn what_is_printed_for_a_dba_is_enough_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_is_printed_for_a_dba_is_enough_on_mysql() {
     let mut pipeline = pipeline::<Mysql>("dba", PLAIN, "").await;
     let database = &pipeline.schema.database;

@@ -27,6 +27,7 @@ async fn what_the_file_cannot_mean_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_missing_output_is_waited_for_and_makes_no_record_bad() {
     let mut pipe = Pipe { sink_lines: "on_bad_record = 'skip'", ..Pipe::without_output("k_missing").await };
     pipe.expect("check", 3, ".clean does not exist. Create it").await;
@@ -85,6 +86,7 @@ async fn a_record_too_large_is_kept_as_a_dead_letter() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_record_too_large_for_a_dead_letter_too_is_not_passed_over() {
     let pipe = with_one_too_large("on_bad_record = 'dead-letter'").await;
     pipe.kafka

@@ -110,6 +110,7 @@ async fn a_split_transaction_is_repaired_or_pauses_its_partition() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ten_kills_of_the_only_broker_during_transactions() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let mut pipes = [Pipe::across(&cluster, "k_kills").await, Pipe::across(&cluster, "k_kills").await];

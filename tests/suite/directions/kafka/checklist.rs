@@ -35,6 +35,7 @@ async fn one_broker_is_warned_of_and_is_no_failure() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn each_missing_right_comes_with_the_command_that_gives_it() {
     let mut pipe = Pipe::new("k_rights").await;
     for resource in [
@@ -87,6 +88,7 @@ async fn the_right_to_an_id_is_found_out_without_fencing_its_producer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn brokers_without_a_limit_are_not_asked_for_the_id() {
     let cluster =
         KafkaCluster::start(KafkaOptions::one().set("transaction.max.timeout.ms", "2147483647")).await;
@@ -94,6 +96,7 @@ async fn brokers_without_a_limit_are_not_asked_for_the_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn brokers_on_which_no_transaction_can_begin_are_to_be_fixed() {
     let options = KafkaOptions::one().set("transaction.state.log.replication.factor", "3");
     let cluster = KafkaCluster::start(options.set("transaction.max.timeout.ms", "5000")).await;

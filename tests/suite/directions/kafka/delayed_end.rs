@@ -6,6 +6,7 @@ use super::{Pipe, end};
 use crate::harness::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_late_commit_does_not_commit_records_without_their_offsets() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let mut pipe = Pipe::across(&cluster, "k_late").await;

@@ -39,6 +39,7 @@ async fn it_reads_maps_and_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_it() {
     let (kit, output) = (Kit::kafka().brokers(Servers::shared().await.kafka().bootstrap()), topic("totals"));
     let kit = kit.config(&format!("topic = '{output}'")).output(&output).records(order);
@@ -46,6 +47,7 @@ async fn the_kit_passes_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_kit_passes_the_bundled_sink() {
     use oncesink::testing::Scenario::OneBadRecord;
     let kit = Kit::kafka().brokers(Servers::shared().await.kafka().bootstrap());

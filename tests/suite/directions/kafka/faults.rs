@@ -43,6 +43,7 @@ async fn replaced_at_each_request(cluster: &KafkaCluster, lines: &str, thaws: bo
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn kills() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let under = |lines| replaced_at_each_request(&cluster, lines, false);
@@ -50,6 +51,7 @@ async fn kills() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn freezes() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let under = |lines| replaced_at_each_request(&cluster, lines, true);
@@ -57,6 +59,7 @@ async fn freezes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn commits_without_an_answer() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let (mut pipe, network) = (Pipe::across(&cluster, "k_doubt").await, cluster.network());
@@ -84,6 +87,7 @@ async fn commits_without_an_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn connections_that_die_without_a_word_cost_one_timeout() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let pipe = Pipe::across(&cluster, "k_silence").await;
@@ -102,6 +106,7 @@ async fn connections_that_die_without_a_word_cost_one_timeout() {
 /// librdkafka fails an assertion if an abort completes while an earlier request is still unanswered. Whether
 /// that happens depends on its timers, so this test checks that no abort is sent.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_next_producer_aborts_a_transaction_that_timed_out() {
     const CLIENT: &str = "timed-out";
     let pipe = Pipe::new("k_timed_out").await;

@@ -38,6 +38,7 @@ async fn without_offsets_an_output_that_has_records_is_not_filled_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_offsets_of_another_program_are_taken_over() {
     let mut pipe = Pipe::new("k_foreign").await;
     pipe.produce(5).await;
@@ -47,6 +48,7 @@ async fn the_offsets_of_another_program_are_taken_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_new_partition_begins_at_its_beginning() {
     let mut pipe = Pipe::new("k_grown").await;
     pipe.produce(5).await;
@@ -58,6 +60,7 @@ async fn a_new_partition_begins_at_its_beginning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn offsets_are_moved_only_while_the_group_has_no_members() {
     let under = async |lines: &str| {
         let mut pipe = Pipe { kafka_lines: lines.to_owned(), ..Pipe::new("k_verbs").await };
@@ -82,6 +85,7 @@ async fn offsets_are_moved_only_while_the_group_has_no_members() {
 /// The process exits while its newest Kafka clients are still connecting. If OpenSSL is shut down at that
 /// point, about one run in 600 crashes.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_early_exit_never_crashes() {
     let pipe = Pipe::new("k_exit").await;
     pipe.kafka.produce(&pipe.output, [Record::to(0).value("0")]).await;

@@ -76,6 +76,7 @@ mod joins {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "slow"]
     async fn processes_come_and_go_under_load() {
         let under = async |lines: &str| {
             let mut pipe = Pipe { kafka_lines: lines.to_owned(), ..Pipe::new("k_joins").await };

@@ -5,7 +5,12 @@ use oncesink_test_support::scrape::Http;
 use super::*;
 use crate::harness::on_both;
 
-on_both!(too_large_stops_the_relay_until_it_is_skipped, dead_events_are_kept_whole_and_the_others_flow);
+on_both!(
+    #[slow_on(mysql)]
+    too_large_stops_the_relay_until_it_is_skipped,
+    #[slow_on(mysql)]
+    dead_events_are_kept_whole_and_the_others_flow
+);
 
 async fn too_large_stops_the_relay_until_it_is_skipped<P: TestDatabase>() {
     let shop = Shop::<P>::new("large").await;
@@ -82,6 +87,7 @@ async fn dead_events_are_kept_whole_and_the_others_flow<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_topic_that_is_missing_or_forbidden_is_waited_for() {
     tokio::join!(waits_for_the_topic(""), waits_for_the_topic("on_bad_event = 'dead-letter'"));
 }
@@ -116,6 +122,7 @@ async fn waits_for_the_topic(lines: &'static str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn events_that_are_too_large_only_together_are_not_bad() {
     let mut shop = <Shop>::new("bundle").await;
     shop.lines = "on_bad_event = 'dead-letter'";

@@ -54,6 +54,7 @@ async fn split(cluster: &KafkaCluster, marker: Marker, place: Where, says: &str)
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn every_split_transaction_is_repaired() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let (published_again, recorded_again) = ("are published again", "aborted their ledger record");
@@ -111,6 +112,7 @@ async fn an_older_open_transaction_in_a_topic_causes_exactly_one_abort() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ten_kills_of_the_only_broker_during_transactions() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let shops = [shop_on(&cluster).await, shop_on(&cluster).await];

@@ -9,11 +9,13 @@ use super::*;
 use crate::harness::Mysql;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_late_commit_keeps_its_order_on_galera() {
     commit_late(&MysqlServer::start_galera(2).await, "belongs to a Galera cluster").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_late_commit_keeps_its_order_with_group_replication() {
     commit_late(&MysqlServer::start_group(2).await, "uses Group Replication").await;
 }

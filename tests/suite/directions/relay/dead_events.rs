@@ -3,7 +3,12 @@
 use super::*;
 use crate::harness::on_both;
 
-on_both!(a_replay_keeps_order_ids_and_bytes, a_replay_restores_the_column_types_of_a_custom_table);
+on_both!(
+    #[slow_on(mysql)]
+    a_replay_keeps_order_ids_and_bytes,
+    #[slow_on(mysql)]
+    a_replay_restores_the_column_types_of_a_custom_table
+);
 
 async fn a_replay_keeps_order_ids_and_bytes<P: TestDatabase>() {
     let mut shop = Shop::<P>::new("replay").await;

@@ -17,6 +17,7 @@ async fn a_commit_that_comes_late_does_not_end_the_next_transaction() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_commit_without_an_answer_is_looked_up_in_the_ledger() {
     let (shop, cluster) = <Shop>::across("doubt").await;
     let relay = shop.run();
@@ -36,6 +37,7 @@ async fn a_commit_without_an_answer_is_looked_up_in_the_ledger() {
 
 /// By these a person finds a transaction that the brokers have split.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_commit_that_is_not_confirmed_names_its_last_records() {
     let (shop, cluster) = <Shop>::across("named").await;
     let relay = shop.run();

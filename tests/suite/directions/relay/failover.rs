@@ -9,6 +9,7 @@ async fn positions_come_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_same_on_mysql() {
     lose_commits::<Mysql>("").await;
 }

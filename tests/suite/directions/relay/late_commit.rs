@@ -14,6 +14,7 @@ async fn on_postgres() {
 
 /// On a server of its own: there every transaction that writes holds the floor down.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn on_mysql() {
     let server = MysqlServer::start().await;
     let shop = Shop::on(Servers::shared().await.kafka(), Mysql::on(&server, "slow").await, "slow").await;

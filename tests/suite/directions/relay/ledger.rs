@@ -5,6 +5,7 @@ use oncesink_test_support::kafka::Record;
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn one_that_was_deleted_stops_the_relay_until_a_reset() {
     let shop = <Shop>::new("gone").await;
     let relay = shop.run();
@@ -45,6 +46,7 @@ async fn neither_a_name_nor_an_outbox_is_shared() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_stranger_with_our_id_or_in_our_ledger_is_named() {
     let shop = <Shop>::new("stranger").await;
     let relay = shop.run();

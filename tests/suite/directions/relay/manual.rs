@@ -27,6 +27,7 @@ async fn application<P: TestDatabase>(shop: &Shop<P>, launch: Launch) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_application_in_python() {
     let shop = <Shop>::new("python").await;
     let launch = Launch::new("/usr/bin/python3").file("pay.py", &block("python", "")).arg("pay.py");
@@ -39,6 +40,7 @@ async fn the_application_in_python() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_application_in_java_on_mysql() {
     let shop = Shop::<Mysql>::new("java").await;
     let (login, place) = shop.url.trim_start_matches("mysql://").split_once('@').unwrap();

@@ -8,7 +8,10 @@ use super::*;
 use crate::harness::{on_both, on_pooler};
 
 on_both!(a_row_becomes_its_record);
-on_pooler!(a_row_becomes_its_record);
+on_pooler!(
+    #[ignore = "slow"]
+    a_row_becomes_its_record
+);
 
 /// The deletes are slow, so that a look which did not wait for them would see published rows.
 #[tokio::test(flavor = "multi_thread")]

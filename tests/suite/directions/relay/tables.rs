@@ -4,9 +4,13 @@ use super::*;
 use crate::harness::{Mysql, TestDatabaseServer, on_both};
 
 on_both!(
+    #[ignore = "slow"]
     a_table_with_a_counter_alone_gets_event_ids,
+    #[slow_on(mysql)]
     the_usual_table_gets_its_position_by_what_check_prints,
+    #[ignore = "slow"]
     other_columns_are_named_in_the_file,
+    #[slow_on(mysql)]
     a_partitioned_table_is_an_outbox
 );
 
@@ -170,6 +174,7 @@ async fn tables_that_would_lose_or_reorder_events_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_migrate_prints_is_all_that_a_dba_must_do_on_postgres() {
     let mut shop = Shop { db: Schema::make("dba").await, ..<Shop>::new("dba").await };
     shop.url = TestDatabaseServer::account(&shop.db, "ordinary").await;
@@ -180,6 +185,7 @@ async fn what_migrate_prints_is_all_that_a_dba_must_do_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_migrate_prints_is_all_that_a_dba_must_do_on_mysql() {
     let mut shop = Shop::<Mysql>::new("dba").await;
     let account;

@@ -13,6 +13,7 @@ use super::sink::{Config, LineSink};
 use crate::harness::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_run_that_is_cut_is_gone_on_with_in_this_process() {
     const EACH: i64 = 2_000;
     let kafka = MockCluster::start().unwrap();

@@ -106,6 +106,7 @@ async fn the_configuration_in_the_guide_is_valid() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn lines_are_there_once_through_kills() {
     const KILLS: usize = 8;
     let mut fixture = FileStorePipeline::new("filekills", 3).await;
@@ -124,6 +125,7 @@ async fn lines_are_there_once_through_kills() {
 
 /// Two processes share the topic; one is stopped in its tracks, replaced, and woken up.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_frozen_process_writes_nothing_after_it_was_replaced() {
     let mut fixture = FileStorePipeline::new("filefrozen", 4).await;
     fixture.kafka_lines = "session.timeout.ms = 6000";

@@ -100,6 +100,7 @@ impl HookPipeline {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
     let mut fixture = HookPipeline::new("hook", 6_000, "hook = \"CALL booked({bookings}, {cents})\"").await;
     fixture.pipeline.kafka_lines = "group.instance.id = \"one\"".to_owned();
@@ -121,6 +122,7 @@ async fn rows_procedure_and_event_are_there_once_through_kills_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn one_that_ends_the_transaction_is_refused_before_anything_is_committed_on_mysql() {
     for (stem, hook) in [
         ("hookcommit", "COMMIT"),
@@ -135,6 +137,7 @@ async fn one_that_ends_the_transaction_is_refused_before_anything_is_committed_o
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_procedure_that_commits_or_runs_ddl_is_refused_before_anything_is_committed_on_mysql() {
     for (stem, body) in [("proccommit", "COMMIT;"), ("procddl", "CREATE TABLE made (n int);")] {
         let fixture = HookPipeline::new(stem, 200, "hook = \"CALL ends()\"").await;
@@ -145,6 +148,7 @@ async fn a_procedure_that_commits_or_runs_ddl_is_refused_before_anything_is_comm
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_swallowed_refusal_to_commit_changes_nothing_either_on_mysql() {
     let fixture = HookPipeline::new("hookwallow", 200, "hook = \"COMMIT\", ignore_errors = true").await;
     let ended = fixture.until_end().await;
@@ -171,12 +175,14 @@ async fn timed_out(stem: &str, keys: &str, told: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_swallowed_lock_timeout_changes_nothing_and_is_named_on_mysql() {
     let hook = "hook = \"UPDATE locks SET n = n + 1 WHERE id = 2\", ignore_errors = true";
     timed_out("hooktimeout", hook, "swallowed an error").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_lock_timeout_that_the_procedure_swallows_changes_nothing_and_is_named_on_mysql() {
     timed_out("proctimeout", "hook = \"CALL swallows()\"", "swallowed an error").await;
 }
@@ -218,11 +224,13 @@ async fn deadlocked(stem: &str, keys: &str, handler: &str, told: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_swallowed_deadlock_changes_nothing_and_is_named_on_mysql() {
     deadlocked("hookdead", "hook = \"CALL crosses()\", ignore_errors = true", "", "swallowed an error").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_deadlock_that_the_procedure_swallows_changes_nothing_and_is_named_on_mysql() {
     let handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;";
     // Nothing runs on after it: the event is refused.

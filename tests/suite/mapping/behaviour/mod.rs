@@ -2,8 +2,7 @@
 //!
 //! A case has a table, options, records and an expected result. It runs with every division of its records
 //! into batches, and once more in a batch that is large enough for bulk writing. The rows and the bad records
-//! must always be the same. A case explains any difference between databases. If it does not apply to one,
-//! both the case and `tests/cases.tsv` say so.
+//! must always be the same. A case explains any difference between databases.
 
 mod case;
 mod cuts;
@@ -14,7 +13,7 @@ mod world;
 
 pub(crate) use world::World;
 
-/// One test for each case and database. `only` and `but` leave databases out, and say why; `tests/cases.tsv` repeats it where the case is one from the field.
+/// One test for each case and database. `only` and `but` leave databases out, and say why.
 macro_rules! cases {
     ($($name:ident $(only $one:ident $only_why:literal)? $(but $other:ident $but_why:literal)?),+ $(,)?) => {
         $( cases!(@tests $name $(only $one)? $(but $other)?); )+

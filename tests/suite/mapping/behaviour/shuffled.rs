@@ -82,11 +82,13 @@ async fn on_postgres() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn on_mysql() {
     one_batch_ends_as_its_records_one_by_one::<mysql::Mysql>().await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn on_sqlite() {
     one_batch_ends_as_its_records_one_by_one::<sqlite::Sqlite>().await;
 }

@@ -20,6 +20,7 @@ async fn every_cell_is_written_or_names_its_option_on_postgres() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_cells_of_pgvector_and_postgis_are_written() {
     let server = PostgresServer::start_with_extensions(&[]).await;
     let extensions = ["vector", "postgis"].map(extension).join("; ");

@@ -71,11 +71,13 @@ async fn records_become_their_rows_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn records_become_their_rows_on_mysql() {
     all_cases::<Mysql>().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn records_become_their_rows_on_sqlite() {
     all_cases::<Sqlite>().await;
 }

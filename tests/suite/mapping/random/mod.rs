@@ -71,7 +71,7 @@ async fn check(database: Target, url: &str, account: Option<&Account>, family: F
 }
 
 macro_rules! tests {
-    ($name:ident, $family:expr) => {
+    ($name:ident, $family:expr $(, sqlite: #[$on_sqlite:meta])?) => {
         mod $name {
             use super::*;
 
@@ -88,6 +88,7 @@ macro_rules! tests {
             }
 
             #[tokio::test]
+            $(#[$on_sqlite])?
             async fn sqlite() {
                 let file = File::new("random");
                 file.execute("PRAGMA journal_mode = WAL").await;
@@ -98,7 +99,7 @@ macro_rules! tests {
 }
 
 tests!(general, Family::General);
-tests!(second_unique_index, Family::SecondUniqueIndex);
+tests!(second_unique_index, Family::SecondUniqueIndex, sqlite: #[ignore = "slow"]);
 
 /// On the servers, the sink of this family has only the documented privileges.
 mod application {

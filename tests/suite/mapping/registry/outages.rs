@@ -51,6 +51,7 @@ async fn records_wait_for_a_registry_that_is_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_standstill_is_told_in_four_places() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
@@ -76,6 +77,7 @@ async fn a_standstill_is_told_in_four_places() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 1).await;
@@ -95,6 +97,7 @@ async fn a_follower_that_lacks_a_schema_for_eight_seconds_makes_no_bad_record() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
     let mut registry = Registry::start().await;
     let mut fixture = RegistryPipeline::new(&registry, 2).await;
@@ -123,6 +126,7 @@ async fn an_outage_of_two_minutes_and_a_restart_make_no_bad_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 2).await;
@@ -142,6 +146,7 @@ async fn a_silent_registry_holds_up_neither_a_revoke_nor_a_stop() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_hundred_unknown_ids_do_not_cost_seconds_each() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 1).await;

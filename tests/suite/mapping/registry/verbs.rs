@@ -7,6 +7,7 @@ use super::{RegistryPipeline, new_schema, records, section};
 use crate::harness::Folder;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_and_preview_read_by_the_schema_or_say_why_not() {
     let registry = Registry::shared().await;
     let (mut fixture, schema) = (RegistryPipeline::new(registry, 1).await, new_schema(registry).await);
@@ -28,6 +29,7 @@ async fn check_and_preview_read_by_the_schema_or_say_why_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn another_registry_than_the_producers_does_not_set_a_topic_aside() {
     let registry = Registry::shared().await;
     let fixture = RegistryPipeline::new(registry, 1).await;
@@ -41,6 +43,7 @@ async fn another_registry_than_the_producers_does_not_set_a_topic_aside() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_replay_reads_letters_and_newer_records_by_their_schemas() {
     let registry = Registry::shared().await;
     let mut fixture = RegistryPipeline::new(registry, 1).await;
@@ -68,6 +71,7 @@ async fn a_replay_reads_letters_and_newer_records_by_their_schemas() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn init_asks_the_registry_and_test_says_that_it_does_not() {
     let registry = Registry::shared().await;
     let (mut fixture, folder) = (RegistryPipeline::new(registry, 1).await, Folder::new());
@@ -88,6 +92,7 @@ async fn init_asks_the_registry_and_test_says_that_it_does_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn init_goes_by_the_schemas_of_key_and_value() {
     let registry = Registry::shared().await;
     let (pipeline, folder) = (RegistryPipeline::new(registry, 1).await.pipeline, Folder::new());

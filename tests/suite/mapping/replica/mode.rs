@@ -8,7 +8,12 @@ use super::{REPLICA, event, pipeline, tombstone};
 use crate::harness::{Sqlite, TestDatabase, TestDatabaseServer, on_all, on_pooler};
 
 on_all!(writes_and_replays_ignore_foreign_keys, a_reset_deletes_rows_without_cascading);
-on_pooler!(writes_and_replays_ignore_foreign_keys, a_reset_deletes_rows_without_cascading);
+on_pooler!(
+    #[ignore = "slow"]
+    writes_and_replays_ignore_foreign_keys,
+    #[ignore = "slow"]
+    a_reset_deletes_rows_without_cascading
+);
 
 const IDS: &str = "SELECT concat(id) FROM t ORDER BY id";
 

@@ -7,8 +7,11 @@ use super::{REPLICA, event, event_from, pipeline, tombstone};
 use crate::harness::{Folder, Mysql, Sqlite, TestDatabase, TestPipeline, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     the_printed_fixes_end_all_warnings,
+    #[slow_on(mysql, sqlite)]
     cascades_of_a_source_that_does_not_log_them_are_named,
+    #[slow_on(mysql, sqlite)]
     init_proposes_replica_mode_for_a_table_that_needs_it
 );
 

@@ -5,8 +5,14 @@ use oncesink_test_support::eventually_within;
 use super::*;
 use crate::harness::on_all;
 
-on_all!(ten_instances_make_one_table_and_one_column_under_load);
-crate::harness::on_pooler!(ten_instances_make_one_table_and_one_column_under_load);
+on_all!(
+    #[ignore = "slow"]
+    ten_instances_make_one_table_and_one_column_under_load
+);
+crate::harness::on_pooler!(
+    #[ignore = "slow"]
+    ten_instances_make_one_table_and_one_column_under_load
+);
 
 const PARTITIONS: i32 = 10;
 const STEP: i64 = 20;

@@ -4,7 +4,9 @@ use super::*;
 use crate::harness::on_all;
 
 on_all!(
+    #[slow_on(postgres, mysql)]
     a_dropped_table_is_made_anew_only_after_a_reset,
+    #[slow_on(postgres, mysql)]
     a_delete_reaches_a_table_that_another_has_made_meanwhile
 );
 

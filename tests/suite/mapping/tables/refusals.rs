@@ -4,8 +4,11 @@ use super::*;
 use crate::harness::{TestDatabaseServer, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     a_long_name_is_not_cut,
+    #[ignore = "slow"]
     without_rights_the_statement_waits_for_the_owner,
+    #[ignore = "slow"]
     a_lock_is_not_waited_for_long_and_a_view_is_left_alone
 );
 

@@ -9,7 +9,10 @@ use crate::commands::proposed_tables::statements;
 use crate::harness::{Folder, TestDatabase, on_all};
 use crate::mapping::payloads::case;
 
-on_all!(init_and_create_have_a_table_for_every_schema);
+on_all!(
+    #[ignore = "slow"]
+    init_and_create_have_a_table_for_every_schema
+);
 
 async fn init_and_create_have_a_table_for_every_schema<H: TestDatabase>() {
     let (kafka, home) = (Servers::shared().await.kafka(), H::make("registered").await);

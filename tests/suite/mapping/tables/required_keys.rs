@@ -14,11 +14,13 @@ async fn new_tables_get_a_key_if_a_setting_requires_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn clusters_of_galera_get_a_key_in_new_tables() {
     create_tables(&MysqlServer::start_galera(1).await[0]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn clusters_with_group_replication_get_a_key_and_refuse_tables_without_one() {
     let server = MysqlServer::start_group(1).await.remove(0);
     create_tables(&server).await;

@@ -4,9 +4,13 @@ use super::*;
 use crate::harness::on_all;
 
 on_all!(
+    #[slow_on(postgres, sqlite)]
     names_stay_names_and_only_a_record_without_schema_is_bad,
+    #[slow_on(postgres, mysql)]
     every_type_takes_its_value,
+    #[ignore = "slow"]
     change_events_of_a_regex_begin_with_a_delete,
+    #[slow_on(postgres, mysql)]
     an_order_and_its_lines
 );
 

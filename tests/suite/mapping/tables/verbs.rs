@@ -4,8 +4,11 @@ use super::*;
 use crate::harness::on_all;
 
 on_all!(
+    #[ignore = "slow"]
     looks_make_nothing_and_a_replay_does,
+    #[slow_on(postgres, mysql)]
     plain_json_is_refused_and_gets_a_table_to_read,
+    #[ignore = "slow"]
     a_misfit_names_the_statement_that_makes_room
 );
 

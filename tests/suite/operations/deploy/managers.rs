@@ -19,6 +19,7 @@ async fn hears(socket: &UnixDatagram, words: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_stopped_partition_is_told_and_neither_restarts_nor_holds_up_a_rollout() {
     let mut pipeline = TestPipeline::new("managers", 1).await;
     pipeline.produce(1).await;

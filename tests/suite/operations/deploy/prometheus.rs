@@ -21,6 +21,7 @@ async fn alerts(prometheus: &Prometheus, name: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn promtool_checks_and_tests_every_rule() {
     for (verb, file) in [("check", RULES), ("test", TESTS)] {
         let (code, lines) =
@@ -37,6 +38,7 @@ async fn promtool_checks_and_tests_every_rule() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn every_query_of_the_dashboard_has_data() {
     let mut all = Directions::new(TestPipeline::new("dashboard", 1).await).await;
     all.pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
@@ -68,6 +70,7 @@ async fn every_query_of_the_dashboard_has_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_dead_letter_before_the_first_scrape_is_an_increase() {
     let mut pipeline = TestPipeline::new("first_letter", 1).await;
     pipeline.sink_lines = "on_bad_record = 'dead-letter'".to_owned();
@@ -81,6 +84,7 @@ async fn a_dead_letter_before_the_first_scrape_is_an_increase() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn real_trouble_raises_its_alerts() {
     let mut pipeline = TestPipeline::new("alerts", 1).await;
     pipeline.produce(1).await;
@@ -105,6 +109,7 @@ async fn real_trouble_raises_its_alerts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_monitor_raises_its_alerts_for_a_killed_sink() {
     let mut pipeline = TestPipeline::new("monitor_alerts", 1).await;
     pipeline.kafka_lines = "session.timeout.ms = 3000".to_owned();

@@ -97,6 +97,7 @@ fn answer(request: &Request, given: &mut Vec<&'static str>) -> Answer {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_first_source_of_credentials_decides() {
     let mut cloud = Cloud::start("aws").await;
     let pod = format!("CONTAINER_CREDENTIALS_FULL_URI={}/pod", cloud.url);
@@ -139,6 +140,7 @@ async fn the_first_source_of_credentials_decides() {
 
 /// Here because this broker looks at them.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn extensions_and_an_opaque_token_reach_the_broker() {
     let mut cloud = Cloud::start("extensions").await;
     for (more, exit, words) in [("", 0, ""), (", pool=1", 3, "pool")] {

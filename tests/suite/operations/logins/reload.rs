@@ -13,6 +13,7 @@ async fn all_are_replaced(process: &Process) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sighup_takes_a_new_certificate_and_no_broken_one() {
     let secured = Secured::shared().await;
     let mut pipeline = rig_on(&secured.kafka, "reload_tls").await;
@@ -50,6 +51,7 @@ async fn sighup_takes_a_new_certificate_and_no_broken_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sighup_takes_a_new_password() {
     let secured = Secured::shared().await;
     let mut pipeline = rig_on(&secured.kafka, "reload_scram").await;
@@ -77,6 +79,7 @@ async fn sighup_takes_a_new_password() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_secret_that_the_issuer_refuses_is_read_again_before_the_token_ends() {
     let (mut pipeline, issuer) = by_issuer("reload_oidc", 10).await;
     let file = tempfile::NamedTempFile::new().unwrap();

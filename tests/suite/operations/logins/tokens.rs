@@ -19,6 +19,7 @@ async fn one_token_lets_every_client_in_and_sighup_gets_another() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn tokens_are_renewed_before_they_end() {
     let (pipeline, issuer) = by_issuer("token_renewed", 8).await;
     let mut all = Directions::new(pipeline).await;
@@ -36,6 +37,7 @@ async fn tokens_are_renewed_before_they_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_issuer_that_is_away_is_named_and_waited_for() {
     let (pipeline, issuer) = by_issuer("token_away", 6).await;
     let mut all = Directions::new(pipeline).await;
@@ -58,6 +60,7 @@ async fn an_issuer_that_is_away_is_named_and_waited_for() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_an_issuer_or_the_broker_refuses_is_named() {
     let (pipeline, issuer) = by_issuer("token_refused", 3600).await;
     let answering = |body: String| web::serve(None, move |_| Some((200, body.clone())));
@@ -83,6 +86,7 @@ async fn what_an_issuer_or_the_broker_refuses_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_file_is_judged_and_read_again() {
     let (mut pipeline, _) = by_token("token_file").await;
     pipeline.kafka_lines += "sasl.oauthbearer = { method = 'file', token.file = 'token' }";

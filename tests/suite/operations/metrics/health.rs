@@ -14,6 +14,7 @@ async fn ready(http: &Http) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_process_that_waits_for_kafka_is_healthy_and_not_ready() {
     let pipeline = TestPipeline::new("waits", 1).await;
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -7,7 +7,9 @@ use super::{caught_up, running, scraped};
 use crate::harness::{PATIENCE, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     a_slice_whose_row_is_anothers_is_counted_as_fenced,
+    #[slow_on(mysql)]
     a_commit_without_an_answer_is_in_doubt_and_settled_once,
 );
 

@@ -5,7 +5,12 @@ use oncesink_test_support::kafka::Record;
 use super::*;
 use crate::harness::{Directions, Sqlite, on_all};
 
-on_all!(the_lag_of_a_killed_sink_keeps_growing, a_plain_table_is_read_and_left_unchanged);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    the_lag_of_a_killed_sink_keeps_growing,
+    #[slow_on(mysql, sqlite)]
+    a_plain_table_is_read_and_left_unchanged
+);
 
 async fn the_lag_of_a_killed_sink_keeps_growing<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::of("monitor_killed", 2).await;

@@ -51,6 +51,7 @@ async fn postgres_trusts_the_whole_bundle_and_no_system_ca() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn mysql_trusts_the_whole_bundle_and_no_system_ca() {
     only_the_bundle_is_trusted(SecuredPipeline::mysql("bundle", 1).await, "ssl-mode=VERIFY_IDENTITY", "")
         .await;

@@ -19,6 +19,7 @@ struct Words {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_postgres_refuses_is_said_in_one_line() {
     let fixture = SecuredPipeline::new("database_refuses", 1).await;
     let words = Words {
@@ -37,6 +38,7 @@ async fn what_postgres_refuses_is_said_in_one_line() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_mysql_refuses_is_said_in_one_line() {
     let fixture = SecuredPipeline::mysql("database_refuses", 1).await;
     let words = Words {

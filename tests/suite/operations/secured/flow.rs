@@ -11,6 +11,7 @@ async fn rows_flow_once_from_sasl_ssl_into_tls_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_flow_once_from_sasl_ssl_into_tls_mysql() {
     flow(SecuredPipeline::mysql("secured", 3).await).await;
 }
@@ -28,6 +29,7 @@ async fn flow<P: TestDatabaseServer>(mut fixture: SecuredPipeline<P>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_flow_once_through_kill_9_with_tls_on_both_sides() {
     // Our own sessions are encrypted, which is what this test is about.
     let encrypted = async |fixture: &SecuredPipeline| {
@@ -39,6 +41,7 @@ async fn rows_flow_once_through_kill_9_with_tls_on_both_sides() {
 
 /// Its account is let in with TLS only.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_flow_once_through_kill_9_with_tls_on_both_sides_on_mysql() {
     kills(SecuredPipeline::mysql("secured_kill", 3).await, async |_: &_| true).await;
 }

@@ -41,6 +41,7 @@ fn row(what: &'static str, changes: &[(&str, String)], says: &[&str]) -> Row {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
     let fixture = SecuredPipeline::new("kafka_tls", 1).await;
     let secured = &fixture.secured;
@@ -91,6 +92,7 @@ async fn certificates_that_are_not_good_are_named_by_cause_and_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_listener_that_speaks_otherwise_is_named_with_the_protocol_to_write() {
     let fixture = SecuredPipeline::new("kafka_protocol", 1).await;
     let file = File::of(&fixture.secured);
@@ -122,6 +124,7 @@ async fn a_listener_that_speaks_otherwise_is_named_with_the_protocol_to_write() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_login_or_a_file_that_is_not_good_is_named_by_its_key() {
     let fixture = SecuredPipeline::new("kafka_login", 1).await;
     let secured = &fixture.secured;
@@ -157,6 +160,7 @@ async fn a_login_or_a_file_that_is_not_good_is_named_by_its_key() {
 
 /// Positive control for the rows about client certificates: with a good one the same listener lets us in.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_client_certificate_of_the_right_authority_is_taken() {
     let mut fixture = SecuredPipeline::new("kafka_certificate", 1).await;
     let (certificate, key) = fixture.secured.client("kafka-welcome");

@@ -8,6 +8,7 @@ use super::fixture::SecuredPipeline;
 use crate::harness::{PATIENCE, TestDatabaseServer};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_certificate_of_postgres_expires_and_is_renewed() {
     let secured = Secured::shared().await;
     let shared = std::sync::Arc::clone(&secured);
@@ -22,6 +23,7 @@ async fn the_certificate_of_postgres_expires_and_is_renewed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_certificate_of_mysql_expires_and_is_renewed() {
     let secured = Secured::shared().await;
     let shared = std::sync::Arc::clone(&secured);
@@ -58,12 +60,14 @@ async fn server_renewed<P: TestDatabaseServer>(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_to_postgres() {
     let fixture = SecuredPipeline::new("client_renewed", 1).await;
     client_renewed(fixture, "sslcert").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_client_certificate_that_is_replaced_is_used_for_the_next_connection_to_mysql() {
     let fixture = SecuredPipeline::mysql("client_renewed", 1).await;
     client_renewed(fixture, "ssl-cert").await;

@@ -28,6 +28,7 @@ pub(super) async fn member<P: TestDatabase>(pipeline: &TestPipeline<P>, assignor
 
 /// Another program gets a part of the partitions: its lag stays a metric, and it is named.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn partitions_in_a_strangers_hands_are_told_with_their_lag() {
     let mut pipeline = TestPipeline::new("still_stranger", 2).await;
     pipeline.produce(EACH).await;

@@ -127,12 +127,14 @@ async fn ten_ways_of_not_moving_are_told_in_four_places_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ten_ways_of_not_moving_are_told_in_four_places_on_mysql() {
     all::<Mysql>(ALL).await;
 }
 
 /// Nine of them: a file has no accounts, and so no password that could be wrong.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ten_ways_of_not_moving_are_told_in_four_places_on_sqlite() {
     all::<Sqlite>(ALL.into_iter().filter(|way| *way != Way::Password)).await;
 }

@@ -1,6 +1,7 @@
 //! Selects the server that tests start: MySQL from conda-forge, the system's MariaDB, or the one in a given
 //! folder.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
@@ -11,7 +12,7 @@ use crate::workdir::Workdir;
 use crate::{cache, conda};
 
 /// The variable that selects the server: `mysql-8.4` (the default), another MySQL release, `mariadb`, or a
-/// folder.
+/// folder. Without `micromamba`, the default is `mariadb`.
 pub const MYSQL_SERVER_VARIABLE: &str = "ONCESINK_TEST_MYSQL_SERVER";
 
 const DEFAULT: &str = "mysql-8.4";
@@ -58,8 +59,17 @@ impl Installed {
     pub(super) fn chosen() -> &'static Self {
         static CHOSEN: OnceLock<Installed> = OnceLock::new();
         CHOSEN.get_or_init(|| {
-            let set = std::env::var(MYSQL_SERVER_VARIABLE).unwrap_or_default();
-            Self::by_name(if set.is_empty() { DEFAULT } else { &set })
+            let name = std::env::var(MYSQL_SERVER_VARIABLE).unwrap_or_default();
+            if !name.is_empty() {
+                Self::by_name(&name)
+            } else if conda::is_available() {
+                Self::by_name(DEFAULT)
+            } else {
+                // Unlike `eprintln!`, this is not captured by the test harness.
+                let notice = "micromamba was not found, so the MySQL tests run on the system's MariaDB";
+                writeln!(std::io::stderr(), "{notice}").expect("writing to standard error");
+                Self::by_name("mariadb")
+            }
         })
     }
 

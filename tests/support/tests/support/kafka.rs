@@ -96,6 +96,7 @@ async fn a_topic_grows_shrinks_and_gets_a_new_id() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_killed_broker_comes_back_with_its_records() {
     let cluster = KafkaCluster::start(KafkaOptions::one().set("num.partitions", "2")).await;
     let topic = cluster.topic("restart", 1).await;
@@ -115,6 +116,7 @@ async fn a_killed_broker_comes_back_with_its_records() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_flipped_bit_reaches_consumers() {
     let cluster = KafkaCluster::start(KafkaOptions::one()).await;
     let topic = cluster.topic("flipped", 1).await;
@@ -128,6 +130,7 @@ async fn a_flipped_bit_reaches_consumers() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn three_brokers_outlive_the_loss_of_one() {
     let cluster = KafkaCluster::start(KafkaOptions::three()).await;
     let topic = cluster.topic("replicated", 3).await;

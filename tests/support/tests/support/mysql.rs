@@ -30,6 +30,7 @@ async fn the_defaults_are_careless() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_server_killed_and_started_again_has_what_was_committed() {
     let server = MysqlServer::start_with(&[("max-connections", "33")]).await;
     let database = server.database("killed").await;

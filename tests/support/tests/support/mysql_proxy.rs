@@ -51,6 +51,7 @@ async fn without_a_fault_everything_passes() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_of_several_packets_passes_either_way() {
     let server = MysqlServer::start_with(&[("max-allowed-packet", "64M")]).await;
     let database = server.database("long").await;

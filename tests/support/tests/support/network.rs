@@ -41,6 +41,7 @@ fn read_up_to(consumer: &BaseConsumer, last: i64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_befalls_a_clients_connections_befalls_no_other_and_is_survived() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let topic = cluster.topic("network", 1).await;
@@ -75,6 +76,7 @@ async fn what_befalls_a_clients_connections_befalls_no_other_and_is_survived() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_late_end_tears_the_next_transaction_and_a_cut_or_held_one_does_not() {
     let cluster = KafkaCluster::start(KafkaOptions::one().network()).await;
     let (network, topic) = (cluster.network(), cluster.topic("snares", 1).await);

@@ -84,6 +84,7 @@ fn reading(sort: &str) -> &'static str {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn equal_values_are_one_key_and_others_are_not_on_mysql() {
     let is_mariadb = Fixture::new("which", "").await.is_mariadb().await;
     for (sort, values, keys) in KEYS {

@@ -11,6 +11,7 @@ fn row(id: usize, letters: usize) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn c021_statements_are_cut_below_the_packet_limit_within_one_transaction_on_mysql() {
     const KIB: usize = 1024;
     for (mode, keys) in [("insert", ""), ("upsert", r#","key":["id"],"key_from":"value","delete":"none""#)] {

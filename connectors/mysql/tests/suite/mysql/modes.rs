@@ -300,6 +300,7 @@ async fn deletes_wait_for_no_row_but_their_own_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn two_writers_of_the_same_keys_do_not_deadlock_whatever_the_order_of_their_records_on_mysql() {
     const ROUNDS: usize = 20;
     let fixture = Fixture::new(

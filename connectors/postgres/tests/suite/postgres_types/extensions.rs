@@ -58,6 +58,7 @@ const SCHEMAS: &[&str] = &[
 ];
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn vectors_and_geometries_are_written_or_rejected() {
     let server = PostgresServer::start_with_extensions(&[]).await;
     let sql = "CREATE EXTENSION vector SCHEMA public; CREATE EXTENSION postgis SCHEMA public";

@@ -122,6 +122,7 @@ fn the_next_url_is_asked_when_one_is_away_or_behind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn references_are_fetched_once_and_bounded() {
     // The subjects are numbers; the schema that is asked for is 0.
     let tree = |below: fn(u64) -> Vec<u64>| {

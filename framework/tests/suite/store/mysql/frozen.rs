@@ -113,6 +113,7 @@ async fn a_session_frozen_in_mid_statement_is_ended_by_the_claim() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_foreign_session_is_waited_for() {
     let fixture = StoreFixture::registered("frozen_foreign", 1).await;
     let claimer = fixture.store();

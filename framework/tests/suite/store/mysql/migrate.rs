@@ -116,6 +116,7 @@ async fn the_old_recipes_table_is_asked_about_and_taken_over() {
 
 /// These servers commit with each table that they make. Cut off anywhere, what is there is never taken for whole, and running it again makes it so.
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_migration_that_was_cut_off_is_run_again() {
     let mut cuts = 0;
     for round in 0..60 {

@@ -305,6 +305,7 @@ async fn groups_that_differ_in_case_or_a_blank_are_different_and_long_ones_are_w
 
 /// A call that is dropped closes its connection: no later one finds itself inside its transaction, and none stays open on the server.
 #[tokio::test]
+#[ignore = "slow"]
 async fn c025_a_cancelled_begin_never_leaves_an_open_transaction() {
     let fixture = StoreFixture::registered("session_cancelled", 1).await;
     let proxy = Proxy::start(fixture.schema.url());

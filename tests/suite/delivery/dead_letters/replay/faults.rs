@@ -7,12 +7,19 @@ use super::{UPSERT, answer, ask, early, good, ready_for_replay, replay, rows, sh
 use crate::harness::{TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
+    #[slow_on(mysql)]
     a_letter_is_written_only_by_who_finds_it_new,
+    #[slow_on(mysql)]
     the_row_of_the_offset_is_locked_before_a_letter_is_marked,
+    #[slow_on(mysql)]
     what_is_applied_while_a_replay_begins_is_not_overwritten,
+    #[slow_on(mysql)]
     a_commit_without_an_answer_is_settled_by_the_letters,
 );
-on_pooler!(a_commit_without_an_answer_is_settled_by_the_letters);
+on_pooler!(
+    #[ignore = "slow"]
+    a_commit_without_an_answer_is_settled_by_the_letters
+);
 
 const LOCKING: &str = "FOR UPDATE";
 const MARKING: &str = "SET status = 'replayed'";

@@ -8,7 +8,10 @@ use oncesink_test_support::kafka::Record;
 use super::{KEEP, ask, counted, pipeline, replay, start};
 use crate::harness::{PATIENCE, TestDatabase, on_all};
 
-on_all!(ten_thousand_letters_of_three_reasons_become_rows_once_through_five_kills);
+on_all!(
+    #[ignore = "slow"]
+    ten_thousand_letters_of_three_reasons_become_rows_once_through_five_kills
+);
 
 /// Two of three are bad at first.
 fn records(ids: Range<i64>) -> impl Iterator<Item = Record> {

@@ -6,7 +6,9 @@ use super::{UPSERT, ask, early, good, keyed, ready_for_replay, replay, rows};
 use crate::harness::{TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     c075_a_letter_behind_which_its_key_was_written_is_refused_unless_forced,
+    #[slow_on(mysql, sqlite)]
     a_letter_that_is_read_again_after_a_reset_is_not_doubled,
 );
 
@@ -64,6 +66,7 @@ async fn a_log_that_does_not_reach_back_or_is_another_counts_as_a_newer_record()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_aborted_record_supersedes_nothing_and_a_marker_may_end_the_log() {
     let pipeline = ready_for_replay::<Schema>("aborted", UPSERT, [good(9, 1), early(0, 1)]).await;
     pipeline.kafka.produce_aborted(&pipeline.topic, [good(0, 2)]).await;

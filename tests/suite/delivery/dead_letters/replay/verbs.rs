@@ -7,7 +7,10 @@ use serde_json::json;
 use super::{KEEP, ask, counted, early, good, pipeline, ready_for_replay, replay, rows, start};
 use crate::harness::{PATIENCE, Sqlite, TestDatabase, on_all};
 
-on_all!(letters_are_listed_shown_replayed_and_discarded_by_place_reason_and_column);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    letters_are_listed_shown_replayed_and_discarded_by_place_reason_and_column
+);
 
 async fn letters_are_listed_shown_replayed_and_discarded_by_place_reason_and_column<P: TestDatabase>() {
     let bytes = Record::to(0).key([0xff, 0]).value("").header("a", None).header("b", Some(b"\xfe"));
