@@ -1,6 +1,10 @@
 //! Builds the statements that find, update and delete rows by their keys.
 //!
 //! Invariant: the rows of one statement have distinct keys.
+//!
+//! An update uses `SET column = CASE key WHEN ... END` for up to 64 rows, or one statement per row if the
+//! mapping has SQL expressions. A delete uses `WHERE key IN (...)`. If the server would scan the whole table
+//! for a list of keys, each key gets its own statement.
 
 use oncesink_sql::sink::{Operation, StepRow};
 

@@ -1,6 +1,11 @@
 //! Turns steps into an ordered list of statements, each with what its reply must show.
 //!
 //! Invariant: no statement exceeds the server's limits.
+//!
+//! The statements for all tables are sent together, up to 1,000 statements or 1 MB in one round trip. Values
+//! appear in them only as numbers and hexadecimal literals. Inserts of 1,000 rows with the same columns, and
+//! statements with large values, use bound parameters instead. A row that must be looked up first gets a
+//! `SELECT ... FOR UPDATE`, an UPDATE and an INSERT.
 
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use oncesink_sql::plan::{Mode, Table as _};

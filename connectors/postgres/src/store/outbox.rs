@@ -1,4 +1,8 @@
 //! The Postgres-specific SQL of the outbox relay.
+//!
+//! Open writers are found in `pg_locks`, so that the relay can raise the floor of its scans. Transaction IDs
+//! would not work. A snapshot's `xmax` leaves out transactions that are newer than the last one that ended,
+//! and a transaction can take a position before it has an ID.
 
 use std::sync::Arc;
 

@@ -2,6 +2,9 @@
 //!
 //! Invariant: a command is sent at most once and has no timeout. The framework cancels a call by dropping
 //! it, which closes the connection.
+//!
+//! Only the command builder and the parser of the `redis` crate are used. Our own sockets allow a private CA
+//! with OpenSSL.
 
 use std::io;
 use std::path::Path;

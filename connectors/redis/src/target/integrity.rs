@@ -3,6 +3,10 @@
 //! A server can load a part of a script from its append-only file in two ways. It can apply a fragment that a
 //! crash left in the file, which the script counter of `commit.lua` reveals. It can also deny some commands,
 //! because it checks them against the permissions of the user `default`, which INFO reveals.
+//!
+//! Every script increments one count first, and copies it to another last. A flag that is set and cleared
+//! would miss a fragment that lacks only its EXEC. The counts are in a sorted set of their own, because the
+//! ACL of a sink allows ZADD but need not allow HINCRBY.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

@@ -1,6 +1,10 @@
 //! Builds the call of `commit.lua` for a transaction, and interprets the reply.
 //!
 //! Invariant: the text of the script is constant. Keys and values are only ever its arguments.
+//!
+//! Redis has no rollback, so the script simulates every command before it writes. Plain counters are the
+//! exception, because trying an increment and taking it back is cheaper than checking it. If a counter fails,
+//! the batch is sent again with full simulation, which names the bad records.
 
 use std::collections::{HashMap, HashSet};
 

@@ -7,6 +7,11 @@
 //!
 //! Invariants: a row is reported as a difference only if the records determine it, or if more rows differ than
 //! the unknown records can explain. Only `repair` writes a real table.
+//!
+//! The expected rows are computed outside the database, so that a fault in the sink's SQL cannot hide itself.
+//! They are kept in a temporary file, and the scratch table has no triggers, sequences or constraints. The
+//! two tables are first compared by 64-bit checksums. Their rows are compared only if these differ, or if
+//! some rows are not determined.
 
 mod compare;
 pub mod definition;

@@ -6,6 +6,8 @@
 //! checked. Every default is listed in [`REFERENCE`], which a test compares with the code.
 //!
 //! This module must not open a connection, or print a value that may be a secret.
+//!
+//! figment's own extraction is not used, because it stops at the first error.
 
 #[doc(hidden)]
 pub mod address;

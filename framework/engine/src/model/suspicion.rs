@@ -4,6 +4,8 @@
 //! fault, so it only marks the failure. The mark takes effect when the failure comes from writing records.
 //! Everywhere else the failure keeps its [`Class`](crate::Class) and the server's text, which cannot quote a
 //! record there. The mark is stored as the failure's source, because [`Failure`] cannot get new fields.
+//!
+//! It cannot be a class of its own either, because that public enum cannot gain variants.
 
 use std::error::Error;
 use std::fmt;

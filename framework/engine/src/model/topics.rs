@@ -5,6 +5,9 @@
 //!
 //! Invariant: patterns are expanded here and never by librdkafka or the brokers, whose regex dialects differ.
 //! The consumer therefore always subscribes to a list of names that we know.
+//!
+//! When a pattern is first used, it is stored together with the topics that match it, so that later topics
+//! can be recognized as new.
 
 use std::sync::Arc;
 

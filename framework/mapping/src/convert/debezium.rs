@@ -1,4 +1,6 @@
 //! Converts values of Debezium whose encoding no schema gives. The type of the column then decides.
+//!
+//! These rules cannot be in the decoder, because it does not know the columns.
 
 use oncesink_engine::Reason;
 

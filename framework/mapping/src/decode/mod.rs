@@ -7,6 +7,9 @@
 //!
 //! Decoders know nothing about tables, and they do not guess. What a record does not reveal, such as the
 //! names of CSV fields, comes from the configuration.
+//!
+//! Nested values have the JSON that Kafka Connect would have written, so every option works with every
+//! format. A whole Avro or Protobuf record is printed only if something needs it as JSON.
 
 pub(crate) mod arena;
 mod avro;

@@ -2,6 +2,8 @@
 //!
 //! Invariant: the absence of a record or a field proves nothing. A row is deleted only if it is a duplicate or
 //! if a record deletes it, and a value is overwritten only with one that a record of its row contains.
+//!
+//! A repair therefore corrects less than `verify` reports. An import or a migration can explain the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};

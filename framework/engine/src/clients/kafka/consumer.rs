@@ -3,6 +3,11 @@
 //! Invariants: only this thread answers rebalance callbacks. It sleeps on one file descriptor, which both
 //! librdkafka and the senders of commands write to, so it neither spins nor delays a command. None of its
 //! calls may block for more than a few milliseconds.
+//!
+//! rdkafka's `StreamConsumer` is not used, because it can lose wake-ups. Neither are pause and resume,
+//! because a paused partition can stay paused. Writers track each partition's next offset instead of asking
+//! for `position()`. The only seek is to the start offset itself, because only a seek makes librdkafka
+//! validate the leader epoch.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

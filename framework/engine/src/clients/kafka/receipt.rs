@@ -5,6 +5,14 @@
 //! different markers (KAFKA-21349). A coordinator that finds a partition without a leader writes no marker
 //! there at all (KAFKA-20734). No client is informed of either, so the only way to find out is to read the
 //! records back.
+//!
+//! A receipt lists the last offset that its transaction wrote in each output partition. The records are read
+//! back after a commit that needed a retry, and when a process starts or takes over. A commit that succeeds
+//! at the first attempt needs no additional request.
+//!
+//! Records without a marker are decided by the next marker of the same producer. After a failure, the next
+//! transaction therefore checks whether its partitions still have open records. If they do, it aborts
+//! deliberately, which aborts those records too, and its own records are sent again.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

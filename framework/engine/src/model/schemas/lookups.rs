@@ -1,6 +1,10 @@
 //! The schemas that the records of one slice have asked for and did not get.
 //!
 //! Invariant: a schema is unknown only for one slice. It may be registered before later records are read.
+//!
+//! The lookup reports a missing schema, and the sink does not. The engine then discards the sink's result,
+//! fetches the schema and calls the sink again. A connector therefore cannot turn a registry outage into a
+//! bad record.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;

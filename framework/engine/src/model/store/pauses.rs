@@ -2,6 +2,12 @@
 //!
 //! A partition with a stored offset is paused by its row. A pause of a topic or a sink must also apply to the
 //! partitions that get their row later. These pauses are derived from the events `paused` and `resumed`.
+//!
+//! Events are used because they need no migration of the internal tables. The transaction that inserts a
+//! partition's first offset row reads them.
+//!
+//! The offset ranges of `resume --dead-letter` are events for the same reason, and are read after every
+//! claim. They reach a sink through `SinkTask`, because the public `Store` trait must stay compatible.
 
 use std::collections::BTreeMap;
 use std::fmt;

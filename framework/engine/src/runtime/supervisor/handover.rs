@@ -4,6 +4,9 @@
 //! to run. The offsets that we commit have a marker in their metadata. An offset without it shows that
 //! another program has read further, and we would write its records again. This module must not move a stored
 //! offset.
+//!
+//! Only the consumer group can show such progress, so offsets that were taken over from another group are
+//! marked in that group too.
 
 mod old_group;
 mod own_group;

@@ -8,6 +8,17 @@
 //! - A row is deleted only because of a committed ledger record.
 //! - A ledger record is committed only directly after the records that the database had applied when its rows
 //!   were read.
+//!
+//! The relay uses neither a cursor nor the transaction log. In a test on Postgres 15, a cursor on the
+//! position missed 514 of 2,358 events. A cursor on the transaction ID missed none, but returned 69 out of
+//! order. The same test measured the server's CPU time per event of 200 bytes, including the insert:
+//!
+//! | Method | 60 events per transaction | 10 events per transaction |
+//! |---|---|---|
+//! | Insert only | 14 µs | 42 µs |
+//! | SELECT and DELETE, as the relay does | 22 µs | 64 to 66 µs |
+//! | Marking rows with UPDATE | 30 µs | 73 to 97 µs |
+//! | Logical decoding | 27 to 33 µs | 109 to 117 µs |
 
 mod backlog_monitor;
 mod deletions;

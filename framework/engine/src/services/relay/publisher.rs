@@ -3,6 +3,9 @@
 //! After any failure it recovers in the same way. It opens a new producer, which decides the old transaction,
 //! checks the end of the ledger, and waits until the database has applied the ledger that far. It must not
 //! wait for the database within a Kafka transaction.
+//!
+//! Every scan also reads the stored offset, and the offset at which each ledger record lands is checked. The
+//! state in memory would reveal neither a database failover nor a recreated ledger topic.
 
 use std::collections::HashMap;
 use std::convert::Infallible;

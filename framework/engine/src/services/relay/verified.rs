@@ -4,6 +4,10 @@
 //! that this process saw confirmed without a retry is therefore trusted. The events of any other ledger
 //! record are read back before its rows are deleted. Rows that stay are published again in order, because
 //! nothing later has been published yet.
+//!
+//! After a trusted commit, the relay does not wait until its events are readable. A long transaction of
+//! another producer would otherwise slow it down. Waiting would not repair a missing marker either, because
+//! only the relay's next commit replaces it.
 
 use std::sync::Arc;
 use std::time::Duration;

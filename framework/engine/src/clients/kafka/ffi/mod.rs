@@ -6,6 +6,8 @@
 //!
 //! A queue must never be drained with librdkafka's callback functions. They let stale control records move
 //! librdkafka's position, which loses records at the next rebalance.
+//!
+//! Its batch functions are not safe during a concurrent rebalance, so records are taken one at a time.
 
 #![allow(unsafe_code)]
 

@@ -6,6 +6,8 @@
 //!
 //! Invariant: a rejection commits only together with or after the records that were written before it when
 //! it was judged. Records are ordered as in a batch, by partition and then by offset.
+//!
+//! Because a verdict can be retracted, handlers need no savepoints.
 
 use super::*;
 use crate::model::error::BadRecord;
