@@ -11,6 +11,7 @@ mod partitions;
 mod requests;
 mod restart;
 mod scale;
+mod slow_table;
 mod start;
 
 use std::fmt;
@@ -39,6 +40,8 @@ enum Name {
     Message,
     /// Speed with bad records.
     Bad,
+    /// The longest transaction on a table that takes 8 ms for each row.
+    SlowTable,
     /// Time and memory as partitions, topics, writers, records and tables grow.
     Scale,
     /// Fetches and transactions under a steady flow.
@@ -110,6 +113,7 @@ async fn run(arguments: &Arguments) -> ExitCode {
             Name::Partitions => partitions::measure(&arena).await,
             Name::Message => message::measure(&arena).await,
             Name::Bad => bad::measure(&arena).await,
+            Name::SlowTable => slow_table::measure(&arena).await,
             Name::Scale => scale::measure(&arena).await,
             Name::Requests => requests::measure(&arena).await,
             Name::Restart => restart::measure(&arena).await,

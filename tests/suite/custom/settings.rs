@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::sqlx::{self, PgConnection};
 use oncesink::{SinkSettings, SinkTask};
 
 use super::bank::{Bank, PaymentSink, in_time, pay, run};
@@ -80,5 +81,23 @@ async fn the_options_of_a_consumer_are_checked() {
     ] {
         let error = in_time(consumer.run_to_end()).await.unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("hunter2"), "{expected}: {error}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_default_timeout_does_not_replace_a_shorter_one_of_the_database() {
+    async fn expect(db: &mut PgConnection, expected: String) -> sqlx::Result<()> {
+        let actual: String = sqlx::query_scalar("SHOW statement_timeout").fetch_one(db).await?;
+        assert_eq!(actual, expected);
+        Ok(())
+    }
+    let bank = <Bank>::new(1, 100).await;
+    for (of_session, of_sink, expected) in
+        [("8s", "30 s", "8s"), ("0", "30 s", "30s"), ("1h", "30 s", "30s"), ("8s", "2 min", "2min")]
+    {
+        let option = format!("options=-c%20statement_timeout%3D{of_session}%20");
+        let url = bank.pipeline.url.replace("options=", &option);
+        let consumer = bank.consumer().option("target.url", url).option("timeout", of_sink).on("t", expect);
+        consumer.test().await.unwrap().send("t", format!("{expected:?}")).await.unwrap();
     }
 }

@@ -74,10 +74,15 @@ fn settings(server: &ServerInfo, timeouts: &Timeouts) -> Vec<SessionVariable> {
         variable("sql_safe_updates", "0"),
         variable("sql_select_limit", u64::MAX),
     ];
-    if server.is_mariadb {
+    if server.is_mariadb && !keeps_shorter_timeout(server, timeouts) {
         settings.push(variable("max_statement_time", seconds(timeouts.statement)));
     }
     settings
+}
+
+/// The default timeout does not replace a shorter one of the server or the account.
+fn keeps_shorter_timeout(server: &ServerInfo, timeouts: &Timeouts) -> bool {
+    server.is_mariadb && timeouts.statement == Timeouts::default().statement
 }
 
 /// Returns the statement that applies all settings in one round trip.
@@ -87,7 +92,14 @@ pub(super) fn statement(server: &ServerInfo, timeouts: &Timeouts) -> String {
         let name = variable.other.filter(|_| server.has_old_names).unwrap_or(variable.name);
         format!("{name} = {}", variable.literal)
     });
-    format!("SET SESSION {}", sets.collect::<Vec<_>>().join(", "))
+    let mut sets = Vec::from_iter(sets);
+    if keeps_shorter_timeout(server, timeouts) {
+        let limit = seconds(timeouts.statement);
+        sets.push(format!(
+            "max_statement_time = IF(@@max_statement_time > 0, LEAST(@@max_statement_time, {limit}), {limit})"
+        ));
+    }
+    format!("SET SESSION {}", sets.join(", "))
 }
 
 /// Reads the settings back and checks them.

@@ -92,7 +92,7 @@ impl SessionSettings {
     }
 
     fn begin_rows_at(&self, level: &str) -> String {
-        let settings = self.text(self.timeouts.lock, self.durability);
+        let settings = self.text_for_rows();
         match self.session {
             _ if self.is_read_only => self.begin_read_only(),
             None => format!("BEGIN ISOLATION LEVEL {level}; {settings}"),
@@ -119,14 +119,37 @@ impl SessionSettings {
         format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}")
     }
 
+    fn statement_timeout(&self) -> Duration {
+        *self.timeout_of_sink.get().unwrap_or(&self.timeouts.statement)
+    }
+
+    /// The default timeout does not replace a shorter one of the database, the role or the URL.
+    fn text_for_rows(&self) -> String {
+        if self.statement_timeout() != Timeouts::default().statement {
+            return self.text(self.timeouts.lock, self.durability);
+        }
+        let milliseconds = self.statement_timeout().as_millis();
+        let set_timeout = format!(
+            "SELECT set_config('statement_timeout', '{milliseconds}', true) \
+             WHERE current_setting('statement_timeout')::interval NOT BETWEEN '1 ms' AND '{milliseconds} ms'"
+        );
+        let settings = self.text_with(&set_timeout, self.timeouts.lock, self.durability);
+        format!("SET LOCAL statement_timeout TO DEFAULT; {settings}")
+    }
+
     fn text(&self, lock: Duration, durability: Durability) -> String {
+        let set_timeout = format!("SET LOCAL statement_timeout = {}", self.statement_timeout().as_millis());
+        self.text_with(&set_timeout, lock, durability)
+    }
+
+    fn text_with(&self, set_timeout: &str, lock: Duration, durability: Durability) -> String {
         let commit = match durability {
             Durability::Synchronous => COMMIT_SYNCHRONOUSLY,
             Durability::Asynchronous => "SET LOCAL synchronous_commit = off",
         };
         format!(
             "{}SET LOCAL lock_timeout = {}; \
-             SET LOCAL statement_timeout = {}; \
+             {set_timeout}; \
              SET LOCAL idle_in_transaction_session_timeout = {}; \
              {commit}; \
              SET LOCAL TIME ZONE {}; \
@@ -134,7 +157,6 @@ impl SessionSettings {
              SET LOCAL standard_conforming_strings = on",
             self.session.as_deref().unwrap_or_default(),
             lock.as_millis(),
-            self.timeout_of_sink.get().unwrap_or(&self.timeouts.statement).as_millis(),
             self.timeouts.idle_in_transaction.as_millis(),
             self.time_zone.as_deref().unwrap_or("'UTC'"),
         )

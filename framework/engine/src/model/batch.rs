@@ -267,6 +267,7 @@ impl SliceBuilder {
 pub struct Encoded {
     value: Option<Box<dyn Any + Send + Sync>>,
     statements: Option<Vec<StatementId>>,
+    pub(super) has_record_handler: bool,
 }
 
 /// Identifies one of a sink's statements by the number of its target and by what it does there.
@@ -275,7 +276,7 @@ pub(crate) type StatementId = (usize, &'static str);
 impl Encoded {
     /// Wraps a value that `write` can later get from [`Batch::encoded`].
     pub fn new<T: Any + Send + Sync>(value: T) -> Self {
-        Self { value: Some(Box::new(value)), statements: None }
+        Self { value: Some(Box::new(value)), ..Self::default() }
     }
 
     /// Names the statements that write the batch, each by the number of its target and by what it does there.
@@ -386,6 +387,11 @@ impl Batch {
     /// Stores the result of [`crate::Sink::encode`] in the batch.
     pub fn set_encoded(&mut self, encoded: Encoded) {
         self.encoded = encoded;
+    }
+
+    /// Returns whether the sink calls a handler for each single record of this batch.
+    pub(crate) fn has_record_handler(&self) -> bool {
+        self.encoded.has_record_handler
     }
 
     /// Returns the statements that write this batch, if the sink named them when it encoded it.

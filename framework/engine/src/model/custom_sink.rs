@@ -3,9 +3,23 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::task::Poll;
+use std::time::Duration;
 
+use crate::model::batch::{Batch, Encoded};
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
-use crate::model::suspicion::SuspectedCause;
+use crate::model::record::Record;
+use crate::model::suspicion::{SuspectedCause, SuspectedCauseMarker};
+
+/// The default time after which the SQL stores end a transaction that sends no statement.
+pub const IDLE_MAX: Duration = Duration::from_secs(10);
+/// The default of the option `timeout`.
+pub const DEFAULT_TIMEOUT: Duration = crate::model::settings::defaults::TIMEOUT;
+
+/// Declares that a handler is called for each record of the batch, which calls for short transactions.
+pub fn for_record_handler(mut encoded: Encoded) -> Encoded {
+    encoded.has_record_handler = true;
+    encoded
+}
 
 /// Returns a failure that stops the partition at the record that causes it.
 pub fn failed(message: impl Into<String>) -> Failure {
@@ -15,6 +29,58 @@ pub fn failed(message: impl Into<String>) -> Failure {
 /// Returns a failure that makes the partition wait at the record that causes it.
 pub fn not_ready(message: impl Into<String>) -> Failure {
     caused_by_a_record(SuspectedCause::NotReady, "not_ready", message.into())
+}
+
+/// Does the same as [`not_ready`] for an error that the sink did not expect.
+pub fn unavailable(message: impl Into<String>) -> Failure {
+    caused_by_a_record(SuspectedCause::SinkUnavailable, "sink_unavailable", message.into())
+}
+
+/// Does the same as [`unavailable`] for a call that was cancelled, and whose statement may still be running.
+pub fn cancelled(message: impl Into<String>) -> Failure {
+    Failure { session_alive: false, ..unavailable(message) }
+}
+
+pub(crate) fn is_cancelled(failure: &Failure) -> bool {
+    !failure.session_alive && matches!(failure.suspicion(), Some((SuspectedCause::SinkUnavailable, _)))
+}
+
+/// Names the record of a failure from this module, which saves the writer the search for it.
+pub fn at_record(mut failure: Failure, record: &Record<'_>) -> Failure {
+    // The mark of a database error is not active yet. The writer must confirm the cause of such an error.
+    if failure.suspicion().is_some()
+        && let Some(source) = &mut failure.source
+        && let Some(mark) = source.downcast_mut::<SuspectedCauseMarker>()
+    {
+        mark.record = Some((record.topic_partition().clone(), record.offset()));
+    }
+    failure
+}
+
+/// Returns a batch that has only the first record of this one.
+pub fn first_record_alone(batch: &Batch) -> Batch {
+    let first = batch.parts().iter().find_map(|part| part.only(part.records().next()?.offset()));
+    Batch::new(Vec::from_iter(first))
+}
+
+/// Copies a failure with everything that decides how it is handled.
+pub fn copy_failure(failure: &Failure) -> Failure {
+    let copy = Failure {
+        message: failure.message.clone(),
+        sql_state: failure.sql_state.clone(),
+        data: failure.data.clone(),
+        source: None,
+        later: failure.later.clone(),
+        ..*failure
+    };
+    let Some(source) = &failure.source else { return copy };
+    if let Some(mark) = source.downcast_ref::<SuspectedCauseMarker>() {
+        copy.with_source(mark.clone())
+    } else if let Some(cause) = source.downcast_ref::<FailureCause>() {
+        copy.with_source(*cause)
+    } else {
+        copy
+    }
 }
 
 /// Returns whether a failure comes from [`not_ready`].

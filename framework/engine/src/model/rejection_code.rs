@@ -33,6 +33,11 @@ impl BadRecord {
         Ok(code)
     }
 
+    /// Returns whether the record has a code from [`BadRecord::custom_code`].
+    pub(crate) fn has_custom_code(&self) -> bool {
+        find(&self.message).is_some()
+    }
+
     /// Returns whether the text is one of [`BadRecord::codes`] or has the form of a program's own code.
     #[doc(hidden)]
     pub fn is_code(text: &str) -> bool {

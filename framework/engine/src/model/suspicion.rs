@@ -11,6 +11,7 @@ use std::error::Error;
 use std::fmt;
 
 use crate::model::error::Failure;
+use crate::model::record::TopicPartition;
 
 /// What a record may have to do with an error.
 #[doc(hidden)]
@@ -26,9 +27,12 @@ pub enum SuspectedCause {
     NotReady,
     /// The code of a custom sink has failed or panicked. The record may be valid, so its partition stops.
     SinkFailed,
+    /// A handler has hung or returned an unknown error. The cause may pass, so the record is retried.
+    SinkUnavailable,
 }
 
-struct SuspectedCauseMarker {
+#[derive(Clone)]
+pub(super) struct SuspectedCauseMarker {
     suspicion: SuspectedCause,
     /// The error code, which distinguishes one error from another.
     code: String,
@@ -36,6 +40,8 @@ struct SuspectedCauseMarker {
     redaction: Option<(String, String)>,
     /// Whether the failure came from writing records.
     is_active: bool,
+    /// The partition and the offset of the record, if a custom sink knows them.
+    pub(super) record: Option<(TopicPartition, i64)>,
 }
 
 impl fmt::Debug for SuspectedCauseMarker {
@@ -64,6 +70,7 @@ impl Failure {
             code: code.to_owned(),
             redaction,
             is_active: false,
+            record: None,
         })
     }
 
@@ -97,6 +104,11 @@ impl Failure {
     /// Returns whether the failure has a mark, even one that is not active yet.
     pub(crate) fn has_suspicion(&self) -> bool {
         self.source.as_ref().is_some_and(|source| source.is::<SuspectedCauseMarker>())
+    }
+
+    /// Returns the partition and the offset of the record that a custom sink has named as the cause.
+    pub(crate) fn named_record(&self) -> Option<(TopicPartition, i64)> {
+        self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.record.clone()
     }
 
     /// Returns the suspicion and the error's code if a record may have caused this failure.

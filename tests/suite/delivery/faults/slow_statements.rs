@@ -1,19 +1,40 @@
-//! Batches that exceed the statement timeout.
+//! Tables that are slow, and batches that exceed the statement timeout.
 
 use crate::harness::TestPipeline;
+
+async fn slow_down(pipeline: &TestPipeline, seconds_per_row: f64) {
+    let trigger = format!(
+        "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$
+             BEGIN PERFORM pg_sleep({seconds_per_row}); RETURN NEW; END $$;
+         CREATE TRIGGER slow BEFORE INSERT ON \"{}\" FOR EACH ROW EXECUTE FUNCTION slow()",
+        pipeline.topic
+    );
+    pipeline.schema.execute(&trigger).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_table_gets_short_transactions_at_the_start_and_after_single_records() {
+    let mut pipeline = TestPipeline::new("short", 1).await;
+    slow_down(&pipeline, 0.008).await;
+    pipeline.produce(300).await;
+    let _process = pipeline.run();
+    pipeline.all_once().await;
+    for records in [1, 1, 300] {
+        pipeline.produce(records).await;
+        pipeline.all_once().await;
+    }
+    let largest =
+        format!("SELECT count(*) FROM \"{}\" GROUP BY xmin::text ORDER BY 1 DESC LIMIT 1", pipeline.topic);
+    let largest: i64 = pipeline.schema.value(&largest).await;
+    assert!(largest <= 200, "{largest} rows in one transaction");
+}
 
 /// A whole batch takes longer than the limit of a statement, its parts do not.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_that_is_too_slow_for_one_statement_goes_in_parts() {
     let mut pipeline = TestPipeline::new("slow", 1).await;
     pipeline.sink_lines = "timeout = \"1 s\"".into();
-    pipeline.schema
-        .execute(&format!(
-            "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.02); RETURN NEW; END $$;
-             CREATE TRIGGER slow BEFORE INSERT ON \"{}\" FOR EACH ROW EXECUTE FUNCTION slow()",
-            pipeline.topic
-        ))
-        .await;
+    slow_down(&pipeline, 0.02).await;
     pipeline.produce(100).await;
     let process = pipeline.run();
     pipeline.all_once().await;

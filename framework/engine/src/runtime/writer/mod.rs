@@ -8,7 +8,6 @@ mod backlog;
 mod bad_record_log;
 mod batch_builder;
 mod buffered;
-mod custom_size;
 mod examination;
 mod gate;
 mod inbox;

@@ -6,9 +6,9 @@
 //! separate task, and only its gate or its timeouts can interrupt it.
 
 mod attempts;
-mod custom;
 mod outcome;
 mod records;
+mod sizing;
 mod suspect;
 mod thread;
 
@@ -40,7 +40,6 @@ use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
 use crate::runtime::writer::buffered::BufferedCounts;
-use crate::runtime::writer::custom_size::CustomSinkSize;
 use crate::runtime::writer::examination::ExaminationResult;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
@@ -116,6 +115,8 @@ pub(crate) struct WriterSettings {
     pub(crate) ahead: usize,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub(crate) call_max: Duration,
+    /// The option `timeout`, which limits each statement.
+    pub(crate) timeout: Duration,
     pub(crate) group: Arc<str>,
     /// What to do with bad records.
     pub(crate) policy: OnBadRecord,
@@ -142,8 +143,8 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     to_supervisor: UnboundedSender<(usize, WriterMessage)>,
     runtime: tokio::runtime::Handle,
     state: WriterState,
-    /// The limit on the size of transactions, if the sink is not a built-in one.
-    custom_size: Option<CustomSinkSize>,
+    /// Whether the last transaction was serializable, or locked the rows of several calls of a handler.
+    expects_conflicts: bool,
     batch_builder: BatchBuilder,
     /// Full batches that were closed while earlier ones were being written.
     backlog: BatchBacklog,
@@ -355,6 +356,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             None if self.batch_builder.due().is_some_and(|due| due <= now) => self.take_parts(now),
             None => return,
         };
+        self.state.size.expire(now);
         self.buffered_counts.begin(&parts);
         self.step(WriterEvent::Gathered { parts });
         // If the prepared batch was not used, it belonged to partitions that have left this writer.

@@ -17,10 +17,11 @@ mod bad;
 mod outcomes;
 use bad::BadRecordStreak;
 mod in_doubt;
+mod named_failures;
 mod rejections;
 use rejections::RecordPosition;
-mod size_limit;
-use size_limit::SizeLimit;
+mod size;
+pub(crate) use size::{TransactionSize, WriteTiming};
 mod suspect;
 mod transactions;
 use transactions::{ClaimedPart, PendingTransaction, split};
@@ -81,9 +82,7 @@ pub(crate) struct WriterState {
     phase: WriterPhase,
     /// The releases to acknowledge when the running transaction has ended.
     leaving: BTreeSet<(TopicPartition, ClaimNumber)>,
-    size_limit: SizeLimit,
-    /// The number of records that the sink is expected to write in time and without a conflict.
-    records_max: Option<usize>,
+    pub(super) size: TransactionSize,
     /// The bad records of the current batch that were judged on top of uncommitted records.
     provisional: BTreeSet<RecordPosition>,
     /// The first partition whose uncommitted records were dropped since the last transaction began.
@@ -108,12 +107,7 @@ impl WriterState {
 
     /// Returns the number of records that a transaction may hold, if larger ones have failed.
     pub(crate) fn size_limit(&self) -> Option<usize> {
-        self.size_limit.records()
-    }
-
-    /// Limits the number of records in the following transactions.
-    pub(crate) fn set_records_max(&mut self, records_max: Option<usize>) {
-        self.records_max = records_max;
+        self.size.ceiling.records()
     }
 
     /// During a back-off, returns the parts that will be retried after it.
@@ -260,7 +254,7 @@ impl WriterState {
     }
 
     fn gathered(&mut self, parts: Vec<Part>, effects: &mut Vec<WriterEffect>) {
-        self.size_limit.begin_batch();
+        self.size.ceiling.begin_batch();
         self.provisional.clear();
         let mut together = Vec::new();
         for mut part in parts {
@@ -325,10 +319,10 @@ impl WriterState {
 
     /// Cuts the next transaction down to the size limit.
     fn apply_size_limit(&mut self) {
-        let Some(limit) = self.size_limit.records().into_iter().chain(self.records_max).min() else { return };
         let Some(mut run) = self.queue.pop_front() else { return };
+        let limit = self.size.records(run.held.iter().map(|held| &held.part));
         let rest = run.split_off(limit);
-        if rest.is_some() && self.size_limit.records().is_some() {
+        if rest.is_some() && self.size.ceiling.records().is_some() {
             // Larger transactions have failed before, so one timeout is enough to halve this one.
             run.overdue = run.overdue.max(OVERDUE_MAX - 1);
         }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use crate::model::accounting::{TopicCounts, Written};
 use crate::model::commit_refusal::CommitRefusal;
-use crate::model::custom_sink::classify_missing_row;
+use crate::model::custom_sink::{classify_missing_row, is_cancelled};
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure, SinkError};
 use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
@@ -216,13 +216,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             Err(SinkError::Bad(records)) => {
                 return Err(TransactionAbortReason::Write(TransactionOutcome::Bad(records)));
             }
-            Err(SinkError::Failed(failure)) => {
-                let failure =
-                    if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
-                return Err(TransactionAbortReason::Write(TransactionOutcome::RolledBack(
-                    self.during("write", failure),
-                )));
-            }
+            Err(SinkError::Failed(failure)) => return Err(self.failed_write(failure)),
         };
         self.keep_dead_letters(tx).await?;
         took.write = began.elapsed();
@@ -235,6 +229,21 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             TransactionAbortReason::Write(TransactionOutcome::RolledBack(self.during("guard", failure)))
         })?;
         self.balance(&written)
+    }
+
+    /// Decides how the transaction ends after the sink has returned a failure.
+    fn failed_write(&self, failure: Failure) -> TransactionAbortReason {
+        let failure = if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
+        let reason = if is_cancelled(&failure) {
+            TransactionAbortReason::Dropped
+        } else if self.batch.has_record_handler() && failure.session_alive && self.store.is_conflict(&failure)
+        {
+            // These conflicts are too frequent to open a new connection for each.
+            TransactionAbortReason::Outcome
+        } else {
+            TransactionAbortReason::Write
+        };
+        reason(TransactionOutcome::RolledBack(self.during("write", failure)))
     }
 
     /// Stores the event ids. This precedes the rows, so that the target table never rejects a duplicate and a

@@ -40,6 +40,7 @@ impl<S: Store> Supervisor<S> {
             batch_interval: settings.options.batch_interval,
             ahead: settings.payload_share(),
             call_max: settings.call_max(),
+            timeout: settings.timeout,
             group: Arc::clone(&settings.group),
             policy: settings.on_bad_record,
             bad_records_max: settings.bad_records_max,

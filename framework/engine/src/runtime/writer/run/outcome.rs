@@ -30,7 +30,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             self.sink = attempt.sink;
         }
         let batch = attempt.batch;
-        self.observe_custom_sink(&mut outcome, &batch, attempt.took.write);
+        self.explain_slow_sink(&mut outcome, &batch, attempt.took.write);
+        self.adapt_size(&outcome, &batch, &attempt.took);
         self.count_outcome(&outcome, &batch, &attempt.took);
         let event = match outcome {
             TransactionOutcome::InDoubt(failure, topic_counts) => {
@@ -200,7 +201,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             if !is_encoded || records.iter().all(|bad| bad.code() == BadRecord::NO_ID) {
                 return WriterEvent::Bad { records };
             }
-            let is_partial = self.custom_size.is_some() && records.len() == 1;
+            let is_partial = !K::is_built_in_on(&self.store) && records.len() == 1;
             return WriterEvent::Rejected { records, is_partial };
         }
         let named = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);

@@ -21,9 +21,10 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         } else {
             tracing::debug!(class = failure.class.label(), "{failure}");
         }
+        let record = failure.named_record();
         let description =
             DataErrorDescription { message: self.last_object_error.clone(), ..outcome::describe(failure) };
-        WriterEvent::Suspect(SuspectError { suspicion, code, description })
+        WriterEvent::Suspect(SuspectError { suspicion, code, description, record })
     }
 
     pub(super) fn start_examination(&mut self, parts: Vec<Part>, steps: Vec<Step>, mut others: Vec<Part>) {

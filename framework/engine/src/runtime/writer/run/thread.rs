@@ -48,16 +48,15 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     let buffered = buffered_counts.shared();
     let runtime = tokio::runtime::Handle::current();
     let ahead = settings.ahead;
-    let custom_size = (!K::is_built_in_on(&store)).then(|| CustomSinkSize::new(settings.call_max));
     let mut state = WriterState::new(settings.policy).stopping_at(settings.bad_records_max);
-    state.set_records_max(custom_size.as_ref().map(CustomSinkSize::records));
+    state.size = sizing::initial_size(K::is_built_in_on(&store));
     let writer: WriterLoop<S, K> = WriterLoop {
         index,
         store,
         config,
         batch_builder: BatchBuilder::new(settings.batch).paced(settings.batch_interval),
         state,
-        custom_size,
+        expects_conflicts: false,
         settings,
         to_supervisor,
         runtime,

@@ -113,6 +113,8 @@ pub(crate) struct SuspectError {
     /// The error code, which distinguishes one error from another.
     pub(crate) code: String,
     pub(crate) description: DataErrorDescription,
+    /// The partition and the offset of the record, if the sink has named it.
+    pub(crate) record: Option<(TopicPartition, i64)>,
 }
 
 /// A record that failed alone in an examination, with the error that has this code.

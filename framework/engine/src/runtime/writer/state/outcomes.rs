@@ -11,7 +11,7 @@ impl WriterState {
         let committed = matches!(outcome, WriterEvent::Committed);
         self.acknowledge_leaving(effects);
         if committed {
-            self.size_limit.committed(run.size());
+            self.size.ceiling.committed(run.size());
             for held in run.held.drain(..) {
                 self.stored(held, effects);
             }
@@ -160,11 +160,11 @@ impl WriterState {
         if run.overdue >= OVERDUE_MAX {
             match split(&run) {
                 Some((left, right)) => {
-                    self.size_limit.lower(run.size(), left.size().max(right.size()));
+                    self.size.ceiling.lower(run.size(), left.size().max(right.size()));
                     self.queue.push_front(right);
                     run = left;
                 }
-                None => self.size_limit.restore(),
+                None => self.size.ceiling.restore(),
             }
         }
         self.back_off(run, effects);

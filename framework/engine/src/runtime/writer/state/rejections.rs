@@ -44,7 +44,8 @@ impl WriterState {
                 return self.queue.push_front(run);
             }
         }
-        if !run.reopened {
+        // A handler's own verdict does not depend on the table definitions that the sink has read.
+        if !run.reopened && !records.iter().all(BadRecord::has_custom_code) {
             return self.reopen(run, WriterEffect::Reread, effects);
         }
         self.retract_after_first(&mut run, &records);
@@ -111,7 +112,7 @@ impl PendingTransaction {
     }
 
     /// Counts the records before a position, including bad ones.
-    fn records_before(&self, (place, offset): &RecordPosition) -> usize {
+    pub(super) fn records_before(&self, (place, offset): &RecordPosition) -> usize {
         let count = |held: &ClaimedPart| {
             let pieces = (held.place() == place).then(|| held.part.before(*offset)).flatten();
             pieces.map_or(held.part.read(), |(before, _)| before.read())

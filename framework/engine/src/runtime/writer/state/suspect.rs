@@ -22,10 +22,11 @@ impl WriterState {
     /// Applies the rule to a transaction that failed with a suspicious error.
     pub(super) fn suspect(
         &mut self,
-        mut run: PendingTransaction,
+        run: PendingTransaction,
         error: SuspectError,
         effects: &mut Vec<WriterEffect>,
     ) {
+        let Some(mut run) = self.named_failure(run, &error, effects) else { return self.start_next(effects) };
         if !run.errors.contains(&error.code) {
             run.errors.push(error.code);
             run.reopened = true;
@@ -41,11 +42,11 @@ impl WriterState {
             return self.examine(run, effects);
         } else if let Some((left, right)) = split(&run) {
             if is_unexplained {
-                self.size_limit.lower(run.size(), left.size().max(right.size()));
+                self.size.ceiling.lower(run.size(), left.size().max(right.size()));
             }
             self.requeue(left, Some(right));
         } else {
-            self.size_limit.restore();
+            self.size.ceiling.restore();
             self.fails_alone(run, error, effects);
         }
         self.start_next(effects);
@@ -101,8 +102,15 @@ impl WriterState {
                 bad.message.push_str("; no other record has shown yet whether this record is the cause");
                 self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
             }
-            // Only an operator can have such a record saved as a dead letter.
-            (SuspectedCause::SinkFailed, _) => match held.part.policy_at(offset, OnBadRecord::Stop) {
+            // Other records fail too, or this one does not fail every time.
+            (SuspectedCause::Unexplained, None) => {
+                return self.give_up(held, GiveUpReason::TableFailed, effects);
+            }
+            (cause, _) if named_failures::waits(cause, &held.part, offset) => {
+                self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
+            }
+            // The sink's own code has failed. Only an operator can have the record saved as a dead letter.
+            _ => match held.part.policy_at(offset, OnBadRecord::Stop) {
                 OnBadRecord::DeadLetter => {
                     self.decide(held, vec![BadRecord { reason: Reason::Rejected, ..bad }], effects)
                 }
@@ -111,13 +119,6 @@ impl WriterState {
                     self.stop_before(held, BadRecord { reason: Reason::Rejected, ..bad }, effects)
                 }
             },
-            (SuspectedCause::MissingObject | SuspectedCause::NotReady, _) => {
-                self.leave_before(held, offset, GiveUpReason::Waiting { bad }, effects)
-            }
-            // Other records fail too, or this one does not fail every time.
-            (SuspectedCause::Unexplained, None) => {
-                return self.give_up(held, GiveUpReason::TableFailed, effects);
-            }
         };
         run.held.extend(rest);
         self.queue.push_front(run);

@@ -18,7 +18,7 @@ struct SimulationResult {
 
 fn error(suspicion: SuspectedCause) -> WriterEvent {
     let description = describing(Reason::ServerData);
-    WriterEvent::Suspect(SuspectError { suspicion, code: "XX000".into(), description })
+    WriterEvent::Suspect(SuspectError { suspicion, code: "XX000".into(), description, record: None })
 }
 
 fn records(parts: &[Part]) -> Vec<(i32, i64)> {
@@ -220,5 +220,31 @@ fn a_smaller_size_is_kept_and_grows_back_slowly() {
             next(&mut writer, usize::MAX);
         }
         assert_eq!((writer.size_limit(), next(&mut writer, usize::MAX).committed), (None, vec![400]));
+    }
+}
+
+#[test]
+fn a_record_that_the_sink_names_needs_no_search() {
+    for (suspicion, failures) in [(SuspectedCause::SinkUnavailable, 1), (SuspectedCause::SinkFailed, 2)] {
+        for offset in [0, 7, 19] {
+            let failure = WriterEvent::Suspect(SuspectError {
+                suspicion,
+                code: "named".into(),
+                description: describing(Reason::ServerData),
+                record: Some((place(1), offset)),
+            });
+            let mut writer = writer_with(OnBadRecord::DeadLetter, 3, 20);
+            let parts = (0..3).map(|partition| part(partition, 0, 20)).collect();
+            let served = serve(&mut writer, parts, &failure, |run| run.contains(&(1, offset)));
+            assert_eq!(served.failed, failures);
+            assert_eq!(served.written.len() as i64, 40 + offset);
+            match (suspicion, &served.gone[..]) {
+                (SuspectedCause::SinkUnavailable, [(1, GiveUpReason::Waiting { bad })])
+                | (SuspectedCause::SinkFailed, [(1, GiveUpReason::Stopped { bad, .. })]) => {
+                    assert_eq!(bad.offset, offset);
+                }
+                other => panic!("{other:?}"),
+            }
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The number of records that a transaction may hold after larger transactions have failed.
+//! The number of records that a transaction may hold after larger transactions have failed. It covers
+//! the limits of a server that no measurement can predict, such as those on memory and locks.
 
 /// The limit grows after this many transactions have committed at the limit.
 const COMMITS_PER_STEP: u32 = 4;
@@ -7,7 +8,7 @@ const STEP_DIVISOR: usize = 8;
 
 /// A writer's limit on the size of its transactions. There is none at first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct SizeLimit {
+pub(crate) struct FailureCeiling {
     current: Option<ActiveLimit>,
     /// The limit when the current batch began.
     at_start: Option<ActiveLimit>,
@@ -21,28 +22,28 @@ struct ActiveLimit {
     commits: u32,
 }
 
-impl SizeLimit {
-    pub(super) fn records(&self) -> Option<usize> {
+impl FailureCeiling {
+    pub(crate) fn records(&self) -> Option<usize> {
         self.current.map(|limit| limit.records)
     }
 
-    pub(super) fn begin_batch(&mut self) {
+    pub(crate) fn begin_batch(&mut self) {
         self.at_start = self.current;
     }
 
     /// Lowers the limit to `records` after a transaction of `failed` records was split.
-    pub(super) fn lower(&mut self, failed: usize, records: usize) {
+    pub(crate) fn lower(&mut self, failed: usize, records: usize) {
         let failed = self.current.map_or(failed, |limit| limit.failed.max(failed));
         self.current = Some(ActiveLimit { records: records.max(1), failed, commits: 0 });
     }
 
     /// Undoes the changes made during this batch. A single record has failed, so the size was not the cause.
-    pub(super) fn restore(&mut self) {
+    pub(crate) fn restore(&mut self) {
         self.current = self.at_start;
     }
 
     /// Counts a commit. Only a transaction that reached the limit shows that the limit can grow.
-    pub(super) fn committed(&mut self, records: usize) {
+    pub(crate) fn committed(&mut self, records: usize) {
         self.current.take_if(|limit| records >= limit.failed);
         if let Some(limit) = self.current.as_mut().filter(|limit| records >= limit.records) {
             limit.commits = (limit.commits + 1) % COMMITS_PER_STEP;

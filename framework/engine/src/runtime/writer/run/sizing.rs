@@ -1,0 +1,75 @@
+//! Passes the duration and the conflicts of each transaction to the controller of their size.
+
+use super::*;
+use crate::model::custom_sink::{IDLE_MAX, not_ready};
+use crate::model::sink::Isolation;
+use crate::runtime::writer::state::{TransactionSize, WriteTiming};
+
+/// The time that the records of a transaction should take to write.
+const TARGET: Duration = Duration::from_secs(1);
+/// The same for record handlers, which usually lock rows that their application needs too.
+const RECORD_HANDLER_TARGET: Duration = Duration::from_millis(100);
+/// The size of the first transaction of a built-in sink, which writes in bulk.
+const INITIAL_RECORDS: usize = 200;
+/// The same for a custom sink, which may need several round trips for each record.
+const INITIAL_CUSTOM_RECORDS: usize = 16;
+
+pub(super) fn initial_size(is_built_in: bool) -> TransactionSize {
+    TransactionSize::starting_at(if is_built_in { INITIAL_RECORDS } else { INITIAL_CUSTOM_RECORDS })
+}
+
+impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+    /// Adapts the size of the next transaction to the outcome of this one.
+    pub(super) fn adapt_size(&mut self, outcome: &TransactionOutcome, batch: &Batch, took: &PhaseDurations) {
+        let is_serializable = |opened: &OpenedSink<K>| opened.sink.isolation() == Isolation::Serializable;
+        self.expects_conflicts = self.sink.as_ref().is_some_and(is_serializable)
+            || (batch.has_record_handler() && batch.len() > 1);
+        let target = if batch.has_record_handler() { RECORD_HANDLER_TARGET } else { TARGET };
+        let timing = WriteTiming {
+            parts: batch.parts(),
+            // Deferred constraints and triggers run in the guard. The other phases are fixed costs.
+            took: took.write + took.guard,
+            target: target.min(self.settings.timeout / 3),
+            ended: Instant::now(),
+        };
+        match outcome {
+            TransactionOutcome::Committed(_) => self.state.size.committed(&timing),
+            TransactionOutcome::RolledBack(failure) if self.is_conflict(failure) => {
+                self.state.size.conflicted(batch.len());
+            }
+            TransactionOutcome::RolledBack(failure) if failure.class == Class::Timeout => {
+                self.state.size.timed_out(&timing);
+            }
+            _ => {}
+        }
+    }
+
+    /// Replaces the error of a session that has ended because a custom sink was too slow.
+    pub(super) fn explain_slow_sink(
+        &self,
+        outcome: &mut TransactionOutcome,
+        batch: &Batch,
+        writing: Duration,
+    ) {
+        if let TransactionOutcome::RolledBack(failure) = outcome
+            && !K::is_built_in_on(&self.store)
+            && matches!(failure.class, Class::Timeout | Class::Transient)
+            && !failure.session_alive
+            && writing >= IDLE_MAX.min(self.settings.call_max)
+        {
+            let message = format!(
+                "{failure}. The sink had been writing for {} s; it must finish within the option timeout, \
+                 and must not wait {} s between two statements",
+                writing.as_secs(),
+                IDLE_MAX.as_secs()
+            );
+            *failure =
+                if batch.len() == 1 { not_ready(message) } else { Failure::new(Class::Timeout, message) };
+        }
+    }
+
+    /// Returns whether the last transaction has had a routine conflict with a concurrent one.
+    pub(super) fn is_conflict(&self, failure: &Failure) -> bool {
+        self.expects_conflicts && self.store.is_conflict(failure)
+    }
+}
