@@ -1,24 +1,26 @@
-//! The sums of `--mode add`: each account against the orders that were produced for it, to the cent.
+//! Compares each account of `--mode add` with the orders that were produced for it.
 //!
-//! The table keeps the name `orders`, by which statements are recognised; its rows are accounts. `seq` is the place of an account's last order, and
-//! `times` a second sum, of ones, by which an order that is missing or doubled is counted.
+//! The table of accounts is called `orders`, because faults recognise statements by that name. `seq` is the
+//! sequence number of an account's last order. `times` counts its orders, which reveals losses and
+//! duplicates.
 
 use std::collections::BTreeMap;
 
 use oncesink_test_support::database::Database;
 
 use crate::books::Books;
+use crate::database::integer_type;
 use crate::orders::{Orders, PARTITIONS, cents, share};
 
 pub(crate) const ACCOUNTS: i64 = 10_000;
 
-/// The same in all databases.
+/// This definition works on all databases.
 pub(crate) const TABLE: &str = "
     CREATE TABLE orders (partition_id int NOT NULL, customer bigint NOT NULL, seq bigint, total decimal(12,2) NOT NULL, times bigint NOT NULL,
                          PRIMARY KEY (partition_id, customer), CONSTRAINT known CHECK (customer >= 0))";
 
-/// The command's keys for it.
-pub(crate) const KEYS: &str = r#"[sinks.orders.table]
+/// The table options of the sink.
+pub(crate) const KEYS: &str = r#"
 mode = "upsert"
 key = ["partition_id", "customer"]
 key_from = "value"
@@ -28,29 +30,30 @@ columns.total = { from = "value.amount", add = true }
 columns.times = { from = "value.times", add = true }
 "#;
 
-/// The account of an order. Each has one partition, as in a topic with keys. Every tenth order is for that of the one before, so that all batches fold.
+/// Returns the account of an order. An account stays in one partition, as in a topic with keys. Every tenth
+/// order repeats the previous account, so that each batch has orders to combine.
 pub(crate) fn of(partition: i32, seq: i64) -> i64 {
     (seq - (seq + 5) / 10) % share(ACCOUNTS, partition) * i64::from(PARTITIONS) + i64::from(partition)
 }
 
-/// Of each account: its partition, number, last place, count of orders, and hundredths.
+/// The partition, number, last sequence number, order count and total in cents of each account.
 pub(crate) struct Accounts(Vec<[i64; 5]>);
 
 impl Accounts {
     pub(crate) async fn read(database: &Database) -> Self {
-        let whole = if matches!(database, Database::Mysql(_)) { "SIGNED" } else { "bigint" };
+        let integer = integer_type(database);
         let sql = format!(
-            "SELECT partition_id, customer, seq, times, CAST(round(total * 100) AS {whole}) FROM orders"
+            "SELECT partition_id, customer, seq, times, CAST(round(total * 100) AS {integer}) FROM orders"
         );
         Self(database.table(&sql).await)
     }
 
-    /// Against all orders.
+    /// Compares the accounts with all orders.
     pub(crate) fn books(&self, orders: Orders) -> Books {
         self.books_until(orders, |_| i64::MAX)
     }
 
-    /// Orders that were added more than once, while others are still to come.
+    /// Returns the number of duplicates so far, while the run continues.
     pub(crate) fn doubled(&self, orders: Orders) -> i64 {
         let last = |partition| {
             let own = self.0.iter().filter(|[of, ..]| *of == i64::from(partition));
@@ -60,7 +63,7 @@ impl Accounts {
     }
 
     fn books_until(&self, orders: Orders, last: impl Fn(i32) -> i64) -> Books {
-        // What each account has too much of: orders and hundredths.
+        // The surplus of each account, in orders and in cents.
         let mut over: BTreeMap<i64, (i64, i64)> =
             self.0.iter().map(|&[_, account, _, times, total]| (account, (times, total))).collect();
         for partition in 0..PARTITIONS {

@@ -1,27 +1,28 @@
-//! What is in the table, asked of the database alone: count, sum, and the sequence of each partition.
+//! Compares the count, the sum and the sequence numbers in a table with the orders that were produced.
 
 use std::fmt;
 
 use oncesink_test_support::database::Database;
 
 use crate::accounts::Accounts;
+use crate::database::integer_type;
 use crate::orders::{Mode, Orders, PARTITIONS};
 
-/// The account of a contender's table.
+/// The result of the comparison.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Books {
     pub(crate) rows: i64,
     pub(crate) missing: i64,
     pub(crate) doubled: i64,
-    /// Sum of the amounts against what was produced, in hundredths.
+    /// The actual and the expected sum of the amounts, in cents.
     pub(crate) cents: (i64, i64),
-    /// Partitions whose sequence is not 0 to its end, each once; or sums that are off.
+    /// Describes each partition with a wrong sequence, and any wrong sums.
     pub(crate) broken: Vec<String>,
-    /// How the accounts stand, where orders are added up.
+    /// A summary of the accounts, if the orders are added up.
     pub(crate) sums: Option<String>,
 }
 
-/// What is there of one partition.
+/// The totals of one partition.
 #[derive(Debug, Clone, Copy)]
 struct Sequence {
     partition: i32,
@@ -33,12 +34,18 @@ struct Sequence {
 }
 
 impl Books {
-    /// Reads the table; `sequences` asks for the fields of each [`Sequence`].
-    pub(crate) async fn read(database: &Database, sequences: &str, orders: Orders, mode: Mode) -> Self {
+    /// Reads the table.
+    pub(crate) async fn read(database: &Database, orders: Orders, mode: Mode) -> Self {
         if mode == Mode::Add {
             return Accounts::read(database).await.books(orders);
         }
-        let found = database.table(sequences).await;
+        let integer = integer_type(database);
+        let query = format!(
+            "SELECT partition_id, CAST(sum(times) AS {integer}), count(*), min(seq), max(seq),
+                    CAST(round(sum(amount) * 100) AS {integer})
+             FROM written GROUP BY partition_id ORDER BY partition_id"
+        );
+        let found = database.table(&query).await;
         let sequences = found.iter().map(|&[partition, rows, different, first, last, cents]| Sequence {
             partition: partition as i32,
             rows,
@@ -56,7 +63,7 @@ impl Books {
         books
     }
 
-    /// The account of what was found.
+    /// Compares the totals with the orders.
     fn of(orders: Orders, found: &[Sequence]) -> Self {
         let mut books = Self {
             rows: 0,
@@ -85,7 +92,7 @@ impl Books {
         books
     }
 
-    /// What is wrong with rows that should be there once.
+    /// Returns the failures, given the number of rows that must each exist once.
     pub(crate) fn faults(&self, rows: i64) -> Vec<String> {
         let mut faults = self.broken.clone();
         if (self.rows, self.missing, self.doubled) != (rows, 0, 0) {

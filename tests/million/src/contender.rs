@@ -1,25 +1,30 @@
-//! Who writes the rows: the command, or one of the controls; each with its own tables and group, on the same topic.
+//! A contender is the command or one of the controls. All read the same topic, and each has its own tables
+//! and consumer group.
 
 use std::fmt;
 use std::time::Duration;
 
 use oncesink_test_support::control;
 use oncesink_test_support::database::Database;
-use oncesink_test_support::process::{Launch, Process, program};
+use oncesink_test_support::driver::{Launcher, Server, migrate, oncesink, sql};
+use oncesink_test_support::process::Launch;
+use oncesink_test_support::proxy::Proxy;
 
 use crate::accounts::Accounts;
-use crate::database::{Dialect, Server, dialect_of};
+use crate::books::Books;
+use crate::database::{Dialect, create_tables, dialect_of, url_for};
 use crate::orders::{Mode, Orders, TOPIC};
 
-/// How long a dead or frozen member keeps its partitions: short, yet longer than a busy machine delays a heartbeat.
+/// How long a dead or frozen member keeps its partitions. It is short, but longer than a busy machine delays
+/// a heartbeat.
 pub(crate) const SESSION: Duration = Duration::from_secs(3);
-/// Rows of one transaction, of every contender: more than the 200 from which the command takes COPY.
+/// The number of rows in a transaction. The command uses COPY from 200 rows on.
 pub(crate) const ROWS: usize = 250;
 
-/// Lets the command fetch some thousands of orders ahead for each writer. With tens of thousands a partition that is taken over would wait behind those of the
-/// others for longer than anybody wants to look at, since the rows are held up.
+/// This lets each writer prefetch a few thousand orders. The writes are throttled, so with a larger buffer, a
+/// reassigned partition would wait too long behind the others.
 const MEMORY: &str = "18MB";
-/// As many as an instance has partitions while another one is frozen.
+/// An instance has this many partitions while another one is frozen.
 const WRITERS: usize = 3;
 
 /// What all contenders share.
@@ -33,16 +38,16 @@ pub(crate) struct Arena {
 /// The programs that contend.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Rows first, then the offsets to Kafka.
+    /// Writes the rows, and then commits the offsets to Kafka.
     Naive,
-    /// The offset in the rows' transaction, by an unconditional upsert.
+    /// Upserts the offset unconditionally in the transaction of the rows.
     Unfenced,
     /// The command.
     Oncesink,
 }
 
 impl Kind {
-    /// An instance of the control of this kind.
+    /// Prepares an instance of this control.
     pub(crate) fn control(
         self,
         mode: Mode,
@@ -85,20 +90,28 @@ pub(crate) struct Contender {
     mode: Mode,
 }
 
+impl Launcher for &Contender {
+    fn launch(&self, name: &str, _: &str, proxy: Option<&Proxy>) -> Launch {
+        let url = proxy.map_or(self.url.as_str(), Proxy::url);
+        match self.kind {
+            Kind::Oncesink => self.command(name, url).arg("run"),
+            _ => self.kind.control(self.mode, &self.kafka, url, name, SESSION),
+        }
+    }
+}
+
 impl Contender {
     /// Makes the tables.
     pub(crate) async fn new(arena: &Arena, kind: Kind) -> Self {
-        let url = arena.server.place(kind).await;
+        let url = url_for(&arena.server, kind).await;
         let database = Database::connect(&url).await;
         let contender =
             Self { kind, orders: arena.orders, database, url, kafka: arena.kafka.clone(), mode: arena.mode };
         let dialect = contender.dialect();
-        contender.execute((dialect.tables)(arena.mode)).await;
+        create_tables(&contender.database, arena.mode).await;
         contender.execute(dialect.throttle).await;
         if kind == Kind::Oncesink {
-            let (code, lines) =
-                contender.command("", &contender.url, "migrate").run(Duration::from_secs(60)).await;
-            assert_eq!(code, 0, "migrate: {lines:#?}");
+            migrate(contender.command("", &contender.url)).await;
         } else {
             contender.execute(control::OFFSETS).await;
         }
@@ -117,65 +130,49 @@ impl Contender {
         self.database.integers(sql).await
     }
 
-    /// One integer.
+    /// Returns the first value of a query, or 0 if there is none.
     pub(crate) async fn integer(&self, sql: &str) -> i64 {
         self.integers(sql).await.first().copied().unwrap_or(0)
     }
 
-    /// Starts an instance, with a `group.instance.id` unless that is empty.
-    pub(crate) fn start(&self, instance: &str, url: &str) -> Process {
-        match self.kind {
-            Kind::Oncesink => self.command(instance, url, "run").start(),
-            _ => self.kind.control(self.mode, &self.kafka, url, instance, SESSION).start(),
-        }
-    }
-
-    fn command(&self, instance: &str, url: &str, verb: &str) -> Launch {
-        let named =
-            if instance.is_empty() { String::new() } else { format!("group.instance.id = \"{instance}\"\n") };
-        let file = format!(
-            "[kafka]\nbrokers = \"{}\"\nsession.timeout.ms = {}\n{named}\n[http]\nlisten = \"127.0.0.1:0\"\n\n\
-             [sinks.orders]\ntopics = [\"{TOPIC}\"]\ngroup = \"million\"\nmemory = \"{MEMORY}\"\nwriters = {WRITERS}\nbatch = {{ rows = {ROWS} }}\n\
-             target = {{ kind = \"{}\", url = \"{url}\" }}\n{}",
-            self.kafka,
-            SESSION.as_millis(),
-            self.dialect().kind,
-            self.mode.keys()
+    fn command(&self, instance: &str, url: &str) -> Launch {
+        let policy = if self.orders.with_bad() { "dead-letter" } else { "stop" };
+        let options = format!(
+            "group = 'million'
+             memory = {MEMORY:?}
+             writers = {WRITERS}
+             batch.rows = {ROWS}
+             on_bad_record = {policy:?}"
         );
-        let file = match self.orders.with_bad() {
-            true => file
-                .replace("group = \"million\"\n", "group = \"million\"\non_bad_record = \"dead-letter\"\n"),
-            false => file,
-        };
-        let launch = Launch::new(program()).file("oncesink.toml", &file).env("RUST_LOG", "info");
-        launch.args(["--config", "oncesink.toml", verb])
+        let session = format!("session.timeout.ms = {}", SESSION.as_millis());
+        oncesink(&self.kafka, instance, &session, &self.mode.sink(self.dialect().kind, url, &options))
     }
 
-    /// Orders that were written more than once so far.
+    /// Returns the number of duplicates so far.
     pub(crate) async fn doubled(&self) -> i64 {
         match self.mode {
             Mode::Add => Accounts::read(&self.database).await.doubled(self.orders),
-            _ => self.integer(self.dialect().doubled).await,
+            _ => Books::read(&self.database, self.orders, self.mode).await.doubled,
         }
     }
 
-    /// Partitions that an instance with this pid was given last.
+    /// Returns the partitions that this process was the last to claim.
     pub(crate) async fn owned_by(&self, pid: u32) -> Vec<i64> {
-        self.integers(&(self.dialect().owned_by)(pid)).await
+        self.integers(&sql::owned_by(TOPIC, pid)).await
     }
 
-    /// Whether the successors of a frozen owner wait for the rows of its open transaction: where rows have a key, a control does, since nothing fences the old
-    /// session; what it does once that is woken up shows the harm all the same.
+    /// Returns whether the successors of a frozen control wait for its row locks. This happens in a table
+    /// with a key, because nothing ends the old session. The control still writes duplicates when it resumes.
     pub(crate) async fn wait_for_frozen_rows(&self) -> bool {
         if self.mode == Mode::Insert || self.kind == Kind::Oncesink {
             return false;
         }
-        // InnoDB's list is renewed only when nobody has asked for it for a tenth of a second.
+        // InnoDB refreshes its list of transactions only after a tenth of a second without reads.
         tokio::time::sleep(Duration::from_millis(150)).await;
         self.integer(self.dialect().waiting).await > 0
     }
 
-    /// The next place in every partition, by the rows that are there.
+    /// Returns the sequence number that follows the last row of each partition.
     pub(crate) async fn written(&self) -> Vec<i64> {
         self.integers(self.dialect().written).await
     }

@@ -1,56 +1,57 @@
-//! What is done to the instances, the same for every contender, and how much of it really happened.
+//! The schedule of faults, which is the same for every contender.
 
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use oncesink_test_support::driver::faults;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use crate::contender::{Contender, Kind};
-use crate::instances::Crew;
+use crate::instances::Instances;
 use crate::throttle::{self, Progress};
 
-/// Kills of the three instances that bear a name, which have their partitions back at once.
+/// The number of kills among the three static members, which get their partitions back at once.
 const KILLS: usize = 21;
-/// Before these kills another instance joins; it is killed as well before the middle one, else sent away.
+/// A fourth instance joins before these kills. It is killed the second time, and otherwise stopped.
 const JOINS: [usize; 3] = [3, 10, 17];
 const FREEZES: usize = 2;
-/// The rest of the rows, no longer held up, takes far less.
+/// The deadline for the rows that remain after the last fault.
 const FINISH: Duration = Duration::from_secs(180);
 
-/// What happened.
+/// The numbers of faults that happened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Damage {
     kills: usize,
-    /// Kills within a transaction that was seen in the database while the instance was held for it.
+    /// Kills during a transaction that the database showed as open.
     in_transaction: usize,
     /// Freezes with a takeover, a thaw and a return to work.
     freezes: usize,
-    /// Joins and leaves after which the partitions were seen to be shared out anew.
+    /// Joins and departures that led to a new assignment.
     rebalances: usize,
-    /// Times that an instance of the command said that it was fenced: by an advance that did not match, or by the group.
+    /// How often the command logged that the database or the consumer group had fenced it.
     fenced: usize,
-    /// COMMITs whose answer the proxy swallowed, as the instances tell it.
+    /// COMMITs whose response was lost.
     in_doubt: usize,
 }
 
 impl Damage {
-    async fn kill(&mut self, crew: &mut Crew<'_>, index: usize, in_transaction: bool) {
-        crew.kill(index, in_transaction).await;
+    async fn kill(&mut self, instances: &mut Instances<'_>, index: usize, in_transaction: bool) {
+        instances.kill(index, in_transaction).await;
         self.killed(in_transaction);
     }
 
-    /// One kill more.
+    /// Counts a kill.
     pub(crate) fn killed(&mut self, in_transaction: bool) {
         self.kills += 1;
         self.in_transaction += usize::from(in_transaction);
     }
 
-    /// What falls short where kills are all that can be done.
+    /// Like [`Self::shortcomings`], for a run whose only faults are kills.
     pub(crate) fn shortcomings_of_kills(&self) -> Vec<String> {
         short(&[("kills", self.kills, 20), ("kills in a transaction", self.in_transaction, 10)])
     }
 
-    /// What falls short of a run that proves something.
+    /// Returns the faults that were too rare for the run to prove anything.
     pub(crate) fn shortcomings(&self) -> Vec<String> {
         short(&[
             ("kills", self.kills, 20),
@@ -78,79 +79,76 @@ impl fmt::Display for Damage {
     }
 }
 
-/// Does all of it, lets the rows run to their end, and ends the instances. Also tells how many rows were doubled before anything was frozen.
+/// Causes all faults, waits for the remaining rows, and stops the instances. It also returns the number of
+/// duplicates that the kills alone caused.
 pub(crate) async fn inflict(contender: &Contender) -> (Damage, i64) {
     let progress = Progress::default();
-    let mut crew = Crew::new(contender);
+    let mut instances = Instances::start(contender);
     let mut damage = Damage::default();
     let begin = Instant::now();
     let doubled_by_kills = tokio::select! {
-        doubled = schedule(&mut crew, &mut damage, &progress) => doubled,
+        doubled = schedule(&mut instances, &mut damage, &progress) => doubled,
         () = throttle::pace(contender, &progress) => 0,
     };
     let damaged = begin.elapsed();
     throttle::open(contender).await;
     finish(contender).await;
-    crew.end().await;
+    instances.stop_all().await;
     if contender.kind == Kind::Oncesink {
-        damage.fenced = crew.said("another process claimed it") + crew.said("in a consumer group rebalance");
-        damage.in_doubt = crew.said("in doubt: ");
+        damage.fenced = instances.count_lines("another process claimed it")
+            + instances.count_lines("in a consumer group rebalance");
+        damage.in_doubt = instances.count_lines("in doubt: ");
     }
     let (damaged, whole) = (damaged.as_secs_f64(), begin.elapsed().as_secs_f64());
     eprintln!("{}: {damaged:.0} s of damage, {whole:.0} s in all", contender.kind);
     (damage, doubled_by_kills)
 }
 
-async fn schedule(crew: &mut Crew<'_>, damage: &mut Damage, progress: &Progress) -> i64 {
+async fn schedule(instances: &mut Instances<'_>, damage: &mut Damage, progress: &Progress) -> i64 {
     let steps = KILLS + 1 + FREEZES;
-    let url = crew.contender.url.clone();
-    for name in ["a", "b", "c"] {
-        crew.start(name, &url);
-    }
-    crew.all_owned().await;
+    instances.all_owned().await;
     for kill in 0..KILLS {
         if JOINS.contains(&kill) {
-            join_and_go(crew, damage, kill == JOINS[1]).await;
+            join_and_go(instances, damage, kill == JOINS[1]).await;
         }
-        damage.kill(crew, kill % 3, kill % 4 > 0).await;
+        damage.kill(instances, kill % 3, kill % 4 > 0).await;
         progress.set(kill + 1, steps);
     }
-    let doubled = crew.contender.doubled().await;
-    lose_a_commit(crew, damage).await;
+    let doubled = instances.contender.doubled().await;
+    lose_a_commit(instances, damage).await;
     progress.set(KILLS + 1, steps);
     for freeze in 0..FREEZES {
-        crew.freeze(freeze).await;
+        instances.freeze(freeze).await;
         damage.freezes += 1;
         progress.set(KILLS + 2 + freeze, steps);
     }
     doubled
 }
 
-/// A fourth instance comes, gets partitions, and goes again.
-async fn join_and_go(crew: &mut Crew<'_>, damage: &mut Damage, by_kill: bool) {
-    let url = crew.contender.url.clone();
-    let guest = crew.start("", &url);
-    crew.owns_some(guest).await;
+/// Adds a fourth instance, and removes it once it has partitions.
+async fn join_and_go(instances: &mut Instances<'_>, damage: &mut Damage, by_kill: bool) {
+    let guest = instances.crew.start("");
+    instances.owns_some(guest).await;
     damage.rebalances += 1;
     if by_kill {
-        damage.kill(crew, guest, true).await;
-        crew.all_owned().await;
+        damage.kill(instances, guest, true).await;
+        instances.all_owned().await;
     } else {
-        crew.leave(guest).await;
+        instances.leave(guest).await;
     }
     damage.rebalances += 1;
 }
 
-/// An instance whose COMMIT is done, and the answer to it swallowed.
-async fn lose_a_commit(crew: &mut Crew<'_>, damage: &mut Damage) {
-    let proxy = Proxy::start(&crew.contender.url);
-    let guest = crew.start("", proxy.url());
-    crew.owns_some(guest).await;
+/// Adds an instance that loses the response to a successful COMMIT.
+async fn lose_a_commit(instances: &mut Instances<'_>, damage: &mut Damage) {
+    let proxy = Proxy::start(&instances.contender.url);
+    let guest = instances.crew.start_behind("", Some(proxy));
+    instances.owns_some(guest).await;
     damage.rebalances += 1;
-    proxy.arm(Point::CommitOf("orders".into()), Action::CutAfter);
-    proxy.wait_for(|seen| seen.cuts == 1).await;
+    let proxy = instances.crew.running[guest].proxy.as_ref().expect("the proxy of the new instance");
+    instances.require(faults::inject(proxy, Point::CommitOf("orders".into()), Action::CutAfter).await).await;
     damage.in_doubt += 1;
-    crew.leave(guest).await;
+    instances.leave(guest).await;
     damage.rebalances += 1;
 }
 
@@ -160,7 +158,7 @@ async fn finish(contender: &Contender) {
     while contender.written().await != ends && begin.elapsed() < FINISH {
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
-    // Behind the last row there may be a bad order.
+    // A bad order may follow the last row.
     let all: Vec<i64> = (0..crate::orders::PARTITIONS).map(|p| contender.orders.of(p)).collect();
     let stored = "SELECT last_offset FROM kafka_offsets ORDER BY partition_id";
     let is_ours = contender.kind == Kind::Oncesink;

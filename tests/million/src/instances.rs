@@ -1,192 +1,136 @@
-//! The running instances of a contender, and what the database shows of each.
+//! Kills, freezes and stops the instances of a contender, and confirms each step in the database.
 //!
-//! Invariant: an instance is found among the database's sessions by the ports that its own descriptors hold, never by its name alone.
+//! Invariant: the database sessions of an instance are found by the ports of its sockets, never by name.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use oncesink_test_support::process::Process;
+use oncesink_test_support::driver::{self, Crew, Missed, faults};
 use oncesink_test_support::tcp_ports;
 
 use crate::contender::{Contender, Kind};
+use crate::orders::PARTITIONS;
 
-/// Far more than any step needs on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
-const PAUSE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The minimum lag of each partition whose owner is frozen, so that the owner has fetched many records.
+const BACKLOG: i64 = 5_000;
+/// The number of rows that the new owners write to each of these partitions before the old owner resumes.
+const TAKEN_OVER: i64 = 1_500;
 
-/// One instance.
-pub(crate) struct Instance {
-    /// Its `group.instance.id`; empty for a member that the group forgets when it leaves.
-    name: String,
-    process: Process,
-}
-
-/// All instances of a contender.
-pub(crate) struct Crew<'a> {
+/// The instances of a contender.
+pub(crate) struct Instances<'a> {
     pub(crate) contender: &'a Contender,
-    running: Vec<Instance>,
-    gone: Vec<Process>,
+    pub(crate) crew: Crew<&'a Contender>,
 }
 
-impl<'a> Crew<'a> {
-    pub(crate) fn new(contender: &'a Contender) -> Self {
-        Self { contender, running: Vec::new(), gone: Vec::new() }
+impl<'a> Instances<'a> {
+    /// Starts three static members.
+    pub(crate) fn start(contender: &'a Contender) -> Self {
+        Self { contender, crew: Crew::new(contender, &["a", "b", "c"]) }
     }
 
-    /// Starts an instance; gives its index.
-    pub(crate) fn start(&mut self, name: &str, url: &str) -> usize {
-        let process = self.contender.start(name, url);
-        self.running.push(Instance { name: name.to_owned(), process });
-        self.running.len() - 1
+    /// Returns the partitions that an instance owns.
+    async fn owned(&self, index: usize) -> Vec<i64> {
+        self.contender.owned_by(self.crew.process(index).pid()).await
     }
 
-    fn pid(&self, index: usize) -> u32 {
-        self.running[index].process.pid()
-    }
-
-    /// Partitions that an instance owns.
-    pub(crate) async fn owned(&self, index: usize) -> Vec<i64> {
-        self.contender.owned_by(self.pid(index)).await
-    }
-
-    /// Waits until an instance owns some partition.
+    /// Waits until an instance owns a partition.
     pub(crate) async fn owns_some(&self, index: usize) {
         self.until("an instance has partitions", async || !self.owned(index).await.is_empty()).await;
     }
 
     /// Waits until each partition belongs to a running instance.
     pub(crate) async fn all_owned(&self) {
-        let all = async || {
+        let are_all_owned = async || {
             let mut owned = 0;
-            for index in 0..self.running.len() {
+            for index in 0..self.crew.running.len() {
                 owned += self.owned(index).await.len();
             }
-            owned == crate::orders::PARTITIONS as usize
+            owned == PARTITIONS as usize
         };
-        self.until("every partition has a running owner", all).await;
+        self.until("every partition has a running owner", are_all_owned).await;
     }
 
-    /// Waits for something, looking closely.
-    pub(crate) async fn until(&self, what: &str, mut holds: impl AsyncFnMut() -> bool) {
-        let begin = Instant::now();
-        while !holds().await {
-            if begin.elapsed() > PATIENCE {
-                let picture = self.picture().await;
-                panic!("{}: not seen within {PATIENCE:?}: {what}\n{picture}", self.contender.kind);
+    async fn until(&self, what: &str, holds: impl AsyncFnMut() -> bool) {
+        self.require(driver::until(what, POLL_INTERVAL, holds).await).await;
+    }
+
+    /// Panics with the state of the database and the logs if a step has failed.
+    pub(crate) async fn require(&self, step: Result<(), Missed>) {
+        if step.is_err() {
+            eprintln!("{} has written {:?}", self.contender.kind, self.contender.written().await);
+            for query in self.contender.dialect().diagnostics {
+                eprintln!("{}", self.contender.database.lines(query).await.join("\n"));
             }
-            tokio::time::sleep(PAUSE).await;
         }
+        self.crew.require(step);
     }
 
-    /// What the instances say and what the database shows, for a wait that was in vain.
-    async fn picture(&self) -> String {
-        let said = self.running.iter().map(|instance| {
-            format!("-- {} ({})\n{}", instance.name, instance.process.pid(), instance.process.text())
-        });
-        let mut lines: Vec<String> = said.collect();
-        for sql in self.contender.dialect().picture {
-            lines.extend(self.contender.database.lines(sql).await);
-        }
-        lines.push(format!("written: {:?}", self.contender.written().await));
-        lines.join("\n")
-    }
-
-    /// The sessions that are in a transaction of this instance that writes rows.
-    pub(crate) async fn writing(&self, index: usize) -> Vec<i64> {
-        let ports = tcp_ports(self.pid(index));
-        self.contender.integers(&(self.contender.dialect().writing)(&ports)).await
-    }
-
-    /// Kills an instance, and starts it again if it bears a name. With `in_transaction` it is stopped for the look at the database, so that the transaction
-    /// seen there is still open when the kill comes; otherwise the kill comes whenever it comes.
+    /// Kills an instance, either during a transaction or at any moment. A static member is restarted.
     pub(crate) async fn kill(&mut self, index: usize, in_transaction: bool) {
         if in_transaction {
-            self.hold(index).await;
+            self.freeze_in_transaction(index).await;
         }
-        self.running[index].process.kill9();
-        let Instance { name, process } = self.running.swap_remove(index);
-        self.gone.push(process);
-        if !name.is_empty() {
-            let url = self.contender.url.clone();
-            self.start(&name, &url);
-            let last = self.running.len() - 1;
-            self.running.swap(index, last);
+        self.crew.process(index).kill9();
+        if self.crew.running[index].name.is_empty() {
+            self.crew.dismiss(index);
+        } else {
+            self.crew.restart(index);
         }
     }
 
-    /// Stops an instance (SIGSTOP) that is in the midst of a transaction, as the database shows while it is stopped. The statement that is to be seen writes
-    /// rows: a control that is stopped behind its last one would hold its offset's row, and nobody could take over.
-    async fn hold(&self, index: usize) {
-        loop {
-            self.until("an instance writes rows", async || !self.writing(index).await.is_empty()).await;
-            self.running[index].process.freeze();
-            if !self.writing(index).await.is_empty() {
-                return;
-            }
-            self.running[index].process.thaw();
-        }
-    }
-
-    /// Freezes an instance in the midst of its work until others have its partitions and have moved on with them, then wakes it up and waits until it has
-    /// partitions again. The backlog behind each of its partitions has thousands of records, of which the client has fetched as many as it may.
-    pub(crate) async fn freeze(&self, index: usize) {
-        self.hold(index).await;
-        let pid = self.pid(index);
-        let places = self.owned(index).await;
-        let before = self.contender.written().await;
-        for place in &places {
-            let rest = self.contender.orders.of(*place as i32) - before[*place as usize];
-            assert!(rest > BACKLOG, "too few orders are left for a freeze: {rest}");
-        }
-        let taken_over = async || {
-            let now = self.contender.written().await;
-            let moved =
-                places.iter().all(|place| now[*place as usize] >= before[*place as usize] + TAKEN_OVER);
-            (moved || self.contender.wait_for_frozen_rows().await)
-                && self.contender.owned_by(pid).await.is_empty()
+    /// Suspends an instance while it writes rows. A control that was suspended later in its transaction would
+    /// keep its offset row locked, so that nobody could take over.
+    async fn freeze_in_transaction(&self, index: usize) {
+        let process = self.crew.process(index);
+        let is_writing = async || {
+            let sessions = (self.contender.dialect().writing)(&tcp_ports(process.pid()));
+            !self.contender.integers(&sessions).await.is_empty()
         };
-        self.until("others have a frozen instance's partitions", taken_over).await;
-        self.running[index].process.thaw();
-        self.until("a woken instance has partitions again", async || {
-            !self.contender.owned_by(pid).await.is_empty()
-        })
-        .await;
+        self.require(faults::freeze_in_transaction(process, is_writing).await).await;
     }
 
-    /// Sends an instance away and waits until others have its partitions.
+    /// Suspends an instance until others have made progress with its partitions. It then resumes the instance,
+    /// and waits until it has partitions again.
+    pub(crate) async fn freeze(&self, index: usize) {
+        self.freeze_in_transaction(index).await;
+        let partitions =
+            Vec::from_iter(self.owned(index).await.into_iter().map(|partition| partition as usize));
+        let before = self.contender.written().await;
+        for &partition in &partitions {
+            let lag = self.contender.orders.of(partition as i32) - before[partition];
+            assert!(lag > BACKLOG, "too few orders are left for a freeze: {lag}");
+        }
+        let is_taken_over = async || {
+            let now = self.contender.written().await;
+            let have_moved =
+                partitions.iter().all(|&partition| now[partition] >= before[partition] + TAKEN_OVER);
+            (have_moved || self.contender.wait_for_frozen_rows().await) && self.owned(index).await.is_empty()
+        };
+        self.until("others have a frozen instance's partitions", is_taken_over).await;
+        self.crew.process(index).thaw();
+        self.owns_some(index).await;
+    }
+
+    /// Stops an instance, and waits until others have its partitions.
     pub(crate) async fn leave(&mut self, index: usize) {
-        self.running[index].process.terminate();
-        let Instance { process, .. } = self.running.remove(index);
-        self.ended(&process).await;
-        self.gone.push(process);
+        self.check_exit(self.crew.stop(index).await);
+        self.crew.dismiss(index);
         self.all_owned().await;
     }
 
-    async fn ended(&self, process: &Process) {
-        let code = process.wait_exit(PATIENCE).await;
-        // A control whose COMMIT was lost has ended with 1 before.
-        assert!(code == 0 || self.contender.kind != Kind::Oncesink, "exit {code}: {}", process.text());
+    pub(crate) async fn stop_all(&self) {
+        self.check_exit(self.crew.stop_all().await);
     }
 
-    /// Sends all away.
-    pub(crate) async fn end(&mut self) {
-        for instance in &self.running {
-            instance.process.terminate();
-        }
-        for Instance { process, .. } in std::mem::take(&mut self.running) {
-            self.ended(&process).await;
-            self.gone.push(process);
+    /// Only the command must exit with 0. A control exits with 1 when it loses the response to a COMMIT.
+    fn check_exit(&self, exit: Result<(), Missed>) {
+        if self.contender.kind == Kind::Oncesink {
+            self.crew.require(exit);
         }
     }
 
-    /// Lines of all instances so far that contain `text`.
-    pub(crate) fn said(&self, text: &str) -> usize {
-        let running = self.running.iter().map(|instance| &instance.process);
-        let lines = running.chain(&self.gone).flat_map(Process::lines);
-        lines.filter(|line| line.text.contains(text)).count()
+    /// Counts the log lines that contain `text`, including those of processes that have exited.
+    pub(crate) fn count_lines(&self, text: &str) -> usize {
+        self.crew.logs().map(|(_, log)| log.lines().filter(|line| line.contains(text)).count()).sum()
     }
 }
-
-/// Orders behind a frozen owner's place, at least.
-const BACKLOG: i64 = 5_000;
-/// Rows that others write of each of its partitions before it is woken up.
-const TAKEN_OVER: i64 = 1_500;

@@ -1,10 +1,9 @@
-//! `million [--mode insert|upsert|add] [--target postgres|mysql|sqlite] [--bad] [--keep]`: a million orders from a real broker into a real database, by instances of the real command that are killed, frozen, joined and sent
-//! away meanwhile; and by two programs of the usual kind under the same damage, which must fail, or the run proves nothing.
-//! With `--direction outbox|kafka` they are events that go to a topic: see [`events`].
-//! With `--target redis` they are increments of counters: see [`redis`].
+//! Writes a million orders from a real broker to a real database, while instances of the command are killed,
+//! suspended, added and stopped. Two conventional consumers, the controls, suffer the same faults. The other
+//! kinds of run are in [`events`], [`redis`] and [`repair`].
 //!
-//! Exits 0 only if every row is in the table once, with `--bad` every bad order once among the dead letters, the damage was real, and both controls showed what they must.
-//! A run into a table ends with `oncesink verify`: see [`verification`].
+//! The program exits with 0 only if every order is in the table or among the dead letters exactly once, all
+//! faults happened, and both controls wrote duplicates. A run into a table ends with a [`verification`].
 
 mod accounts;
 mod books;
@@ -19,6 +18,7 @@ mod orders;
 mod redis;
 mod repair;
 mod throttle;
+mod verdict;
 mod verification;
 
 use std::process::ExitCode;
@@ -26,6 +26,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use oncesink_test_support::control;
 use oncesink_test_support::database::Database;
+use oncesink_test_support::driver::Server;
 use oncesink_test_support::events::usual;
 use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
@@ -34,14 +35,15 @@ use oncesink_test_support::postgres::PostgresServer;
 use crate::books::Books;
 use crate::contender::{Arena, Contender, Kind};
 use crate::damage::Damage;
-use crate::database::{Server, dialect_of};
+use crate::database::{create_tables, dialect_of};
 use crate::letters::Letters;
 use crate::orders::Mode;
+use crate::verdict::Verdict;
 use crate::verification::Verification;
 
 #[derive(Parser)]
 struct Arguments {
-    /// Events into a topic, instead of rows into a table.
+    /// Publish events to a topic, instead of writing rows to a table.
     #[arg(long, value_enum, conflicts_with_all = ["keep", "mode", "bad"])]
     direction: Option<Direction>,
     /// Leave the database running, and print where it is.
@@ -50,7 +52,7 @@ struct Arguments {
     /// How rows are written.
     #[arg(long, value_enum, default_value_t)]
     mode: Mode,
-    /// Where they are written, or the outbox is.
+    /// The database that holds the rows or the outbox.
     #[arg(long, value_enum, default_value_t)]
     target: Target,
     /// One order in a hundred is bad, and has to be found once among the dead letters.
@@ -59,7 +61,7 @@ struct Arguments {
     /// Time verify at two sizes and repair a table under load, instead of disturbing the load.
     #[arg(long, conflicts_with_all = ["direction", "keep", "mode", "bad"])]
     repair: bool,
-    /// Fewer orders, while working on this program.
+    /// The number of orders.
     #[arg(long, default_value_t = 1_000_000)]
     rows: i64,
     #[command(subcommand)]
@@ -68,12 +70,12 @@ struct Arguments {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 enum Target {
-    /// All damage, both controls.
+    /// All faults and both controls.
     #[default]
     Postgres,
-    /// The same into MariaDB.
+    /// The same on MySQL or MariaDB.
     Mysql,
-    /// One process a file: kills and the naive control only.
+    /// Only kills and the naive control, because a file has a single process.
     Sqlite,
     /// Increments of counters, with server crashes and the naive control.
     Redis,
@@ -97,7 +99,7 @@ enum Role {
         #[arg(long)]
         sums: bool,
     },
-    /// One of those that write to Kafka.
+    /// A control that writes to Kafka.
     #[command(hide = true)]
     Usual(usual::Arguments),
     /// The control that increments counters in Redis.
@@ -166,23 +168,28 @@ async fn run(arguments: &Arguments) -> ExitCode {
     if let Some(letters) = &result.letters {
         println!("dead letters: {letters}");
     }
-    let mut faults = faults(&naive, &unfenced, &result, orders.total_good());
-    faults.extend(verify(&arena, &result.url).await.into_iter().map(|fault| format!("verify: {fault}")));
-    for fault in &faults {
-        eprintln!("failed: {fault}");
+    let mut verdict = Verdict::default();
+    for (name, outcome) in [("result", &result), ("control naive", &naive), ("control unfenced", &unfenced)] {
+        verdict.add(name, outcome.damage.shortcomings());
     }
+    verdict.add("result", result.books.faults(orders.total_good()));
+    verdict.add("dead letters", result.letters.iter().flat_map(Letters::faults));
+    verdict.check_control("naive", &naive.books);
+    verdict.check_control("unfenced", &unfenced.books);
+    verdict.require(unfenced.doubled_by_kills == 0, "void: control unfenced did not survive the kills");
+    verdict.add("verify", verify(&arena, &result.url).await);
     if arguments.keep {
-        println!("kept: {}", arena.server.keep().await);
+        println!("kept: {}", arena.server.keep().await.expect("a database server"));
     }
-    if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    verdict.finish()
 }
 
 /// Verifies the table of the command, and returns what is wrong.
 async fn verify(arena: &Arena, url: &str) -> Vec<String> {
-    let empty_url = arena.server.new_place("undisturbed").await;
+    let empty_url = arena.server.create("undisturbed", false).await.admin;
     let empty = Database::connect(&empty_url).await;
     let dialect = dialect_of(&empty);
-    empty.execute((dialect.tables)(arena.mode)).await;
+    create_tables(&empty, arena.mode).await;
     let Arena { kafka, orders, mode, .. } = arena;
     Verification { brokers: kafka, kind: dialect.kind, orders: *orders, mode: *mode }
         .run(url, &empty_url)
@@ -190,8 +197,8 @@ async fn verify(arena: &Arena, url: &str) -> Vec<String> {
 }
 
 async fn run_repair(arguments: &Arguments) -> ExitCode {
-    let (kafka, rows) =
-        (KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB)), arguments.rows.unsigned_abs());
+    let kafka = KafkaCluster::start(KafkaOptions::one().heap_mb(HEAP_MB));
+    let rows = arguments.rows.unsigned_abs();
     match arguments.target {
         Target::Redis => {
             eprintln!("--repair needs --target postgres, mysql or sqlite");
@@ -204,7 +211,7 @@ async fn run_repair(arguments: &Arguments) -> ExitCode {
         }
         target => {
             let (kafka, server) = tokio::join!(kafka, start(target));
-            let url = server.new_place("repaired").await;
+            let url = server.create("repaired", false).await.admin;
             repair::run(&kafka, dialect_of(&Database::connect(&url).await).kind, &url, rows).await
         }
     }
@@ -225,7 +232,7 @@ async fn run_events(direction: Direction, arguments: &Arguments) -> ExitCode {
     events::run(&kafka, server.as_ref(), arguments.rows).await
 }
 
-/// The server that all contenders write to.
+/// Starts the server that all contenders write to.
 async fn start(target: Target) -> Server {
     match target {
         Target::Mysql => Server::Mysql(MysqlServer::start().await),
@@ -233,51 +240,25 @@ async fn start(target: Target) -> Server {
     }
 }
 
-/// What came of a contender.
+/// The results of one contender.
 struct Outcome {
     url: String,
     damage: Damage,
     /// Rows written twice before anything was frozen.
     doubled_by_kills: i64,
     books: Books,
-    /// With bad orders, of the command.
+    /// The dead letters of the command, in a run with bad orders.
     letters: Option<Letters>,
 }
 
 async fn contend(arena: &Arena, kind: Kind) -> Outcome {
     let contender = Contender::new(arena, kind).await;
     let (damage, doubled_by_kills) = damage::inflict(&contender).await;
-    let books =
-        Books::read(&contender.database, contender.dialect().sequences, arena.orders, arena.mode).await;
+    let books = Books::read(&contender.database, arena.orders, arena.mode).await;
     let letters = match contender.orders.with_bad() && kind == Kind::Oncesink {
         true => Some(Letters::read(&contender).await),
         false => None,
     };
     eprintln!("{kind}: {damage}; {books}");
     Outcome { url: contender.url.clone(), damage, doubled_by_kills, books, letters }
-}
-
-/// Everything that makes the run a failure, or void.
-fn faults(naive: &Outcome, unfenced: &Outcome, result: &Outcome, rows: i64) -> Vec<String> {
-    let mut faults = Vec::new();
-    for (name, outcome) in [("result", result), ("control naive", naive), ("control unfenced", unfenced)] {
-        faults.extend(outcome.damage.shortcomings().into_iter().map(|short| format!("{name}: {short}")));
-    }
-    faults.extend(result.books.faults(rows).into_iter().map(|fault| format!("result: {fault}")));
-    let letters = result.letters.iter().flat_map(Letters::faults);
-    faults.extend(letters.map(|fault| format!("dead letters: {fault}")));
-    let mut void = |holds: bool, what: &str| {
-        if !holds {
-            faults.push(format!("void: {what}"));
-        }
-    };
-    void(
-        naive.books.missing == 0,
-        "control naive lost rows, which its order cannot: its damage is not the one meant",
-    );
-    void(naive.books.doubled > 0, "control naive shows no duplicates: the kills did no harm");
-    void(unfenced.books.missing == 0, "control unfenced lost rows: its damage is not the one meant");
-    void(unfenced.doubled_by_kills == 0, "control unfenced did not survive the kills");
-    void(unfenced.books.doubled > 0, "control unfenced shows no duplicates: the thaws did no harm");
-    faults
 }

@@ -1,8 +1,10 @@
-//! The topic: orders of 300 bytes whose partition and place in it are in the record, so that each row tells which record it is. On demand one in a hundred
-//! is bad, most of them for whoever reads them, a few for the table alone.
+//! Produces orders of 300 bytes. Each contains its partition and its sequence number, so a row identifies its
+//! record. Optionally, one in a hundred is bad. Most of those have an invalid value, and a few violate a
+//! constraint.
 
 use std::time::Instant;
 
+use oncesink_test_support::driver::sql;
 use oncesink_test_support::kafka::{Kafka, Record};
 
 use crate::accounts;
@@ -17,43 +19,31 @@ const STEP: i64 = 5_000;
 /// How rows are written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Mode {
-    /// Every record a new row: no key could hide a duplicate.
+    /// Insert each record into a table without a key, so that duplicates are visible.
     #[default]
     Insert,
-    /// Each record's row by its key: a trigger counts how often a row was written, so that a duplicate shows all the same.
+    /// Upsert each record. A trigger counts the writes of each row, so that duplicates are visible.
     Upsert,
-    /// Each record's amount is added to the row of its account: a duplicate is money that nobody paid.
+    /// Add each amount to its account, so that a duplicate makes the total wrong.
     Add,
 }
 
 impl Mode {
-    /// The table in a SQLite file, and the view `written` that tells how often each order was.
-    pub(crate) const fn file_tables(self) -> &'static str {
-        match self {
-            Self::Add => accounts::TABLE,
-            Self::Insert => {
-                "CREATE TABLE orders (partition_id INTEGER, seq INTEGER, customer INTEGER, amount DECIMAL(12, 2), note TEXT);
-                 CREATE VIEW written AS SELECT partition_id, seq, COUNT(*) AS times, SUM(amount) AS amount FROM orders GROUP BY partition_id, seq;"
-            }
-            Self::Upsert => {
-                "CREATE TABLE orders (partition_id INTEGER NOT NULL, seq INTEGER NOT NULL, customer INTEGER, amount DECIMAL(12, 2), note TEXT,
-                                      times INTEGER NOT NULL DEFAULT 1, PRIMARY KEY (partition_id, seq));
-                 CREATE TRIGGER again AFTER UPDATE OF note ON orders FOR EACH ROW
-                 BEGIN UPDATE orders SET times = OLD.times + 1 WHERE rowid = NEW.rowid; END;
-                 CREATE VIEW written AS SELECT partition_id, seq, times, amount FROM orders;"
-            }
-        }
-    }
-
-    /// The command's keys for it.
-    pub(crate) const fn keys(self) -> &'static str {
-        match self {
+    /// Returns the sections of a sink that writes the orders in this mode, with further `options`.
+    pub(crate) fn sink(self, kind: &str, url: &str, options: &str) -> String {
+        let table = match self {
             Self::Insert => "",
+            Self::Upsert => sql::UPSERT_OPTIONS,
             Self::Add => accounts::KEYS,
-            Self::Upsert => {
-                "[sinks.orders.table]\nmode = \"upsert\"\nkey = [\"partition_id\", \"seq\"]\nkey_from = \"value\"\ndelete = \"none\"\n"
-            }
-        }
+        };
+        format!(
+            "[sinks.orders]
+             topics = [{TOPIC:?}]
+             target = {{ kind = {kind:?}, url = {url:?} }}
+             {options}
+             [sinks.orders.table]
+             {table}"
+        )
     }
 }
 
@@ -74,19 +64,19 @@ pub(crate) enum Fault {
     Refused,
 }
 
-/// Places of bad orders, in turns of so many; one in `REFUSED_EVERY` is for the table.
+/// One in `BAD_EVERY` orders is bad, and one in `REFUSED_EVERY` violates the constraint.
 const BAD_EVERY: i64 = 100;
 const REFUSED_EVERY: i64 = 5_000;
-/// One in a hundred of a million, exactly; the last order of some partitions is one of them.
+/// With this remainder, exactly 1 % of a million orders are bad, including the last of some partitions.
 const BAD_PLACE: i64 = 66;
 
 impl Orders {
-    /// Orders of one partition.
+    /// Returns the number of orders in a partition.
     pub(crate) fn of(self, partition: i32) -> i64 {
         share(self.total, partition)
     }
 
-    /// What is wrong with the order in this place of a partition, if anything.
+    /// Returns what is wrong with the order that has this sequence number, if anything.
     pub(crate) fn fault(self, seq: i64) -> Option<Fault> {
         match (self.bad, seq % BAD_EVERY, seq % REFUSED_EVERY) {
             (true, _, BAD_PLACE) => Some(Fault::Refused),
@@ -95,38 +85,38 @@ impl Orders {
         }
     }
 
-    /// The same as a condition on the place, for the database.
+    /// Returns the SQL condition that selects the bad orders.
     pub(crate) fn is_bad(self) -> String {
         format!("{} AND seq % {BAD_EVERY} = {BAD_PLACE}", self.bad)
     }
 
-    /// Places of a partition whose orders are good.
+    /// Returns the sequence numbers of the valid orders in a partition.
     pub(crate) fn good_places(self, partition: i32) -> impl Iterator<Item = i64> {
         (0..self.of(partition)).filter(move |seq| self.fault(*seq).is_none())
     }
 
-    /// Good orders of one partition.
+    /// Returns the number of valid orders in a partition.
     pub(crate) fn good(self, partition: i32) -> i64 {
         self.good_places(partition).count() as i64
     }
 
-    /// The place behind the last good order of a partition.
+    /// Returns the sequence number that follows the last valid order of a partition.
     pub(crate) fn end(self, partition: i32) -> i64 {
         self.good_places(partition).last().map_or(0, |seq| seq + 1)
     }
 
-    /// All good orders.
+    /// Returns the total number of valid orders.
     pub(crate) fn total_good(self) -> i64 {
         (0..PARTITIONS).map(|partition| self.good(partition)).sum()
     }
 
-    /// All orders with this fault.
+    /// Returns the total number of orders with this fault.
     pub(crate) fn total_of(self, fault: Fault) -> i64 {
         let places = (0..PARTITIONS).flat_map(|partition| 0..self.of(partition));
         places.filter(|seq| self.fault(*seq) == Some(fault)).count() as i64
     }
 
-    /// Whether there are bad ones.
+    /// Returns whether some orders are bad.
     pub(crate) fn with_bad(self) -> bool {
         self.bad
     }
@@ -137,13 +127,13 @@ impl Orders {
     }
 }
 
-/// What a partition gets of so many things that are dealt out in turns.
+/// Returns how many of `total` items a partition gets in a round-robin distribution.
 pub(crate) fn share(total: i64, partition: i32) -> i64 {
     let partitions = i64::from(PARTITIONS);
     total / partitions + i64::from(i64::from(partition) < total % partitions)
 }
 
-/// The amount of the order in this place.
+/// Returns the amount of the order with this sequence number.
 pub(crate) fn cents(seq: i64) -> i64 {
     seq % 9_973 + 1
 }
@@ -166,9 +156,10 @@ fn value(mode: Mode, partition: i32, seq: i64, fault: Option<Fault>) -> Vec<u8> 
     format!("{head}{}\"}}", "o".repeat(filler)).into_bytes()
 }
 
-/// Makes the topic and writes all orders, round after round over the partitions.
+/// Creates the topic, and fills its partitions evenly.
 pub(crate) async fn produce(kafka: &Kafka, mode: Mode, total: i64, bad: bool) -> Orders {
-    let (orders, begin) = (Orders { total, bad }, Instant::now());
+    let orders = Orders { total, bad };
+    let begin = Instant::now();
     kafka.create_topic(TOPIC, PARTITIONS, &[]).await;
     let longest = orders.of(0);
     for first in (0..longest).step_by(STEP as usize) {

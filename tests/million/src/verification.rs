@@ -4,10 +4,11 @@
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::database::Database;
-use oncesink_test_support::process::{Launch, Stream, program};
+use oncesink_test_support::driver::oncesink;
+use oncesink_test_support::process::{Launch, Stream};
 use serde_json::{Value, json};
 
-use crate::orders::{Mode, Orders, TOPIC};
+use crate::orders::{Mode, Orders};
 
 /// Far more than a million rows need on a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(900);
@@ -123,14 +124,8 @@ impl Verification<'_> {
         let policy = if self.orders.with_bad() { "dead-letter" } else { "stop" };
         // The members that were killed may still be in the group of the run.
         let group = if arguments[0] == "run" { "undisturbed" } else { "million" };
-        let file = format!(
-            "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{TOPIC:?}]\n\
-             group = {group:?}\non_bad_record = {policy:?}\ntarget = {{ kind = {:?}, url = {url:?} }}\n{}",
-            self.brokers,
-            self.kind,
-            self.mode.keys()
-        );
-        measure(Launch::new(program()).file("oncesink.toml", &file).args(arguments.iter().copied())).await
+        let sink = self.mode.sink(self.kind, url, &format!("group = {group:?}\non_bad_record = {policy:?}"));
+        measure(oncesink(self.brokers, "", "", &sink).args(arguments.iter().copied())).await
     }
 }
 

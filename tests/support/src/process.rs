@@ -169,9 +169,19 @@ impl Process {
 
     /// Returns the peak resident memory in MB, or `None` if the process has ended.
     pub fn peak_mb(&self) -> Option<f64> {
+        self.status_mb("VmHWM:")
+    }
+
+    /// Returns the current resident memory in MB without mapped files, such as the program's code. Returns
+    /// `None` if the process has ended.
+    pub fn anonymous_mb(&self) -> Option<f64> {
+        self.status_mb("RssAnon:")
+    }
+
+    fn status_mb(&self, label: &str) -> Option<f64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.pid())).ok()?;
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-        let kilobytes: f64 = peak.trim().strip_suffix(" kB")?.parse().ok()?;
+        let size = status.lines().find_map(|line| line.strip_prefix(label))?;
+        let kilobytes: f64 = size.trim().strip_suffix(" kB")?.parse().ok()?;
         Some(kilobytes / 1024.0)
     }
 

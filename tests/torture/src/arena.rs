@@ -1,4 +1,4 @@
-//! Everything that a fault works with: the servers, the instances, the controls, and what is known of the records.
+//! Everything that a fault works with: the servers, the instances, the controls and the ledgers of records.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::Dice;
 use oncesink_test_support::database::{Database, Session};
 use oncesink_test_support::disk::Disk;
+use oncesink_test_support::driver::{self, Crew, Urls, sql};
+pub(crate) use oncesink_test_support::driver::{PATIENCE, Server};
 use oncesink_test_support::events::usual;
 use oncesink_test_support::kafka::{ApiKey, KafkaCluster, KafkaOptions};
 use oncesink_test_support::mysql::MysqlServer;
@@ -14,7 +16,6 @@ use oncesink_test_support::postgres::PostgresServer;
 use oncesink_test_support::scrape::Http;
 use oncesink_test_support::sqlite::File;
 
-use crate::crew::{Crew, GROUP, SESSION};
 use crate::database::{self, Dialect, dialect};
 use crate::fault::Missed;
 use crate::ledger::Ledger;
@@ -22,126 +23,87 @@ use crate::outbox::{EVENTS, Outbox, RELAY_LEDGER};
 use crate::positions::Positions;
 use crate::rivals::Rivals;
 use crate::run::{Direction, Run, Target};
+use crate::settings::{GROUP, SESSION, Settings};
 use crate::watch::Watch;
 
-/// The topic that nearly everything is about, and the table that has its name.
+/// The main topic, and the name of its table.
 pub(crate) const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 6;
-/// A small one beside it, for what befalls one topic or one table of several.
+/// A small second topic, for faults that affect only one topic or table of a sink.
 pub(crate) const SECOND: &str = "refunds";
 const SECOND_PARTITIONS: i32 = 2;
-/// What the name of a topic's copy ends with.
+/// The suffix in the name of a topic's copy.
 pub(crate) const COPY: &str = ".copy";
-/// Of the topics that the command writes.
+/// The number of partitions in each topic that the command writes.
 const OUTPUT_PARTITIONS: i32 = 3;
-/// Far more than any step needs on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// A deadlock is found before the command's lock timeout of a second has passed; there is room for commits that do not wait for the disk.
+/// These settings detect a deadlock within the command's lock timeout of one second, and leave room for
+/// asynchronous commits in memory.
 const POSTGRES: [(&str, &str); 2] = [("deadlock_timeout", "600ms"), ("wal_buffers", "16MB")];
 
-/// Where the rows go.
-pub(crate) enum Server {
-    Postgres(PostgresServer),
-    Mysql(MysqlServer),
-    /// The folder that the file is in.
-    Sqlite(File),
-    /// From Kafka to Kafka.
-    None,
-}
-
-/// What an instance had and had said, and how far everything was written by then.
+/// A snapshot of an instance's partitions and of all stored offsets.
 #[derive(Default, Clone)]
 pub(crate) struct Holding {
     place: usize,
     pub(crate) partitions: Vec<i64>,
     stored: Vec<i64>,
-    /// Lines.
+    /// The number of lines that the instance had logged.
     pub(crate) said: usize,
 }
 
-/// The world of a run.
+/// The state of a run.
 pub(crate) struct Arena {
     pub(crate) run: Run,
-    pub(crate) crew: Crew,
+    pub(crate) crew: Crew<Settings>,
     pub(crate) rivals: Rivals,
     pub(crate) watch: Watch,
-    /// Of [`TOPIC`]. With an outbox [`RELAY_LEDGER`] stands for that topic everywhere, and [`SECOND`] has no partitions.
+    /// The ledger of [`TOPIC`]. With an outbox, [`RELAY_LEDGER`] replaces that topic everywhere, and
+    /// [`SECOND`] has no partitions.
     pub(crate) ledger: Arc<Ledger>,
-    /// Of [`SECOND`].
+    /// The ledger of [`SECOND`].
     pub(crate) second: Arc<Ledger>,
     pub(crate) outbox: Option<Outbox>,
     positions: Positions,
-    /// Past all proxies, by an account that may do everything.
+    /// The administrator's connections, which bypass all proxies.
     database: Option<Database>,
-    /// The same for a [`Session`].
+    /// The administrator's URL.
     pub(crate) admin: String,
     pub(crate) server: Server,
-    /// Where the rows are.
+    /// The disk that holds the rows.
     pub(crate) disk: Disk,
     pub(crate) kafka: KafkaCluster,
-    /// Whom overlapping faults befall, and what it had before them: while they last the database may not tell.
+    /// The instance that overlapping faults hit. The snapshot is taken beforehand, because the database may
+    /// be unavailable during the faults.
     pub(crate) marked: Option<Holding>,
     begin: Instant,
 }
 
-impl Server {
-    async fn start(target: Target, disk: &Disk) -> Self {
-        match target {
-            Target::Postgres => Self::Postgres(PostgresServer::start_on(disk, &POSTGRES).await),
-            Target::Mysql => Self::Mysql(MysqlServer::start().await),
-            Target::Sqlite => Self::Sqlite(File::new("torture")),
-            Target::Kafka => Self::None,
-        }
-    }
-
-    /// A place of its own: the command's, or a control's. Its URL for an ordinary account, where there is one, and for one that may do everything.
-    pub(crate) async fn place(&self, name: &str, direction: Direction) -> (String, String) {
-        let same = |url: String| (url.clone(), url);
-        match self {
-            Self::Postgres(server) => same(server.schema(name).await.url().to_owned()),
-            Self::Mysql(server) => {
-                let database = server.database(name).await;
-                if direction == Direction::Outbox {
-                    // A relay reads from a floor only where it may see the transactions of others.
-                    database
-                        .execute_as_root(&format!("GRANT PROCESS ON *.* TO '{}'@'%'", database.account()))
-                        .await;
-                }
-                (database.url().to_owned(), database.root_url())
-            }
-            Self::Sqlite(folder) => same(format!("sqlite://{}/{name}.db", folder.folder().display())),
-            Self::None => same(String::new()),
-        }
-    }
-
-    /// `host:port`; none of a file.
-    pub(crate) fn address(&self) -> Option<&str> {
-        match self {
-            Self::Postgres(server) => Some(server.address()),
-            Self::Mysql(server) => Some(server.address()),
-            Self::Sqlite(_) | Self::None => None,
-        }
+async fn start_server(target: Target, disk: &Disk) -> Server {
+    match target {
+        Target::Postgres => Server::Postgres(PostgresServer::start_on(disk, &POSTGRES).await),
+        Target::Mysql => Server::Mysql(MysqlServer::start().await),
+        Target::Sqlite => Server::Sqlite(File::new("torture")),
+        Target::Kafka => Server::None,
     }
 }
 
 impl Arena {
-    /// Starts everything but those who write the topic.
+    /// Starts everything except the producers.
     pub(crate) async fn open(run: Run) -> Self {
         let disk = Disk::new(dialect(run.target).map_or("", |dialect| dialect.files));
         let (kafka, server) = tokio::join!(
             KafkaCluster::start(KafkaOptions::three().network()),
-            Server::start(run.target, &disk)
+            start_server(run.target, &disk)
         );
         let [ledger, second] = topics(&kafka, run.direction).await;
-        let (url, admin) = server.place("torture", run.direction).await;
+        let Urls { ordinary: url, admin } =
+            server.create("torture", run.direction == Direction::Outbox).await;
         let database = tables(run, &admin).await;
-        // The producers and whoever looks on have a way of their own, on which nothing is broken.
+        // The producers and the observers connect directly, so network faults do not affect them.
         let brokers = kafka.network().bootstrap();
-        let mut crew = Crew::new(run, &brokers, &url, &disk);
-        let (code, lines) = crew.command("", &url, "migrate").run(PATIENCE).await;
-        assert_eq!(code, 0, "migrate: {lines:#?}");
+        let settings = Settings::new(run, &brokers, &url, &disk);
+        driver::migrate(settings.operator(&url)).await;
         let positions = match database.as_ref().zip(dialect(run.target)) {
             Some((database, dialect)) => {
                 database.execute(dialect.witness).await;
@@ -154,9 +116,8 @@ impl Arena {
             _ => None,
         };
         let rivals = Rivals::start(run, &brokers, &server, &admin).await;
-        for name in crew.names() {
-            crew.start(name);
-        }
+        let names = settings.names();
+        let crew = Crew::new(settings, names);
         let watch = Watch::start(&kafka, &positions, &[&ledger, &second]);
         let begin = Instant::now();
         let arena = Self {
@@ -192,34 +153,40 @@ impl Arena {
         self.outbox.as_ref().expect("a direction with an outbox")
     }
 
-    /// A text that stands in the statements that write or delete rows, and in no others.
+    /// Returns a text that occurs only in the statements that write or delete rows.
     pub(crate) fn writing(&self) -> &'static str {
         if self.outbox.is_some() { "DELETE " } else { self.dialect().writing }
     }
 
-    /// Since the beginning.
+    /// Returns the time since the start of the run.
     pub(crate) fn elapsed(&self) -> Duration {
         self.begin.elapsed()
     }
 
-    /// A line for whoever looks on.
+    /// Prints a progress message.
     pub(crate) fn say(&self, text: &str) {
         eprintln!("{:6.1} s  {text}", self.elapsed().as_secs_f64());
     }
 
     /// Waits until something holds.
     pub(crate) async fn until(&self, what: &str, holds: impl AsyncFn() -> bool) -> Result<(), Missed> {
-        let begin = Instant::now();
-        while !holds().await {
-            if begin.elapsed() > PATIENCE {
-                return Err(Missed(format!("not seen within {PATIENCE:?}: {what}")));
-            }
-            tokio::time::sleep(PAUSE).await;
-        }
-        Ok(())
+        driver::until(what, PAUSE, holds).await
     }
 
-    /// A session of somebody else in the command's place.
+    /// Returns how many attempts of the current processes have failed with this class of error.
+    pub(crate) async fn retries(&self, class: &str) -> f64 {
+        let mut sum = 0.0;
+        for process in self.crew.processes().filter(|process| process.is_running()) {
+            let scrape = async { Http::of(process).await.scrape().await };
+            // A frozen process accepts the connection, but does not respond.
+            if let Ok(scrape) = tokio::time::timeout(Duration::from_secs(2), scrape).await {
+                sum += scrape.sum("oncesink_retries_total", &[("class", class)]);
+            }
+        }
+        sum
+    }
+
+    /// Opens a session that acts as another user of the command's tables.
     pub(crate) async fn foreign(&self) -> Result<Session, Missed> {
         Session::open(&self.admin)
             .await
@@ -231,24 +198,24 @@ impl Arena {
         [Arc::clone(&self.ledger), Arc::clone(&self.second)]
     }
 
-    /// Stored offsets of [`TOPIC`] by partition; none while the database does not answer.
+    /// Returns the stored offsets of [`TOPIC`] by partition, or none while the database is unavailable.
     pub(crate) async fn stored(&self) -> Vec<i64> {
         self.stored_of(self.ledger.topic).await
     }
 
-    /// The same of any topic.
+    /// Like [`Self::stored`], for any topic.
     pub(crate) async fn stored_of(&self, topic: &str) -> Vec<i64> {
         let ledger = if topic == SECOND { &self.second } else { &self.ledger };
         let rows = self.positions.of(ledger).await.unwrap_or_default();
         rows.into_iter().map(|[_, stored]| stored).collect()
     }
 
-    /// Partitions of [`TOPIC`] that the instance at this place has; none while the database does not answer.
+    /// Returns the partitions of [`TOPIC`] that an instance owns, or none while the database is unavailable.
     pub(crate) async fn owned(&self, place: usize) -> Vec<i64> {
         self.owned_of(self.ledger.topic, place).await
     }
 
-    /// Those whose row names its process; without a database, those that it says to run.
+    /// Reads the owner from the offset rows or, without a database, from the instance's metrics.
     async fn owned_of(&self, topic: &str, place: usize) -> Vec<i64> {
         let process = &self.crew.running[place].process;
         let Some(database) = &self.database else {
@@ -257,12 +224,11 @@ impl Arena {
             let running = scrape.of("oncesink_partition_state", &labels);
             return running.filter_map(|sample| sample.labels.get("partition")?.parse().ok()).collect();
         };
-        let rows =
-            database.try_table::<1>(&database::owned_by(topic, process.pid())).await.unwrap_or_default();
+        let rows = database.try_table::<1>(&sql::owned_by(topic, process.pid())).await.unwrap_or_default();
         rows.into_iter().map(|[partition]| partition).collect()
     }
 
-    /// Waits until the instance at this place has partitions, of whichever topic. A relay may stand by instead.
+    /// Waits until an instance owns a partition of either topic. A relay may be on standby instead.
     pub(crate) async fn owns_some(&self, place: usize) -> Result<(), Missed> {
         if self.outbox.is_some() {
             self.is_member(place).await?;
@@ -276,12 +242,12 @@ impl Arena {
     async fn is_member(&self, place: usize) -> Result<(), Missed> {
         let sent = |api| self.kafka.network().requests(&self.crew.running[place].client, api);
         let beats = || sent(ApiKey::Heartbeat) + sent(ApiKey::ConsumerGroupHeartbeat);
-        // The first one may be of a membership that has ended.
+        // The first heartbeat may belong to an expired membership.
         let wanted = beats() + 2;
         self.until("an instance is in the group", async || beats() >= wanted).await
     }
 
-    /// What the instance at this place has now.
+    /// Returns a snapshot for an instance.
     pub(crate) async fn holding(&self, place: usize) -> Holding {
         if let Some(marked) = self.marked.as_ref().filter(|marked| marked.place == place) {
             return marked.clone();
@@ -290,15 +256,16 @@ impl Arena {
         Holding { place, partitions: self.owned(place).await, stored: self.stored().await, said }
     }
 
-    /// Waits until others go on with what an instance had of which the group hears nothing more.
+    /// Waits until other instances make progress with the partitions of an unresponsive one.
     pub(crate) async fn taken_over(&self, before: &Holding) -> Result<(), Missed> {
         if self.run.target == Target::Sqlite {
-            // There are no others: whether the group has given up on it, it says itself when it hears of the group again.
+            // There is no other instance. This one reports its expired session when it reaches the group
+            // again.
             tokio::time::sleep(SESSION * 3 / 2).await;
             return Ok(());
         }
         if self.run.target == Target::Kafka {
-            // It cannot be asked what it has.
+            // The unresponsive instance cannot report its partitions.
             self.all_owned_without(Some(before.place)).await?;
             return self.all_go_on().await.map(drop);
         }
@@ -311,7 +278,7 @@ impl Arena {
         self.until("others go on with the partitions of an instance that is silent", taken_over).await
     }
 
-    /// An instance that has partitions of [`TOPIC`]: the group may have given one of them those of the small topic only.
+    /// Chooses an instance that owns a partition of [`TOPIC`]. Some may own only those of the second topic.
     pub(crate) async fn pick(&self, dice: &mut Dice) -> Result<usize, Missed> {
         if let Some(marked) = &self.marked {
             return Ok(marked.place);
@@ -345,7 +312,8 @@ impl Arena {
         self.until("every partition has a running owner", all).await
     }
 
-    /// Waits until every partition of [`TOPIC`] has written more than by now; gives the offsets of now, which are certain to their owners then.
+    /// Waits until every partition of [`TOPIC`] has advanced. Returns the earlier offsets, which their owners
+    /// then know to be committed.
     pub(crate) async fn all_go_on(&self) -> Result<Vec<i64>, Missed> {
         let before = self.stored().await;
         let more = async || {
@@ -355,7 +323,7 @@ impl Arena {
         self.until("all partitions go on", more).await.map(|()| before)
     }
 
-    /// Which process has each partition of [`TOPIC`].
+    /// Returns the process id of the owner of each partition of [`TOPIC`].
     pub(crate) async fn owners(&self) -> BTreeMap<i64, u32> {
         let mut owners = BTreeMap::new();
         for (place, instance) in self.crew.running.iter().enumerate() {
@@ -365,8 +333,8 @@ impl Arena {
         owners
     }
 
-    /// Waits until events in this database tell that these partitions of [`TOPIC`] went back, from here or from farther on. One that went to another process meanwhile is
-    /// left out: he has never known that it had been farther.
+    /// Waits until the event log records a rewind for each partition in `lost`, from at least the given
+    /// offset. A reassigned partition is exempt, because its new owner never knew the higher offset.
     pub(crate) async fn told(
         &self,
         database: &Database,
@@ -378,7 +346,7 @@ impl Arena {
             for (partition, was) in lost {
                 let tells = events.iter().any(|[of, from, _]| of == partition && from >= was);
                 let owner = owners.get(partition).copied().unwrap_or_default();
-                let still = database.try_table::<1>(&database::owned_by(TOPIC, owner)).await;
+                let still = database.try_table::<1>(&sql::owned_by(TOPIC, owner)).await;
                 if !tells && still.is_ok_and(|still| still.contains(&[*partition])) {
                     return false;
                 }
@@ -388,7 +356,7 @@ impl Arena {
         self.until("events tell of every offset that went back", told).await
     }
 
-    /// Waits until all that counts by now is written.
+    /// Waits until all records that have been committed so far are written.
     pub(crate) async fn all_written(&self) -> Result<(), Missed> {
         if let Some(outbox) = &self.outbox {
             let versions = outbox.application.versions().await;
@@ -411,7 +379,7 @@ impl Arena {
     }
 }
 
-/// Makes the topics; gives the ledgers of those that the instances read.
+/// Creates the topics, and returns the ledgers of those that the instances read.
 async fn topics(kafka: &KafkaCluster, direction: Direction) -> [Arc<Ledger>; 2] {
     let ledger = |(topic, partitions)| Arc::new(Ledger::new(topic, partitions, direction));
     if Direction::TO_KAFKA.contains(&direction) {
@@ -431,7 +399,7 @@ async fn topics(kafka: &KafkaCluster, direction: Direction) -> [Arc<Ledger>; 2] 
     read.map(ledger)
 }
 
-/// Makes the tables that `migrate` does not.
+/// Creates the tables that `migrate` does not create.
 pub(crate) async fn tables(run: Run, url: &str) -> Option<Database> {
     let dialect = dialect(run.target)?;
     let database = Database::connect(url).await;
@@ -442,7 +410,7 @@ pub(crate) async fn tables(run: Run, url: &str) -> Option<Database> {
         database.execute(usual::TABLE).await;
     } else {
         for topic in [TOPIC, SECOND] {
-            database.execute(&dialect.table(topic, run.mode)).await;
+            dialect.create_table(&database, topic, run.mode).await;
         }
     }
     Some(database)

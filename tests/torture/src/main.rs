@@ -1,10 +1,10 @@
-//! `torture [--direction sink|inbox|outbox|kafka] [--target postgres|mysql|sqlite] [--mode insert|upsert] [--protocol cooperative|consumer] [--minutes N] [--seed S]`: the real command between real servers,
-//! three brokers and a database, while what is around it breaks by a schedule that the seed fixes; and programs of the usual kind beside it, which must fail.
+//! Runs the command between three brokers and a database, and injects faults by a schedule that a seed
+//! determines. Conventional programs, the controls, suffer the same faults.
 //!
-//! Exits 0 only if every planned fault was carried out, each partition's rows are its records that count, once and in order, none stood still, and the controls failed.
+//! The program exits with 0 only if every planned fault happened, each committed record was written once and
+//! in order, no partition stalled, and the controls wrote duplicates.
 
 mod arena;
-mod crew;
 mod database;
 mod fault;
 mod ledger;
@@ -16,6 +16,7 @@ mod report;
 mod rivals;
 mod run;
 mod schedule;
+mod settings;
 mod verdict;
 mod watch;
 
@@ -41,27 +42,30 @@ use crate::schedule::{Blow, Planned, Schedule};
 #[derive(Parser)]
 #[command(after_help = kinds())]
 struct Arguments {
-    /// From where to where.
+    /// The kind of pipeline.
     #[arg(long, value_enum, default_value_t)]
     direction: Direction,
-    /// Where the rows go, or the outbox is.
+    /// The database that holds the rows or the outbox.
     #[arg(long, value_enum, default_value_t, default_value_if("direction", "kafka", "kafka"))]
     target: Target,
-    /// How they are written.
+    /// How rows are written.
     #[arg(long, value_enum, default_value_t)]
     mode: Mode,
-    /// How the group shares partitions out.
+    /// The rebalance protocol of the consumer group.
     #[arg(long, value_enum, default_value_t)]
     protocol: Protocol,
-    /// How long damage is done, at least 2; all kinds of it from 10 on.
+    /// How long faults are injected. The minimum is 2, and all kinds of fault occur from 10 on.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(2..))]
     minutes: u32,
-    /// Fixes the schedule; by default another one each time.
+    /// Determines the schedule. By default, each run has a new seed.
     #[arg(long)]
     seed: Option<u64>,
-    /// These kinds of faults, with commas between them, each once and in this order, however long that takes. `A+B`: B while A is in force.
+    /// Injects each of these comma-separated faults once, in order. `A+B` injects B during A.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
+    /// Sets the option `connections` of the sink, which has four writers in each process.
+    #[arg(long)]
+    connections: Option<u32>,
     #[command(subcommand)]
     role: Option<Role>,
 }
@@ -71,12 +75,12 @@ enum Role {
     /// One of the control programs, as a process of its own.
     #[command(hide = true)]
     Control(control::Arguments),
-    /// One of those that write to Kafka.
+    /// A control that writes to Kafka.
     #[command(hide = true)]
     Usual(usual::Arguments),
 }
 
-/// Does what the command line says.
+/// Runs the program with the arguments of this process.
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
     match &arguments.role {
@@ -84,9 +88,10 @@ pub fn main() -> ExitCode {
         Some(Role::Usual(usual)) => return usual.run(),
         None => {}
     }
-    let Arguments { direction, target, mode, protocol, minutes, seed, ref only, .. } = arguments;
+    let Arguments { direction, target, mode, protocol, minutes, connections, seed, ref only, .. } = arguments;
     let now = || SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-    let (seed, run) = (seed.unwrap_or_else(now), Run { direction, target, mode, protocol, minutes });
+    let seed = seed.unwrap_or_else(now);
+    let run = Run { direction, target, mode, protocol, minutes, connections };
     let schedule = match run.checked().and_then(|run| chosen(only, run)) {
         Ok(chosen) if chosen.is_empty() => Schedule::new(seed, run, KINDS),
         Ok(chosen) => Schedule::one_after_the_other(Dice::new(seed), &chosen),
@@ -101,13 +106,13 @@ pub fn main() -> ExitCode {
     runtime.block_on(torture(schedule, Report::new(seed, run, only.is_empty())))
 }
 
-/// All names, for a person.
+/// Lists the names of all faults.
 fn kinds() -> String {
     let names: Vec<&str> = KINDS.iter().map(|kind| kind.name()).collect();
     format!("Kinds of faults: {}", names.join(", "))
 }
 
-/// The blows of these names, as far as the run can take them.
+/// Looks up the faults of `--only`, and checks that they apply to this run.
 fn chosen(names: &[String], run: Run) -> Result<Vec<Blow>, String> {
     let kind = |name: &str| {
         let found = KINDS.iter().copied().find(|kind| kind.name() == name);
@@ -170,7 +175,7 @@ async fn torture(schedule: Schedule, mut report: Report) -> ExitCode {
     report.end()
 }
 
-/// All steps of a fault, and of the one that strikes while it is in force; they are healed whatever came of the others.
+/// Runs all steps of a fault, and of the one that overlaps it. Both are healed even if a step fails.
 async fn carry_out(planned: &Planned, arena: &mut Arena) -> Result<(), Missed> {
     let (Blow { kind, meanwhile }, mut dice) = (planned.blow, planned.dice.clone());
     let mut fault = kind.make(dice.clone());
@@ -194,13 +199,13 @@ async fn carry_out(planned: &Planned, arena: &mut Arena) -> Result<(), Missed> {
     done
 }
 
-/// Strikes until it is seen.
+/// Injects a fault, and waits until it has had its effect.
 async fn begin(fault: &mut dyn Fault, arena: &mut Arena) -> Result<(), Missed> {
     caught(fault.strike(arena)).await?;
     caught(fault.seen(arena)).await
 }
 
-/// What is reached by panicking helpers of tests is missed, not the end of the run.
+/// Turns a panic in a test helper into a missed step, so that the run still ends with a report.
 async fn caught<T>(step: impl Future<Output = Result<T, Missed>>) -> Result<T, Missed> {
     let words = |panic: Box<dyn Any + Send>| {
         let text = panic.downcast_ref::<String>().cloned();

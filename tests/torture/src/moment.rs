@@ -1,8 +1,10 @@
-//! At which moment of its work an instance is hit: its proxy, or the network to the brokers, holds the message that makes the moment, so that the instance is there for as long as one likes.
+//! The moment at which a fault hits an instance. A proxy holds the message that marks this moment, so the
+//! instance stays there as long as necessary.
 
 use oncesink_test_support::Dice;
+use oncesink_test_support::driver::faults;
 use oncesink_test_support::kafka::ApiKey;
-use oncesink_test_support::proxy::{Action, Point, Seen};
+use oncesink_test_support::proxy::{Action, Point};
 
 use crate::arena::Arena;
 use crate::fault::Missed;
@@ -11,17 +13,17 @@ use crate::run::Direction;
 /// A moment in the life of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Moment {
-    /// Whenever it comes.
+    /// Any moment.
     Any,
-    /// Everything is fetched and gathered; its first statement has not reached the server.
+    /// The batch is complete, but its first statement has not reached the server.
     Begin,
-    /// Its offsets are about to move: nothing is locked yet.
+    /// The offsets are about to be updated, and nothing is locked yet.
     Advance,
-    /// Its offsets have moved, its rows are on their way.
+    /// The offsets are updated, and the rows are on their way.
     Rows,
     /// COMMIT is on its way.
     Commit,
-    /// COMMIT is done, and nobody has heard of it.
+    /// COMMIT has succeeded, but its response has not arrived.
     Committed,
     /// This request of a Kafka transaction is on its way.
     Request(ApiKey),
@@ -42,7 +44,7 @@ impl Moment {
         Self::Request(ApiKey::EndTxn),
     ];
 
-    /// One of them; under another fault any, for an instance may not come to a certain one.
+    /// Chooses a moment at random. During another fault, an instance might never reach a particular one.
     pub(crate) fn choose(arena: &Arena, dice: &mut Dice) -> Self {
         match arena.run.direction {
             _ if arena.marked.is_some() => Self::Any,
@@ -74,15 +76,10 @@ impl Moment {
         }
         let Some(proxy) = &arena.crew.running[place].proxy else { return Ok(()) };
         let Some((point, action)) = self.fault(arena.writing()) else { return Ok(()) };
-        let count = |seen: Seen| seen.held + seen.stalls;
-        let before = count(proxy.seen());
-        proxy.arm(point, action);
-        let reached = arena.until(&what, async || count(proxy.seen()) > before).await;
-        proxy.disarm();
-        reached
+        faults::inject(proxy, point, action).await.map_err(|missed| Missed(format!("{missed} ({what})")))
     }
 
-    /// Lets what was held reach the server; a session that was stalled is closed.
+    /// Releases the held message, and closes a stalled session.
     pub(crate) fn over(self, arena: &Arena, place: usize) {
         if let Some(snare) = arena.crew.running[place].held.take() {
             snare.release();

@@ -10,7 +10,7 @@ use oncesink_test_support::events::{Count, numbers};
 use oncesink_test_support::kafka::{Ended, KafkaCluster};
 use oncesink_test_support::scrape::Http;
 
-use crate::arena::{Arena, COPY, Server};
+use crate::arena::{Arena, COPY};
 use crate::fault::Missed;
 use crate::ledger::{Chapter, Ledger};
 use crate::outbox::{EVENTS, TABLE};
@@ -68,7 +68,8 @@ impl Report {
             self.failed(format!("judging: {missed}"));
         }
         if !self.failures.is_empty() {
-            let logs: Vec<(String, String)> = arena.crew.logs().chain(server_log(&arena.server)).collect();
+            let server_log = arena.server.log().map(|log| ("database".to_owned(), log));
+            let logs: Vec<(String, String)> = arena.crew.logs().chain(server_log).collect();
             self.keep(&logs, &arena.kafka);
         }
     }
@@ -105,7 +106,7 @@ impl Report {
         }
         self.balance(arena).await;
         for place in 0..arena.crew.running.len() {
-            if let Err(missed) = arena.crew.ends_well(place).await {
+            if let Err(missed) = arena.crew.stop(place).await {
                 self.failed(format!("at the end: {missed}"));
             }
         }
@@ -305,13 +306,4 @@ async fn correct(arena: &Arena) {
             "kafka: {told_otherwise} records of transactions ended otherwise than their producers were told"
         );
     }
-}
-
-fn server_log(server: &Server) -> Option<(String, String)> {
-    let text = match server {
-        Server::Postgres(server) => server.log(),
-        Server::Mysql(server) => server.log(),
-        Server::Sqlite(_) | Server::None => return None,
-    };
-    Some(("database".to_owned(), text))
 }

@@ -1,5 +1,5 @@
-//! The controls: programs of the usual kind on the same records or events, with tables or a topic of their own. What is done to instances of the command is done to them, and they must fail, or
-//! the damage was none.
+//! The controls are conventional programs that write the same records to their own tables or topic. They
+//! suffer the same faults as the command. Unless they write duplicates, the run proves nothing.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -7,48 +7,52 @@ use std::time::{Duration, Instant};
 
 use oncesink_test_support::control::{self, Arguments};
 use oncesink_test_support::database::Database;
+use oncesink_test_support::driver::{Server, Urls, migrate, oncesink, sql};
 use oncesink_test_support::events::{numbers, usual};
 use oncesink_test_support::kafka::Kafka;
-use oncesink_test_support::process::{Launch, Line, Process, program};
+use oncesink_test_support::process::{Launch, Line, Process};
 use tokio::task::JoinHandle;
 
-use crate::arena::{PATIENCE, Server, TOPIC, tables};
+use crate::arena::{TOPIC, tables};
 use crate::run::{Direction, Mode, Run};
-use crate::{crew, database};
+use crate::{database, settings};
 
-/// Shorter than the command's, so that whoever freezes an instance long enough has frozen these for long enough.
+/// This is shorter than the command's session timeout, so every freeze also expires a control's session.
 const SESSION_MS: u64 = 3_000;
-/// They write in small steps with pauses: so they are in the midst of what they have fetched nearly whenever something is done to them, and seldom in a transaction, whose locks
-/// would keep the next owner away.
+/// The controls write small transactions with pauses. A fault then usually finds fetched records that are not
+/// written yet, and rarely an open transaction whose locks would block the next owner.
 const ROWS: usize = 20;
 const SPREAD_MS: u64 = 2_000;
-/// They are frozen at the beginning of so many rows, which come with every burst of the producers: enough for the next owner to get to those that are left.
+/// A control is frozen when it starts writing this many rows, which every burst of the producers supplies.
+/// Enough of them then remain for the next owner to write too.
 const WORTH_FREEZING: usize = 10 * ROWS;
 const FREEZE_WITHIN: Duration = Duration::from_secs(15);
 const OVERTAKEN_WITHIN: Duration = Duration::from_secs(30);
-/// Of one that writes to Kafka: between publishing and noting it, and how long a kill waits for that.
+/// A control that writes to Kafka pauses this long before it records what it has published. A kill waits up
+/// to `KILL_WITHIN` for that pause.
 const PAUSE_MS: u64 = 500;
 const KILL_WITHIN: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// Names by which they have their partitions back at once.
+/// The controls are static members, so they get their partitions back at once.
 const NAMES: [&str; 2] = ["a", "b"];
 
 /// One control program.
 struct Rival {
     kind: &'static str,
-    /// Of its processes, which are their `client.id` too.
+    /// The names of its processes, which are also their `client.id`.
     names: &'static [&'static str],
     launch: Box<dyn Fn(&str) -> Launch + Send + Sync>,
-    /// None where it writes to Kafka.
+    /// This is `None` for a control that writes to Kafka.
     database: Option<Database>,
     processes: Mutex<Vec<Process>>,
-    /// What the last one said that ended.
+    /// The output of the last process that exited.
     last_words: Mutex<String>,
-    /// Counts the rows of the partitions that a frozen one had, and how many there were when it was frozen.
+    /// A query that counts the rows of a frozen process's partitions, and its result at the time of the
+    /// freeze.
     frozen: Mutex<(String, i64)>,
 }
 
-/// All of them.
+/// All controls of a run.
 pub(crate) struct Rivals {
     all: Vec<Arc<Rival>>,
     tending: Vec<JoinHandle<()>>,
@@ -60,7 +64,7 @@ pub(crate) struct Account {
     pub(crate) kind: &'static str,
     pub(crate) rows: i64,
     pub(crate) doubled: i64,
-    /// What the last of its processes said that ended.
+    /// The output of the last process that exited.
     pub(crate) last_words: String,
 }
 
@@ -85,9 +89,9 @@ impl Rival {
 
     /// A consumer that writes rows.
     async fn consumer(kind: &'static str, run: Run, brokers: &str, server: &Server) -> Arc<Self> {
-        let (url, _) = server.place(kind, run.direction).await;
+        let url = server.create(kind, false).await.ordinary;
         let database = Database::connect(&url).await;
-        database.execute(&database::dialect(run.target).expect("a database").table(TOPIC, run.mode)).await;
+        database::dialect(run.target).expect("a database").create_table(&database, TOPIC, run.mode).await;
         database.execute(control::OFFSETS).await;
         let arguments = Arguments {
             kind: kind.to_owned(),
@@ -107,22 +111,17 @@ impl Rival {
     /// The command itself, without `dedupe`.
     async fn plain_sink(run: Run, brokers: &str, server: &Server) -> Arc<Self> {
         let run = Run { direction: Direction::Sink, ..run };
-        let (url, admin) = server.place("plain", run.direction).await;
+        let Urls { ordinary: url, admin } = server.create("plain", false).await;
         let database = tables(run, &admin).await;
-        let file = format!(
-            "[kafka]\nbrokers = \"{brokers}\"\nclient.id = \"a\"\ngroup.instance.id = \"a\"\n[http]\nlisten = \"127.0.0.1:0\"\n\
-             {}[sinks.orders.batch]\nlinger = \"1 s\"\n",
-            crew::work(run, "plain", &format!("kind = \"{}\", url = \"{url}\"", run.target))
-        );
-        let command = move |verb| {
-            Launch::new(program()).file("oncesink.toml", &file).args(["--config", "oncesink.toml", verb])
-        };
-        let (code, lines) = command("migrate").run(PATIENCE).await;
-        assert_eq!(code, 0, "migrate: {lines:#?}");
-        Self::start("without dedupe", &["a"], database, move |_| command("run"))
+        let target = format!("kind = '{}', url = {url:?}", run.target);
+        let section = settings::section(run, "plain", &target) + "[sinks.orders.batch]\nlinger = '1 s'";
+        let brokers = brokers.to_owned();
+        let command = move || oncesink(&brokers, "a", "client.id = 'a'", &section);
+        migrate(command()).await;
+        Self::start("without dedupe", &["a"], database, move |_| command().arg("run"))
     }
 
-    /// One that writes to Kafka.
+    /// A control that writes to Kafka.
     fn usual(kind: &'static str, brokers: &str, source: &str) -> Arc<Self> {
         let arguments =
             usual::Arguments { brokers: brokers.to_owned(), source: source.to_owned(), pause: PAUSE_MS };
@@ -133,7 +132,8 @@ impl Rival {
         what(&self.processes()[place % self.names.len()])
     }
 
-    /// Waits until a process says that it is at so many records. One that has just been started, or has no partition, gets nothing: then it is hit as it is.
+    /// Waits until a process starts writing at least `least` records. It gives up after `within`, because the
+    /// process may have no partitions.
     async fn at_work(&self, place: usize, least: usize, within: Duration) {
         let rows = |line: &Line| line.text.strip_prefix(control::WRITING)?.parse::<usize>().ok();
         let written = |process: &Process| {
@@ -145,7 +145,7 @@ impl Rival {
         }
     }
 
-    /// All that it has written, and how much of that for the first time.
+    /// Returns the number of rows or records, with and without duplicates.
     async fn written(&self, kafka: &Kafka) -> [i64; 2] {
         if let Some(database) = &self.database {
             let [rows, once] = database::CONTROL;
@@ -160,7 +160,7 @@ impl Rival {
         self.processes.lock().expect("the controls' lock")
     }
 
-    /// What this query counts; 0 while the database does not answer.
+    /// Returns the result of a count, or 0 while the database is unavailable.
     async fn rows(&self, query: &str) -> i64 {
         self.integers(query).await.first().copied().unwrap_or(0)
     }
@@ -170,7 +170,7 @@ impl Rival {
         database.try_table::<1>(query).await.unwrap_or_default().into_flattened()
     }
 
-    /// Starts again whoever has ended: of a kill, or of an error of the database.
+    /// Restarts each process that has exited after a kill or a database error.
     async fn tend(self: Arc<Self>) {
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
@@ -185,7 +185,7 @@ impl Rival {
 }
 
 impl Rivals {
-    /// Starts all; `url` is the command's place.
+    /// Starts the controls. `url` is that of the command's database.
     pub(crate) async fn start(run: Run, brokers: &str, server: &Server, url: &str) -> Self {
         let all = match run.direction {
             Direction::Sink => vec![
@@ -200,25 +200,25 @@ impl Rivals {
         Self { all, tending }
     }
 
-    /// Does something to one process of each.
+    /// Applies an action to one process of each control.
     pub(crate) fn each(&self, place: usize, what: impl Fn(&Process)) {
         for rival in &self.all {
             rival.with(place, &what);
         }
     }
 
-    /// The same to every process of each.
+    /// Applies an action to every process of each control.
     pub(crate) fn all(&self, what: impl Fn(&Process)) {
         (0..NAMES.len()).for_each(|place| self.each(place, &what));
     }
 
-    /// The `client.id` of those at a place.
+    /// Returns the `client.id` of the processes with this index.
     pub(crate) fn client(&self, place: usize) -> &'static str {
         let names = self.all[0].names;
         names[place % names.len()]
     }
 
-    /// Kills one process of each.
+    /// Kills one process of each control.
     pub(crate) async fn kill(&self, place: usize) {
         for rival in &self.all {
             if rival.database.is_none() {
@@ -228,13 +228,13 @@ impl Rivals {
         }
     }
 
-    /// Those that a freeze can harm: they have a process to take over.
+    /// Returns the controls that a freeze can harm, because they have a second process that takes over.
     fn pairs(&self) -> impl Iterator<Item = &Arc<Rival>> {
         self.all.iter().filter(|rival| rival.names.len() > 1)
     }
 
-    /// Freezes one process of each pair that has just begun to write much that it had fetched. One that writes to Kafka has nobody to take over,
-    /// and is killed and replaced instead.
+    /// Freezes one process of each pair as it starts writing a large fetch. A control that writes to Kafka
+    /// has a single process, which is killed instead.
     pub(crate) async fn freeze(&self, place: usize) {
         if self.all.iter().all(|rival| rival.database.is_none()) {
             return self.kill(place).await;
@@ -245,9 +245,8 @@ impl Rivals {
                 process.freeze();
                 process.pid()
             });
-            let had = format!("SELECT partition_id FROM kafka_offsets WHERE owner = 'control/{pid}'");
-            let had = rival.integers(&had).await;
-            // None is called -1: a list must not be empty.
+            let had = rival.integers(&sql::owned_by(TOPIC, pid)).await;
+            // The -1 below keeps the list from being empty.
             let had: String = had.iter().map(|partition| format!(", {partition}")).collect();
             let rows = format!("SELECT count(*) FROM {TOPIC} WHERE partition_id IN (-1{had})");
             let before = rival.rows(&rows).await;
@@ -255,12 +254,12 @@ impl Rivals {
         }
     }
 
-    /// Waits until others have written much of what frozen ones had fetched.
+    /// Waits until the new owners have written many of the records that the frozen processes had fetched.
     pub(crate) async fn overtaken(&self) {
         let begin = Instant::now();
         for rival in self.pairs() {
             let (rows, before) = rival.frozen.lock().expect("the controls' lock").clone();
-            // It may have had no partition, or nobody beside it, or no database: then it wakes up as it is.
+            // The wait is limited, because there may be no partition, no successor or no database.
             while rival.rows(&rows).await < before + WORTH_FREEZING as i64
                 && begin.elapsed() < OVERTAKEN_WITHIN
             {
@@ -282,11 +281,11 @@ impl Rivals {
         None
     }
 
-    /// Ends them and counts their rows.
+    /// Stops the controls and counts their rows.
     pub(crate) async fn end(&mut self, kafka: &Kafka) -> Vec<Account> {
         for task in self.tending.drain(..) {
             task.abort();
-            // Cancelled, or it would start them again.
+            // The task must have ended, or it would restart the processes.
             let _ = task.await;
         }
         let mut accounts = Vec::new();

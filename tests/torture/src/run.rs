@@ -1,8 +1,8 @@
-//! What was asked for: the words of the command line that a schedule depends on.
+//! The command-line options of a run.
 
 use std::fmt;
 
-/// From where to where.
+/// The kind of pipeline.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Direction {
     /// From topics into tables.
@@ -23,31 +23,31 @@ impl Direction {
     pub(crate) const TO_TABLES: &[Self] = &[Self::Sink, Self::Inbox];
 }
 
-/// Where the rows go, or the outbox is.
+/// The database that holds the rows or the outbox.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Target {
     #[default]
     Postgres,
-    /// MariaDB.
+    /// MySQL or MariaDB.
     Mysql,
-    /// One process a file: nobody takes over.
+    /// A file has a single process, so no other instance takes over.
     Sqlite,
-    /// No database: of [`Direction::Kafka`].
+    /// The target of [`Direction::Kafka`], which has no database.
     #[value(hide = true)]
     Kafka,
 }
 
-/// How they are written.
+/// How rows are written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Mode {
-    /// Every record a new row: no key could hide a duplicate.
+    /// Insert each record into a table without a key, so that duplicates are visible.
     #[default]
     Insert,
-    /// Each record's row by its key: a trigger counts how often a row was written, so that a duplicate shows all the same.
+    /// Upsert each record. A trigger counts the writes of each row, so that duplicates are visible.
     Upsert,
 }
 
-/// How the group shares the partitions out.
+/// The rebalance protocol of the consumer group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Protocol {
     /// The classic one, with cooperative-sticky.
@@ -64,12 +64,14 @@ pub(crate) struct Run {
     pub(crate) target: Target,
     pub(crate) mode: Mode,
     pub(crate) protocol: Protocol,
-    /// How long damage is done.
+    /// How long faults are injected.
     pub(crate) minutes: u32,
+    /// The option `connections` of the sink.
+    pub(crate) connections: Option<u32>,
 }
 
 impl Run {
-    /// Itself, if its words go together.
+    /// Checks that the options can be combined.
     pub(crate) fn checked(self) -> Result<Self, String> {
         let Self { direction, target, mode, .. } = self;
         if (direction == Direction::Kafka) != (target == Target::Kafka)
@@ -80,7 +82,14 @@ impl Run {
         if Direction::TO_KAFKA.contains(&direction) && mode != Mode::Insert {
             return Err(format!("--direction {direction} writes no table: leave --mode out"));
         }
+        if self.connections.is_some() && (direction == Direction::Outbox || !self.has_database_server()) {
+            return Err("--connections needs a sink that writes to postgres or mysql".into());
+        }
         Ok(self)
+    }
+
+    pub(crate) fn has_database_server(self) -> bool {
+        matches!(self.target, Target::Postgres | Target::Mysql)
     }
 }
 

@@ -154,6 +154,7 @@ mod tests {
         mode: Mode::Insert,
         protocol: Protocol::Cooperative,
         minutes: 3,
+        connections: None,
     };
 
     fn all_runs(minutes: u32) -> impl Iterator<Item = Run> {

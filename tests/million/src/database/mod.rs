@@ -1,76 +1,69 @@
-//! The database that a contender writes to, and everything of its SQL: one text a question for each kind, so that what is asked reads the same everywhere.
+//! The tables of a contender, and the queries that differ between Postgres and MySQL.
 
 pub(crate) mod mysql;
 pub(crate) mod postgres;
 
 use oncesink_test_support::database::Database;
-use oncesink_test_support::mysql::MysqlServer;
-use oncesink_test_support::postgres::PostgresServer;
+use oncesink_test_support::driver::{Server, sql};
 
+use crate::accounts;
 use crate::contender::Kind;
-use crate::orders::Mode;
+use crate::orders::{Mode, TOPIC};
 
-/// A server of our own.
-pub(crate) enum Server {
-    Postgres(PostgresServer),
-    Mysql(MysqlServer),
-}
-
-impl Server {
-    /// Where this contender's tables are to be: the command's in the first place that one looks at, a control's in one of its own.
-    pub(crate) async fn place(&self, kind: Kind) -> String {
-        match (self, kind) {
-            (Self::Postgres(server), Kind::Oncesink) => server.url().to_owned(),
-            (Self::Postgres(_), _) => self.new_place(&format!("control_{kind}")).await,
-            (Self::Mysql(_), _) => self.new_place(&kind.to_string()).await,
-        }
-    }
-
-    /// Creates an empty schema or database, and returns its URL.
-    pub(crate) async fn new_place(&self, name: &str) -> String {
-        match self {
-            Self::Postgres(server) => server.schema(name).await.url().to_owned(),
-            Self::Mysql(server) => mysql::place(server, name).await,
-        }
-    }
-
-    /// Lets the server outlive this process; says where it is.
-    pub(crate) async fn keep(self) -> String {
-        match self {
-            Self::Postgres(server) => server.keep().await,
-            Self::Mysql(server) => server.keep().await,
-        }
+/// Returns the URL of an empty schema or database for a contender. On Postgres, the command gets the default
+/// schema, so that its tables are easy to find after `--keep`.
+pub(crate) async fn url_for(server: &Server, kind: Kind) -> String {
+    match (server, kind) {
+        (Server::Postgres(server), Kind::Oncesink) => server.url().to_owned(),
+        _ => server.create(&format!("million_{kind}"), false).await.admin,
     }
 }
 
-/// What a kind of database is asked, in its own SQL.
+/// Creates the table `orders`. Unless it holds sums, the view `written` shows how often each order was written.
+pub(crate) async fn create_tables(database: &Database, mode: Mode) {
+    let view = match mode {
+        Mode::Add => return database.execute(accounts::TABLE).await,
+        Mode::Upsert => "SELECT partition_id, seq, times, amount FROM orders",
+        Mode::Insert => {
+            "SELECT partition_id, seq, count(*) AS times, sum(amount) AS amount
+             FROM orders GROUP BY partition_id, seq"
+        }
+    };
+    let mut extras = vec!["CONSTRAINT known CHECK (customer >= 0)"];
+    if mode == Mode::Insert && matches!(database, Database::Mysql(_)) {
+        // `Dialect::written` relies on this index.
+        extras.push("KEY place (partition_id, seq)");
+    }
+    sql::create_orders(database, TOPIC, mode == Mode::Upsert, &extras).await;
+    database.execute(&format!("CREATE VIEW written AS {view}")).await;
+}
+
+/// Returns the type that makes a `CAST` return a 64-bit integer.
+pub(crate) fn integer_type(database: &Database) -> &'static str {
+    if matches!(database, Database::Mysql(_)) { "SIGNED" } else { "bigint" }
+}
+
+/// The SQL for one kind of database server.
 pub(crate) struct Dialect {
     /// The command's `kind`.
     pub(crate) kind: &'static str,
-    /// The table `orders`, and the view `written` that tells how often each order was.
-    pub(crate) tables: fn(Mode) -> &'static str,
-    /// The trigger that holds rows up, by the milliseconds that [`hold_up`](Self::hold_up) sets for a transaction.
+    /// Creates a trigger that delays each transaction by the milliseconds that `hold_up` sets.
     pub(crate) throttle: &'static str,
     pub(crate) hold_up: fn(i64) -> String,
-    /// Of each partition: its number, rows, different places, first, last, sum of the amounts in hundredths.
-    pub(crate) sequences: &'static str,
-    /// The next place in every partition, by the rows that are there.
+    /// Selects the sequence number that follows the last row of each partition.
     pub(crate) written: &'static str,
-    /// Rows written more than once.
-    pub(crate) doubled: &'static str,
-    /// Partitions whose row names this process.
-    pub(crate) owned_by: fn(u32) -> String,
-    /// Sessions of these client ports that are in a transaction that writes rows.
+    /// Selects the sessions from these client ports that are writing rows.
     pub(crate) writing: fn(&[u16]) -> String,
-    /// How many sessions wait for rows of another transaction, to insert theirs.
+    /// Counts the inserts that wait for a row lock.
     pub(crate) waiting: &'static str,
-    /// Dead letters: all, attempts, different bad ones, good ones, those of a word for an amount, those of a check. `@bad` is the condition on a place.
+    /// Counts the dead letters, their attempts, the distinct bad orders, the valid orders, the invalid
+    /// amounts and the check violations. `@bad` stands for the condition that selects bad orders.
     pub(crate) letters: &'static str,
-    /// Offsets and sessions, as lines for people.
-    pub(crate) picture: [&'static str; 2],
+    /// Lists the offsets and the sessions, for the report of a failure.
+    pub(crate) diagnostics: [&'static str; 2],
 }
 
-/// What the kind of this database is asked.
+/// Returns the SQL for this database server.
 pub(crate) fn dialect_of(database: &Database) -> &'static Dialect {
     match database {
         Database::Mysql(_) => &mysql::DIALECT,

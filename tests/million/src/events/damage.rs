@@ -1,24 +1,25 @@
-//! What is done to the command while it publishes.
+//! The faults that the command suffers while it publishes.
 //!
-//! Invariant: every blow hits a transaction, a request of which was caught for it; one that finds none ends the run.
+//! Invariant: every fault hits a transaction, by catching one of its requests. Otherwise, the run fails.
 
 use std::time::Instant;
 
+use oncesink_test_support::driver::faults;
 use oncesink_test_support::kafka::{ApiKey, Cut, Late, Snare};
 use oncesink_test_support::proxy::{Action, Point};
 
-use super::ours::{NAMES, Ours};
+use super::ours::Ours;
 use super::source::Source;
 
 pub(super) const KILLS: usize = 20;
 
 #[derive(Debug, Clone, Copy)]
-enum Blow {
-    /// With this request on its way, which arrives after the death.
+enum Fault {
+    /// The instance is killed, and this request arrives afterwards.
     Kill(ApiKey),
-    /// With the commit on its way, which never arrives.
+    /// The instance is killed, and its commit never arrives.
     KillBeforeCommit,
-    /// Until the other one has published what waited; then the request arrives.
+    /// The instance is frozen until the other one has caught up. Then this request arrives.
     Freeze(ApiKey),
     CutEnd(Cut),
     DelayEnd,
@@ -26,37 +27,38 @@ enum Blow {
     CutDelete,
 }
 
-/// Two kills before each other blow.
-fn plan(is_relay: bool) -> Vec<Blow> {
+/// Returns the faults in their order. Two kills precede each of the other faults.
+fn plan(is_relay: bool) -> Vec<Fault> {
     let others = [ApiKey::Produce, ApiKey::EndTxn].into_iter().flat_map(|api| {
-        let answer = if is_relay { Blow::CutDelete } else { Blow::CutEnd(Cut::AfterBroker) };
+        let answer = if is_relay { Fault::CutDelete } else { Fault::CutEnd(Cut::AfterBroker) };
         [
-            Blow::CutEnd(Cut::AfterBroker),
-            Blow::Freeze(api),
-            Blow::DelayEnd,
-            Blow::CutEnd(Cut::BeforeBroker),
+            Fault::CutEnd(Cut::AfterBroker),
+            Fault::Freeze(api),
+            Fault::DelayEnd,
+            Fault::CutEnd(Cut::BeforeBroker),
             answer,
         ]
     });
     let kinds = [
-        Blow::Kill(ApiKey::Produce),
-        Blow::Kill(ApiKey::EndTxn),
-        Blow::KillBeforeCommit,
-        Blow::Kill(ApiKey::EndTxn),
+        Fault::Kill(ApiKey::Produce),
+        Fault::Kill(ApiKey::EndTxn),
+        Fault::KillBeforeCommit,
+        Fault::Kill(ApiKey::EndTxn),
     ];
-    let kills: Vec<Blow> = kinds.into_iter().cycle().take(KILLS).collect();
+    let kills: Vec<Fault> = kinds.into_iter().cycle().take(KILLS).collect();
     kills.chunks(2).zip(others).flat_map(|(kills, other)| [kills[0], kills[1], other]).collect()
 }
 
 pub(super) async fn inflict(ours: &mut Ours<'_>, source: &Source) {
-    let (plan, begin) = (plan(ours.proxy.is_some()), Instant::now());
-    for (number, blow) in plan.iter().enumerate() {
-        // Or most events would go out after the last blow.
+    let plan = plan(ours.crew.launcher.proxy.is_some());
+    let begin = Instant::now();
+    for (number, fault) in plan.iter().enumerate() {
+        // Without this wait, most events would be published after the last fault.
         keeps_up(ours, source.written() * number.saturating_sub(4) / number.max(1)).await;
         source.rush(number, plan.len()).await;
-        strike(ours, source, *blow).await;
+        strike(ours, source, *fault).await;
         eprintln!(
-            "{:5.1} s  {blow:?}, {} events read",
+            "{:5.1} s  {fault:?}, {} events read",
             begin.elapsed().as_secs_f64(),
             ours.follower.records()
         );
@@ -67,52 +69,52 @@ async fn keeps_up(ours: &Ours<'_>, events: usize) {
     ours.until(&format!("{events} events are read"), || ours.follower.reached() >= events).await;
 }
 
-async fn strike(ours: &mut Ours<'_>, source: &Source, blow: Blow) {
+async fn strike(ours: &mut Ours<'_>, source: &Source, fault: Fault) {
     let network = ours.network;
-    match blow {
-        Blow::Kill(api) => kill(ours, api, Snare::release).await,
-        Blow::KillBeforeCommit => kill(ours, ApiKey::EndTxn, Snare::discard).await,
-        Blow::Freeze(api) => freeze(ours, source, api).await,
-        Blow::CutEnd(cut) => _ = first(ours, |name| network.cut_end(name, cut)).await.1.over().await,
-        Blow::DelayEnd => {
+    match fault {
+        Fault::Kill(api) => kill(ours, api, Snare::release).await,
+        Fault::KillBeforeCommit => kill(ours, ApiKey::EndTxn, Snare::discard).await,
+        Fault::Freeze(api) => freeze(ours, source, api).await,
+        Fault::CutEnd(cut) => _ = first(ours, |name| network.cut_end(name, cut)).await.1.over().await,
+        Fault::DelayEnd => {
             _ = first(ours, |name| network.delay_end(name, Late::InNextTransaction)).await.1.over().await;
         }
-        Blow::CutDelete => {
-            let proxy = ours.proxy.as_ref().expect("a relay");
-            let before = proxy.seen().cuts;
-            proxy.arm(Point::CommitOf("DELETE ".into()), Action::CutAfter);
-            ours.until("the answer to a DELETE is lost", || proxy.seen().cuts > before).await;
+        Fault::CutDelete => {
+            let proxy = ours.crew.launcher.proxy.as_ref().expect("a relay");
+            ours.crew
+                .require(faults::inject(proxy, Point::CommitOf("DELETE ".into()), Action::CutAfter).await);
         }
     }
 }
 
 async fn kill(ours: &mut Ours<'_>, api: ApiKey, fate: fn(&Snare)) {
-    let (place, held) = first(ours, |name| ours.network.hold(name, api)).await;
-    ours.kill_and_start(place);
+    let (index, held) = first(ours, |name| ours.network.hold(name, api)).await;
+    ours.crew.kill_and_restart(index);
     fate(&held);
 }
 
 async fn freeze(ours: &Ours<'_>, source: &Source, api: ApiKey) {
     let network = ours.network;
-    let (place, held) = first(ours, |name| network.hold(name, api)).await;
-    ours.processes[place].freeze();
-    let rebalances = || network.requests(NAMES[1 - place], ApiKey::SyncGroup);
-    let (before, waited) = (rebalances(), source.written());
+    let (index, held) = first(ours, |name| network.hold(name, api)).await;
+    ours.crew.process(index).freeze();
+    let rebalances = || network.requests(ours.client(1 - index), ApiKey::SyncGroup);
+    let before = rebalances();
+    let waited = source.written();
     ours.until("the group goes on without a frozen instance", || rebalances() > before).await;
     keeps_up(ours, waited).await;
     held.release();
-    // The next blow is not for a request of its old life.
-    let joins = || network.requests(NAMES[place], ApiKey::SyncGroup);
+    // The next fault must not catch a request from the old membership.
+    let joins = || network.requests(ours.client(index), ApiKey::SyncGroup);
     let before = joins();
-    ours.processes[place].thaw();
+    ours.crew.process(index).thaw();
     ours.until("a woken instance joins again", || joins() > before).await;
 }
 
-/// Lays a snare for both; gives the place of the instance that runs into its own first, and that snare.
+/// Sets a snare for both instances. Returns the index of the first to be caught, and its snare.
 async fn first(ours: &Ours<'_>, lay: impl Fn(&str) -> Snare) -> (usize, Snare) {
-    let snares = NAMES.map(lay);
+    let snares = [0, 1].map(|index| lay(ours.client(index)));
     ours.until("an instance is in a transaction", || snares.iter().any(Snare::is_caught)).await;
-    let place = usize::from(snares[1].is_caught());
-    snares[1 - place].release();
-    (place, snares[place].clone())
+    let index = usize::from(snares[1].is_caught());
+    snares[1 - index].release();
+    (index, snares[index].clone())
 }

@@ -1,5 +1,6 @@
-//! A million events into a topic, from an outbox or from another topic, counted by a `read_committed` reader. A tenth as many go through a program of
-//! the usual kind that is killed as often, and must double some.
+//! Publishes a million events from an outbox or from another topic, and counts them with a `read_committed`
+//! consumer. A conventional program publishes a tenth as many through the same number of kills, and must
+//! duplicate some.
 
 mod damage;
 mod ours;
@@ -8,6 +9,7 @@ mod source;
 use std::process::ExitCode;
 
 use oncesink_test_support::database::Database;
+use oncesink_test_support::driver::{PATIENCE, Server};
 use oncesink_test_support::events::{Count, Follower, usual};
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::{ApiKey, KafkaCluster};
@@ -16,12 +18,12 @@ use self::damage::KILLS;
 use self::ours::{INPUT, OUTBOX, OUTPUT, Ours};
 use self::source::{PARTITIONS, Source};
 use crate::contender::Kind;
-use crate::database::Server;
-use crate::instances::PATIENCE;
+use crate::database::url_for;
+use crate::verdict::Verdict;
 
 const USUAL_INPUT: &str = "usual.input";
 
-/// With a server the events come from an outbox there, without one from a topic.
+/// The events come from an outbox on `server`, or from a topic if there is no server.
 pub(crate) async fn run(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> ExitCode {
     let control = control(kafka, server, events / 10).await;
     let result = command(kafka, server, events).await;
@@ -31,24 +33,18 @@ pub(crate) async fn run(kafka: &KafkaCluster, server: Option<&Server>, events: i
         "control usual relay: events {}, missing {}, doubled {}",
         control.events, control.lost, control.doubled
     );
-    let demands = [
-        (result.is_exact(), "the events are not there once and in order"),
-        (counted as i64 == events, "void: not all events were written"),
-        (control.lost == 0, "void: the control lost events, which its order cannot"),
-        (control.doubled > 0, "void: the control shows no duplicates: the kills did no harm"),
-    ];
-    let mut code = ExitCode::SUCCESS;
-    for (_, fault) in demands.iter().filter(|(holds, _)| !holds) {
-        eprintln!("failed: {fault}");
-        code = ExitCode::FAILURE;
-    }
-    code
+    let mut verdict = Verdict::default();
+    verdict.require(result.is_exact(), "the events are not there once and in order");
+    verdict.require(counted as i64 == events, "void: not all events were written");
+    verdict.require(control.lost == 0, "void: the control lost events to an unintended fault");
+    verdict.require_duplicates("usual relay", control.doubled > 0);
+    verdict.finish()
 }
 
 async fn command(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> Count {
     kafka.create_topic(OUTPUT, PARTITIONS, &[]).await;
     let (mut ours, source) = if let Some(server) = server {
-        let url = server.place(Kind::Oncesink).await;
+        let url = url_for(server, Kind::Oncesink).await;
         (Ours::start(kafka, Some(&url)).await, Source::application(&url, &[OUTBOX], events).await)
     } else {
         kafka.create_topic(INPUT, PARTITIONS, &[]).await;
@@ -56,14 +52,14 @@ async fn command(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> 
     };
     damage::inflict(&mut ours, &source).await;
     let versions = source.finish(&ours.follower).await;
-    ours.end().await;
+    ours.crew.require(ours.crew.stop_all().await);
     Count::of(kafka, OUTPUT, &versions).await
 }
 
 async fn control(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> Count {
     kafka.create_topic(usual::TOPIC, usual::PARTITIONS, &[]).await;
     let (source, from) = if let Some(server) = server {
-        let url = server.place(Kind::Naive).await;
+        let url = url_for(server, Kind::Naive).await;
         Database::connect(&url).await.execute(usual::TABLE).await;
         (Source::application(&url, &[usual::OUTBOX], events).await, url)
     } else {
@@ -74,7 +70,7 @@ async fn control(kafka: &KafkaCluster, server: Option<&Server>, events: i64) -> 
     let follower = Follower::start(kafka, usual::TOPIC);
     for kill in 0..KILLS {
         let process = arguments.launch().start();
-        // Or every kill would double the same first batch.
+        // Without this wait, every kill would duplicate the same first batch.
         let written = source.written();
         eventually(PATIENCE, async || (follower.reached() > written).then_some(())).await;
         source.rush(kill, KILLS).await;

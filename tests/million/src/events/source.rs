@@ -1,17 +1,16 @@
-//! Where the events come from while the damage is done: an application with an outbox, or a producer. Each blow gets its share of them.
+//! The application or the producer that writes the events. Each fault gets an equal share of them.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use oncesink_test_support::driver::PATIENCE;
 use oncesink_test_support::events::{AGGREGATES, Application, Follower, Quota, value};
 use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::{Kafka, Record};
 use tokio::task::JoinHandle;
 
-use crate::instances::PATIENCE;
-
 pub(super) const PARTITIONS: i32 = 4;
-/// Records that the producer sends at once, at most.
+/// The maximum number of records that the producer sends at once.
 const MOST: i64 = 9_999;
 
 pub(super) struct Source {
@@ -52,21 +51,23 @@ impl Source {
         Self { events, quota, writer: Writer::Producer(tokio::task::spawn_blocking(produce)) }
     }
 
-    /// Events so far.
+    /// Returns the number of events so far.
     pub(super) fn written(&self) -> usize {
         self.quota.taken() as usize
     }
 
-    /// Lets the share of one of so many blows be written; returns in its midst. Two shares are kept for the trickle behind the last.
-    pub(super) async fn rush(&self, blow: usize, blows: usize) {
-        let share = self.events / (blows as i64 + 2);
-        let end = share * (blow as i64 + 1);
+    /// Releases the share of one fault, and returns when half of it is written. Two shares are reserved for
+    /// the time after the last fault.
+    pub(super) async fn rush(&self, fault: usize, faults: usize) {
+        let share = self.events / (faults as i64 + 2);
+        let end = share * (fault as i64 + 1);
         assert!(self.quota.taken() < self.events, "too few events for all the damage: raise --rows");
         self.quota.rush_to(end);
         eventually(PATIENCE, async || (self.quota.taken() >= end - share / 2).then_some(())).await;
     }
 
-    /// Writes the rest and waits for it, as long as anything arrives. Gives the number of events of each aggregate.
+    /// Writes the remaining events, and waits while they keep arriving. Returns the number of events of each
+    /// aggregate.
     pub(super) async fn finish(mut self, follower: &Follower) -> Vec<i64> {
         self.quota.rush_to(self.events);
         let versions = match &mut self.writer {

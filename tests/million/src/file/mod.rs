@@ -1,4 +1,5 @@
-//! The same topic into a SQLite file: one process a file, so that there are kills and the naive control only, and nothing to take over, to freeze or to leave in doubt.
+//! The run on SQLite. A file has a single process and no network, so kills are the only faults, and only the
+//! naive control runs.
 
 mod side;
 
@@ -7,9 +8,10 @@ use std::process::ExitCode;
 use crate::contender::Kind;
 use crate::file::side::Side;
 use crate::orders::{Mode, Orders};
+use crate::verdict::Verdict;
 use crate::verification::Verification;
 
-/// Runs both sides, prints what came of it, and judges it.
+/// Runs the command and the control, prints the results, and judges them.
 pub(crate) async fn run(brokers: &str, orders: Orders, mode: Mode, keep: bool) -> ExitCode {
     let side = async |kind| {
         let side = Side::new(brokers, orders, mode, kind).await;
@@ -23,26 +25,16 @@ pub(crate) async fn run(brokers: &str, orders: Orders, mode: Mode, keep: bool) -
     println!("damage: {damage}");
     println!("control naive: {naive}");
     println!("result: {result}");
-    let named = |name: &str, short: Vec<String>| short.into_iter().map(|s| format!("{name}: {s}")).collect();
-    let mut faults: Vec<String> = named("result", damage.shortcomings_of_kills());
-    faults.extend::<Vec<_>>(named("control naive", naive_damage.shortcomings_of_kills()));
-    faults.extend::<Vec<_>>(named("result", result.faults(orders.total_good())));
+    let mut verdict = Verdict::default();
+    verdict.add("result", damage.shortcomings_of_kills());
+    verdict.add("control naive", naive_damage.shortcomings_of_kills());
+    verdict.add("result", result.faults(orders.total_good()));
+    verdict.check_control("naive", &naive);
     let empty = Side::new(brokers, orders, mode, Kind::Oncesink).await;
     let verification = Verification { brokers, kind: "sqlite", orders, mode };
-    faults.extend::<Vec<_>>(named("verify", verification.run(&once.url(), &empty.url()).await));
-    if naive.missing != 0 {
-        faults.push(
-            "void: control naive lost rows, which its order cannot: its damage is not the one meant".into(),
-        );
-    }
-    if naive.doubled == 0 {
-        faults.push("void: control naive shows no duplicates: the kills did no harm".into());
-    }
-    for fault in &faults {
-        eprintln!("failed: {fault}");
-    }
+    verdict.add("verify", verification.run(&once.url(), &empty.url()).await);
     if keep {
-        println!("kept: {}", once.keep());
+        println!("kept: {}", once.keep().await);
     }
-    if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    verdict.finish()
 }

@@ -90,7 +90,9 @@ impl fmt::Display for Damage {
 
 /// Sends `rows` records through all faults, and ends the instances.
 pub(super) async fn inflict(side: &mut Side<'_>, rows: i64) -> Damage {
-    let (plan, begin, mut damage) = (plan(), Instant::now(), Damage::default());
+    let plan = plan();
+    let begin = Instant::now();
+    let mut damage = Damage::default();
     // One more portion follows the last fault.
     let portions = 2 * plan.len() as i64 + 1;
     for (nth, fault) in (0..).zip(plan) {
@@ -116,13 +118,13 @@ async fn strike(
 ) {
     let file = side.append_only_file();
     let write = side.catch(fault.moment(), before, percent).await;
-    let instance = write.instance();
+    let instance = write.instance;
     match fault {
         Fault::KillAfterWrite | Fault::KillBeforeWrite | Fault::KillWithLateWrite => {
-            side.kill(instance);
+            side.crew.kill_and_restart(instance);
             damage.kills += 1;
         }
-        Fault::Freeze => side.instances[instance].freeze(),
+        Fault::Freeze => side.crew.process(instance).freeze(),
         Fault::LostReply => damage.lost_replies += 1,
         Fault::LateWrite => write.disconnect_client(),
         Fault::ServerCrash | Fault::PowerFailure => {
@@ -139,10 +141,10 @@ async fn strike(
     side.produce_until(after).await;
     side.catch_up().await;
     if let Some(write) = late_write {
-        damage.late_writes += usize::from(write.deliver());
+        damage.late_writes += usize::from(write.deliver().await);
     }
     if fault == Fault::Freeze {
-        side.instances[instance].thaw();
+        side.crew.process(instance).thaw();
         damage.freezes += 1;
     }
 }

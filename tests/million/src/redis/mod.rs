@@ -15,6 +15,7 @@ use oncesink_test_support::kafka::Kafka;
 
 use self::side::Side;
 use crate::contender::Kind;
+use crate::verdict::Verdict;
 
 /// With fewer records, some partitions would receive none around a fault.
 pub(crate) const ROWS_MIN: i64 = 1_000;
@@ -34,19 +35,10 @@ pub(crate) async fn run(kafka: &Kafka, rows: i64) -> ExitCode {
     println!("control naive: {naive}");
     println!("result: {result}");
 
-    let mut failures = Vec::new();
-    for (name, found) in [
-        ("result", result.faults(rows)),
-        ("result", damage.shortcomings()),
-        ("control naive", naive_damage.shortcomings()),
-    ] {
-        failures.extend(found.into_iter().map(|failure| format!("{name}: {failure}")));
-    }
-    if naive.doubled == 0 {
-        failures.push("void: control naive shows no duplicates, so the faults did no harm".into());
-    }
-    for failure in &failures {
-        eprintln!("failed: {failure}");
-    }
-    if failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    let mut verdict = Verdict::default();
+    verdict.add("result", result.faults(rows));
+    verdict.add("result", damage.shortcomings());
+    verdict.add("control naive", naive_damage.shortcomings());
+    verdict.require_duplicates("naive", naive.doubled > 0);
+    verdict.finish()
 }

@@ -3,13 +3,18 @@
 //! Each instance has its own port, so that a caught write identifies its instance. A connection passes one
 //! request and its reply at a time.
 
-use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::io::{self, BufRead, Read};
+use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
-use std::thread;
 
-use tokio::sync::oneshot;
+use bytes::{Buf, BytesMut};
+use oncesink_test_support::free_port;
+use oncesink_test_support::relay::{self, Hooks, Relay};
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::net::tcp::OwnedWriteHalf;
+use tokio::sync::{mpsc, oneshot};
 
 use super::counters::PREFIX;
 
@@ -29,7 +34,7 @@ struct Trap {
     catcher: oneshot::Sender<CaughtWrite>,
 }
 
-/// The proxy of one server. Its ports stay open until the process ends.
+/// The proxy of one server.
 #[derive(Clone)]
 pub(super) struct Proxy {
     server_port: u16,
@@ -41,24 +46,16 @@ impl Proxy {
         Self { server_port, trap: Arc::default() }
     }
 
-    /// Opens a port for an instance, and returns its number.
-    pub(super) fn listen(&self, instance: usize) -> u16 {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("binding the proxy's port");
-        let (port, proxy) = (listener.local_addr().expect("the proxy's address").port(), self.clone());
-        thread::spawn(move || {
-            for client in listener.incoming().flatten() {
-                // While the server is down, the client's connection is closed at once.
-                let Ok(server) = TcpStream::connect((Ipv4Addr::LOCALHOST, proxy.server_port)) else {
-                    continue;
-                };
-                let [client, server] = [client, server].map(|stream| {
-                    let _ = stream.set_nodelay(true);
-                    BufReader::new(stream)
-                });
-                Session { proxy: proxy.clone(), instance, client, server }.spawn();
-            }
-        });
-        port
+    /// Opens a port for an instance.
+    pub(super) fn listen(&self, instance: usize) -> Relay {
+        let proxy = self.clone();
+        Relay::start(free_port(), async move |client: TcpStream| {
+            // While the server is down, the client's connection is closed at once.
+            let server = relay::connect((Ipv4Addr::LOCALHOST, proxy.server_port)).await?;
+            let (from_client, to_client) = client.into_split();
+            let session = Session { proxy, instance, to_client, server, replies: BytesMut::new() };
+            relay::forward(from_client, BytesMut::new(), session).await
+        })
     }
 
     /// Lets `passes` writes through, and catches the next one.
@@ -78,67 +75,86 @@ impl Proxy {
 
 /// A write that the proxy is holding back. Dropping it closes the connection on both sides.
 pub(super) struct CaughtWrite {
-    session: Session,
-    request: Message,
+    /// The instance that sent the write.
+    pub(super) instance: usize,
+    commands: mpsc::UnboundedSender<Command>,
+}
+
+/// What a session does with its caught write.
+enum Command {
+    DisconnectClient,
+    /// The session reports on this channel that the server has replied.
+    Deliver(oneshot::Sender<()>),
 }
 
 impl CaughtWrite {
-    /// Returns the instance that sent the write.
-    pub(super) fn instance(&self) -> usize {
-        self.session.instance
-    }
-
     /// Closes the connection on the client's side only.
     pub(super) fn disconnect_client(&self) {
-        let _ = self.session.client.get_ref().shutdown(Shutdown::Both);
+        self.commands.send(Command::DisconnectClient).expect("the session is waiting");
     }
 
     /// Sends the request to the server, even if the client is gone. Returns whether the server replied.
-    pub(super) fn deliver(mut self) -> bool {
-        let Ok(reply) = self.session.ask(&self.request) else { return false };
-        if self.session.client.get_mut().write_all(&reply.bytes).is_ok() {
-            self.session.spawn();
-        }
-        true
+    pub(super) async fn deliver(self) -> bool {
+        let (sender, replied) = oneshot::channel();
+        self.commands.send(Command::Deliver(sender)).expect("the session is waiting");
+        replied.await.is_ok()
     }
 }
 
 struct Session {
     proxy: Proxy,
     instance: usize,
-    client: BufReader<TcpStream>,
-    server: BufReader<TcpStream>,
+    to_client: OwnedWriteHalf,
+    server: TcpStream,
+    /// The read buffer of `server`.
+    replies: BytesMut,
+}
+
+impl Hooks for Session {
+    type Message = Message;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<Message> {
+        Message::split(buffer)
+    }
+
+    async fn on_message(&mut self, request: Message) -> io::Result<()> {
+        let is_write = request.writes_counters();
+        if is_write && let Some(catcher) = self.proxy.catcher(Moment::BeforeServer) {
+            return self.hold(&request, catcher).await;
+        }
+        let reply = self.send(&request).await?;
+        if is_write && let Some(catcher) = self.proxy.catcher(Moment::AfterServer) {
+            return self.hold(&request, catcher).await;
+        }
+        self.to_client.write_all(&reply.bytes).await
+    }
 }
 
 impl Session {
-    fn spawn(self) {
-        thread::spawn(move || self.relay());
-    }
-
-    /// Runs until a write is caught or either side closes the connection.
-    fn relay(mut self) -> io::Result<()> {
-        loop {
-            let request = Message::read(&mut self.client)?;
-            let is_write = request.writes_counters();
-            let catcher_at = |proxy: &Proxy, moment| if is_write { proxy.catcher(moment) } else { None };
-            let mut catcher = catcher_at(&self.proxy, Moment::BeforeServer);
-            if catcher.is_none() {
-                let reply = self.ask(&request)?;
-                catcher = catcher_at(&self.proxy, Moment::AfterServer);
-                if catcher.is_none() {
-                    self.client.get_mut().write_all(&reply.bytes)?;
+    /// Waits until the caught write is delivered or dropped.
+    async fn hold(&mut self, request: &Message, catcher: oneshot::Sender<CaughtWrite>) -> io::Result<()> {
+        let (commands, mut received) = mpsc::unbounded_channel();
+        let _ = catcher.send(CaughtWrite { instance: self.instance, commands });
+        while let Some(command) = received.recv().await {
+            match command {
+                Command::DisconnectClient => {
+                    // The client may be gone already.
+                    let _ = self.to_client.shutdown().await;
+                }
+                Command::Deliver(replied) => {
+                    let reply = self.send(request).await?;
+                    let _ = replied.send(());
+                    return self.to_client.write_all(&reply.bytes).await;
                 }
             }
-            if let Some(catcher) = catcher {
-                let _ = catcher.send(CaughtWrite { session: self, request });
-                return Ok(());
-            }
         }
+        Err(relay::cut())
     }
 
-    fn ask(&mut self, request: &Message) -> io::Result<Message> {
-        self.server.get_mut().write_all(&request.bytes)?;
-        Message::read(&mut self.server)
+    /// Sends a request to the server, and returns the reply.
+    async fn send(&mut self, request: &Message) -> io::Result<Message> {
+        self.server.write_all(&request.bytes).await?;
+        relay::read_message(&mut self.server, &mut self.replies, Message::split).await
     }
 }
 
@@ -151,8 +167,16 @@ struct Message {
 }
 
 impl Message {
+    /// Removes the next message from the buffer, if it is complete.
+    fn split(buffer: &mut BytesMut) -> Option<Self> {
+        let message = Self::read(&mut &buffer[..]).ok()?;
+        buffer.advance(message.bytes.len());
+        Some(message)
+    }
+
     fn read(from: &mut impl BufRead) -> io::Result<Self> {
-        let (mut message, mut values_left) = (Self::default(), 1);
+        let mut message = Self::default();
+        let mut values_left = 1;
         while values_left > 0 {
             values_left -= 1;
             let start = message.bytes.len();

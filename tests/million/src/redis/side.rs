@@ -1,28 +1,31 @@
 //! The instances of oncesink or of the control, with their own topic, Redis server and proxy.
 
+use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use oncesink_test_support::driver::{Crew, Launcher, PATIENCE, oncesink};
 use oncesink_test_support::kafka::{GroupOffsets, Kafka};
-use oncesink_test_support::process::{Launch, Process, program};
+use oncesink_test_support::process::{Launch, Process};
+use oncesink_test_support::proxy::Proxy as SqlProxy;
 use oncesink_test_support::redis::RedisServer;
+use oncesink_test_support::relay::Relay;
 
 use super::control;
 use super::counters::{self, PREFIX};
 use super::proxy::{CaughtWrite, Moment, Proxy};
 use crate::contender::{Kind, ROWS, SESSION};
-use crate::instances::PATIENCE;
 use crate::orders::PARTITIONS;
 
-const INSTANCES: usize = 3;
+const NAMES: [&str; 3] = ["a", "b", "c"];
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 pub(super) struct Side<'k> {
     pub(super) kind: Kind,
-    pub(super) instances: Vec<Process>,
+    pub(super) crew: Crew<Settings>,
     pub(super) server: RedisServer,
     /// The number of records in the topic.
     pub(super) produced: i64,
@@ -31,8 +34,44 @@ pub(super) struct Side<'k> {
     topic: String,
     offsets: GroupOffsets,
     proxy: Proxy,
-    /// The proxy's port for each instance.
-    ports: [u16; INSTANCES],
+}
+
+/// What the instances are started with.
+pub(super) struct Settings {
+    kind: Kind,
+    brokers: String,
+    topic: String,
+    /// The proxy's listener for each instance, by name.
+    relays: HashMap<&'static str, Relay>,
+}
+
+impl Launcher for Settings {
+    fn launch(&self, name: &str, _: &str, _: Option<&SqlProxy>) -> Launch {
+        let Self { brokers, topic, .. } = self;
+        let port = self.relays[name].port();
+        if self.kind != Kind::Oncesink {
+            let arguments = control::Arguments {
+                brokers: brokers.clone(),
+                topic: topic.clone(),
+                instance: name.into(),
+                port,
+            };
+            return arguments.launch();
+        }
+        let sink = format!(
+            "[sinks.counters]
+             topics = [{topic:?}]
+             group = {topic:?}
+             batch.rows = {ROWS}
+             target = {{ kind = 'redis', url = 'redis://127.0.0.1:{port}' }}
+
+             [[sinks.counters.operations]]
+             command = 'incrby'
+             key = '{PREFIX}${{value.account}}'
+             amount = 'value.amount'"
+        );
+        oncesink(brokers, name, &format!("session.timeout.ms = {}", SESSION.as_millis()), &sink).arg("run")
+    }
 }
 
 impl<'k> Side<'k> {
@@ -43,51 +82,10 @@ impl<'k> Side<'k> {
         let server =
             RedisServer::start_with(&[("auto-aof-rewrite-percentage", "0"), ("aof-load-truncated", "no")]);
         let proxy = Proxy::new(server.port());
-        let ports = std::array::from_fn(|instance| proxy.listen(instance));
+        let relays = NAMES.into_iter().enumerate().map(|(index, name)| (name, proxy.listen(index))).collect();
         let offsets = kafka.group_offsets(&topic);
-        let mut side =
-            Self { kind, instances: Vec::new(), server, produced: 0, kafka, topic, offsets, proxy, ports };
-        side.instances = (0..INSTANCES).map(|instance| side.launch(instance).start()).collect();
-        side
-    }
-
-    fn launch(&self, instance: usize) -> Launch {
-        let (brokers, topic, port) = (self.kafka.bootstrap(), &self.topic, self.ports[instance]);
-        let instance = format!("instance-{instance}");
-        if self.kind != Kind::Oncesink {
-            return control::Arguments { brokers: brokers.into(), topic: topic.clone(), instance, port }
-                .launch();
-        }
-        let session = SESSION.as_millis();
-        let file = format!(
-            r#"[kafka]
-brokers = "{brokers}"
-session.timeout.ms = {session}
-group.instance.id = "{instance}"
-
-[http]
-listen = "127.0.0.1:0"
-
-[sinks.counters]
-topics = ["{topic}"]
-group = "{topic}"
-batch = {{ rows = {ROWS} }}
-target = {{ kind = "redis", url = "redis://127.0.0.1:{port}" }}
-
-[[sinks.counters.operations]]
-command = "incrby"
-key = "{PREFIX}${{value.account}}"
-amount = "value.amount"
-"#
-        );
-        let launch = Launch::new(program()).file("oncesink.toml", &file).env("RUST_LOG", "info");
-        launch.args(["--config", "oncesink.toml", "run"])
-    }
-
-    /// Kills an instance with SIGKILL, and starts it again under the same name.
-    pub(super) fn kill(&mut self, instance: usize) {
-        self.instances[instance].kill9();
-        self.instances[instance] = self.launch(instance).start();
+        let settings = Settings { kind, brokers: kafka.bootstrap().into(), topic: topic.clone(), relays };
+        Self { kind, crew: Crew::new(settings, &NAMES), server, produced: 0, kafka, topic, offsets, proxy }
     }
 
     /// Produces records until the topic has `total` of them.
@@ -102,7 +100,7 @@ amount = "value.amount"
         let mut caught = self.proxy.catch(moment, (total - self.produced) * percent / 100 / ROWS as i64);
         self.produce_until(total).await;
         let mut write = None;
-        self.until("a write", async || {
+        self.until("a write is caught", async || {
             write = caught.try_recv().ok();
             write.is_some()
         })
@@ -117,41 +115,27 @@ amount = "value.amount"
             Kind::Oncesink => counters::applied(&self.server),
             _ => self.offsets.of(&self.topic, PARTITIONS).await.iter().flatten().sum(),
         };
-        self.until("all records to be processed", async || processed().await >= self.produced).await;
+        self.until("all records are processed", async || processed().await >= self.produced).await;
     }
 
     /// Ends the instances. oncesink then runs once more to the end of the topic, so that wrong offsets show
     /// in the counters.
     pub(super) async fn finish(&mut self) {
-        let instances = std::mem::take(&mut self.instances);
         if self.kind != Kind::Oncesink {
-            return;
+            return self.crew.processes().for_each(Process::kill9);
         }
-        let ends_well = async |process: &Process| {
-            assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
-        };
-        instances.iter().for_each(Process::terminate);
-        for process in &instances {
-            ends_well(process).await;
-        }
-        ends_well(&self.launch(0).arg("--until-end").start()).await;
+        self.crew.require(self.crew.stop_all().await);
+        self.crew.restart_as(0, |launch| launch.arg("--until-end"));
+        let process = self.crew.process(0);
+        assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     }
 
-    async fn until(&self, what: &str, mut holds: impl AsyncFnMut() -> bool) {
-        let begin = Instant::now();
-        while !holds().await {
-            let problem = match self.instances.iter().all(Process::is_running) {
-                false => "an instance ended by itself",
-                true if begin.elapsed() > PATIENCE => "the time ran out",
-                true => {
-                    tokio::time::sleep(LOOK_EVERY).await;
-                    continue;
-                }
-            };
-            let logs = Vec::from_iter(self.instances.iter().map(Process::text)).join("\n--\n");
-            let books = counters::books(&self.server, self.produced);
-            panic!("{logs}\n{}: {problem} while waiting for {what}; {books}", self.kind);
+    async fn until(&self, what: &str, holds: impl AsyncFnMut() -> bool) {
+        let waited = self.crew.until(what, LOOK_EVERY, holds).await;
+        if waited.is_err() {
+            eprintln!("{}: {}", self.kind, counters::books(&self.server, self.produced));
         }
+        self.crew.require(waited);
     }
 
     /// Returns the server's append-only file.

@@ -1,24 +1,29 @@
 //! A relay that delays a broker's fetch responses, or empties them permanently. To the client, everything
 //! works except that its fetchers seem never to have started.
 //!
-//! Other responses pass unchanged. [`Fetches::empty`] does not affect connections that are opened later.
+//! In other responses, only the broker's address changes. [`Fetches::empty`] does not affect connections
+//! that are opened later.
 
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::io;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpStream};
+use bytes::BytesMut;
+use kafka_protocol::messages::ApiKey;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::net::tcp::WriteHalf;
 use tokio::sync::Notify;
 
-use super::network::Way;
+use super::network::{Direction, Way, split_frame};
+use super::replies::replace_address;
 use crate::ports;
+use crate::relay::{self, Hooks, Relay};
 
-const FETCH: i16 = 1;
 /// The first version of a fetch with compact lists and tagged fields.
 const FLEXIBLE: i16 = 12;
 /// A broker would hold a fetch that finds nothing for about this long.
@@ -37,38 +42,35 @@ struct Shared {
     late: AtomicU64,
 }
 
-/// The relay; it ends with the runtime on which it was made.
+/// A running relay. Dropping it closes all of its connections.
 #[derive(Debug)]
 pub struct Fetches {
     pub(super) way: Way,
     shared: Arc<Shared>,
+    relay: Relay,
 }
 
 impl Fetches {
     /// Listens for clients, on behalf of a broker that is started [behind](super::KafkaOptions::behind) it.
     pub async fn relay() -> Self {
-        let way = Way { from: ports::free(), to: ports::free() };
-        let listener =
-            TcpListener::bind((Ipv4Addr::LOCALHOST, way.from)).await.expect("binding the relay's port");
-        let relay = Self { way, shared: Arc::default() };
-        let shared = Arc::clone(&relay.shared);
-        tokio::spawn(async move {
-            while let Ok((client, _)) = listener.accept().await {
-                let Ok(broker) = TcpStream::connect((Ipv4Addr::LOCALHOST, way.to)).await else { continue };
-                let number = shared.opened.fetch_add(1, Ordering::SeqCst);
-                let (from_client, to_client) = client.into_split();
-                let (from_broker, to_broker) = broker.into_split();
-                let asked = Asked::default();
-                tokio::spawn(requests(from_client, to_broker, Arc::clone(&asked), Arc::clone(&shared)));
-                tokio::spawn(answers(from_broker, to_client, asked, number, Arc::clone(&shared)));
-            }
-        });
-        relay
+        Self::along(Way { from: ports::free(), to: ports::free() })
+    }
+
+    /// Starts a relay in front of a single running broker on this machine, such as the shared one.
+    pub fn in_front_of(address: &str) -> Self {
+        Self::along(Way::to_running_broker(address))
+    }
+
+    fn along(way: Way) -> Self {
+        let shared = Arc::<Shared>::default();
+        let on_thread = Arc::clone(&shared);
+        let relay = Relay::start(way.from, async move |client| serve(client, way, &on_thread).await);
+        Self { way, shared, relay }
     }
 
     /// Returns the `bootstrap.servers` for clients that should connect through the relay.
     pub fn bootstrap(&self) -> String {
-        format!("127.0.0.1:{}", self.way.from)
+        self.relay.address()
     }
 
     /// Empties all further fetch responses on the open connections. It first waits for a fetch, because a
@@ -94,69 +96,81 @@ impl Fetches {
     }
 }
 
-/// The API versions of unanswered fetches, by correlation id.
-type Asked = Arc<Mutex<HashMap<[u8; 4], i16>>>;
-
-/// Reads a message and strips its length prefix.
-async fn read(from: &mut OwnedReadHalf) -> io::Result<Vec<u8>> {
-    let length = from.read_u32().await?;
-    let mut message = vec![0; length as usize];
-    from.read_exact(&mut message).await?;
-    Ok(message)
-}
-
-async fn write(to: &mut OwnedWriteHalf, message: &[u8]) -> io::Result<()> {
-    to.write_u32(message.len() as u32).await?;
-    to.write_all(message).await
-}
-
-async fn requests(
-    mut from: OwnedReadHalf,
-    mut to: OwnedWriteHalf,
-    asked: Asked,
-    shared: Arc<Shared>,
-) -> io::Result<()> {
-    let mut fetched = false;
-    loop {
-        let request = read(&mut from).await?;
-        // A request starts with its API key, version and correlation id.
-        if let [k0, k1, v0, v1, id @ ..] = request.as_slice()
-            && i16::from_be_bytes([*k0, *k1]) == FETCH
-            && let Some(id) = id.first_chunk()
-        {
-            asked.lock().expect("the fetches' lock").insert(*id, i16::from_be_bytes([*v0, *v1]));
-            shared.begun.notify_one();
-            shared.fetching.fetch_add(u64::from(!std::mem::replace(&mut fetched, true)), Ordering::SeqCst);
-        }
-        write(&mut to, &request).await?;
+async fn serve(mut client: TcpStream, way: Way, shared: &Shared) -> io::Result<()> {
+    let mut broker = relay::connect((Ipv4Addr::LOCALHOST, way.to)).await?;
+    let number = shared.opened.fetch_add(1, Ordering::SeqCst);
+    let (from_client, to_client) = client.split();
+    let (from_broker, to_broker) = broker.split();
+    let unanswered = &RefCell::default();
+    let flow = |direction, to| Flow { direction, to, way, number, shared, unanswered, has_fetched: false };
+    tokio::select! {
+        end = relay::forward(from_client, BytesMut::new(), flow(Direction::Requests, to_broker)) => end,
+        end = relay::forward(from_broker, BytesMut::new(), flow(Direction::Responses, to_client)) => end,
     }
 }
 
-async fn answers(
-    mut from: OwnedReadHalf,
-    mut to: OwnedWriteHalf,
-    asked: Asked,
+/// One direction of a connection.
+struct Flow<'a> {
+    direction: Direction,
+    to: WriteHalf<'a>,
+    way: Way,
+    /// The number of connections that were opened before this one.
     number: u64,
-    shared: Arc<Shared>,
-) -> io::Result<()> {
-    loop {
-        let mut answer = read(&mut from).await?;
-        let id = *answer.first_chunk().expect("an answer begins with its correlation id");
-        let fetch = asked.lock().expect("the fetches' lock").remove(&id);
-        if fetch.is_some() {
-            tokio::time::sleep(Duration::from_millis(shared.late.load(Ordering::SeqCst))).await;
+    shared: &'a Shared,
+    /// The API versions of unanswered fetches, by correlation id.
+    unanswered: &'a RefCell<HashMap<[u8; 4], i16>>,
+    has_fetched: bool,
+}
+
+impl Hooks for Flow<'_> {
+    type Message = BytesMut;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<BytesMut> {
+        split_frame(buffer)
+    }
+
+    async fn on_message(&mut self, mut frame: BytesMut) -> io::Result<()> {
+        match self.direction {
+            Direction::Requests => self.note_request(&frame),
+            Direction::Responses => self.edit_response(&mut frame).await,
         }
-        if let Some(version) = fetch.filter(|_| number < shared.starved.load(Ordering::SeqCst)) {
+        self.to.write_all(&frame).await
+    }
+}
+
+impl Flow<'_> {
+    /// A request starts with its size, API key, version and correlation id.
+    fn note_request(&mut self, frame: &[u8]) {
+        if i16::from_be_bytes([frame[4], frame[5]]) != ApiKey::Fetch as i16 {
+            return;
+        }
+        let version = i16::from_be_bytes([frame[6], frame[7]]);
+        let id = *frame[8..].first_chunk().expect("a correlation id");
+        self.unanswered.borrow_mut().insert(id, version);
+        self.shared.begun.notify_one();
+        if !self.has_fetched {
+            self.has_fetched = true;
+            self.shared.fetching.fetch_add(1, Ordering::SeqCst);
+        }
+    }
+
+    async fn edit_response(&self, frame: &mut BytesMut) {
+        let id = *frame[4..].first_chunk().expect("a correlation id");
+        let Some(version) = self.unanswered.borrow_mut().remove(&id) else {
+            return replace_address(frame, self.way);
+        };
+        tokio::time::sleep(Duration::from_millis(self.shared.late.load(Ordering::SeqCst))).await;
+        if self.number < self.shared.starved.load(Ordering::SeqCst) {
             tokio::time::sleep(HELD).await;
-            answer = nothing(id, version);
-            shared.emptied.fetch_add(1, Ordering::SeqCst);
+            let body = empty_response(id, version);
+            *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
+            self.shared.emptied.fetch_add(1, Ordering::SeqCst);
         }
-        write(&mut to, &answer).await?;
     }
 }
 
 /// Builds a fetch response without partitions, for version 7 or later.
-fn nothing(id: [u8; 4], version: i16) -> Vec<u8> {
+fn empty_response(id: [u8; 4], version: i16) -> Vec<u8> {
     // No throttling, no error, no session.
     let head = [0; 4 + 2 + 4];
     if version < FLEXIBLE {

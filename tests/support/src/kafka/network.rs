@@ -3,8 +3,7 @@
 //!
 //! A relay [in front of](Network::in_front_of) a broker that is not configured for it rewrites the address in
 //! the replies. Otherwise, bytes pass unchanged unless a fault is active. The `client.id` in the first
-//! request identifies a connection's client. The relays have their own thread and runtime, so a test may
-//! block.
+//! request identifies a connection's client.
 
 use std::collections::HashMap;
 use std::io;
@@ -15,24 +14,33 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use kafka_protocol::messages::ApiKey;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{ReadHalf, WriteHalf};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{oneshot, watch};
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::net::tcp::WriteHalf;
+use tokio::sync::watch;
 
 use super::replies::{InFlight, Loss, LostReply, Replies, Reply};
 use super::snare::{Awaited, Cut, Harm, Late, Snare, Snares};
 use crate::ports;
+use crate::relay::{self, Hooks, Relay};
 
 /// The bytes of a request before the client id: size, API key, version, correlation id and the id's length.
 const HEADER: usize = 14;
-const CHUNK: usize = 65_536;
 
 /// The port that clients connect to, and the broker port that it forwards to.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Way {
     pub(super) from: u16,
     pub(super) to: u16,
+}
+
+impl Way {
+    /// Chooses a port in front of the single local broker at this address.
+    pub(super) fn to_running_broker(address: &str) -> Self {
+        let port = address.strip_prefix("127.0.0.1:").or_else(|| address.strip_prefix("localhost:"));
+        let to = port.and_then(|port| port.parse().ok()).expect("the address of one local broker");
+        Self { from: ports::free(), to }
+    }
 }
 
 /// Whether a client's traffic is forwarded, delayed or held.
@@ -46,7 +54,7 @@ enum Pace {
 
 /// The faults that apply to a client's connections.
 #[derive(Debug, Clone, Copy, Default)]
-struct Weather {
+struct Faults {
     pace: Pace,
     /// `cuts` counts how often all connections were cut, and `halves` how often only the brokers' side was
     /// closed.
@@ -57,7 +65,7 @@ struct Weather {
 /// A client, by its id.
 #[derive(Debug, Default)]
 struct Client {
-    weather: watch::Sender<Weather>,
+    faults: watch::Sender<Faults>,
     opened: AtomicU64,
     broken: AtomicU64,
     late: AtomicU64,
@@ -85,8 +93,7 @@ type Clients = Mutex<HashMap<String, Arc<Client>>>;
 pub struct Network {
     ways: Vec<Way>,
     clients: Arc<Clients>,
-    // Dropped with the network, which ends the thread.
-    _end: oneshot::Sender<()>,
+    _relays: Vec<Relay>,
 }
 
 impl Network {
@@ -100,37 +107,17 @@ impl Network {
     /// # Panics
     /// Unless the address is that of a single broker on this machine.
     pub fn in_front_of(address: &str) -> Self {
-        let port = address.strip_prefix("127.0.0.1:").or_else(|| address.strip_prefix("localhost:"));
-        let to = port.and_then(|port| port.parse().ok()).expect("the address of one local broker");
-        Self::along(vec![Way { from: ports::free(), to }])
+        Self::along(vec![Way::to_running_broker(address)])
     }
 
     fn along(ways: Vec<Way>) -> Self {
-        let bind = |way: &Way| {
-            let listener =
-                std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, way.from)).expect("binding a relay's port");
-            listener.set_nonblocking(true).expect("a listener for the runtime");
-            (listener, way.to)
-        };
-        let listeners: Vec<_> = ways.iter().map(bind).collect();
         let clients = Arc::<Clients>::default();
-        let (end, ended) = oneshot::channel::<()>();
-        let on_thread = Arc::clone(&clients);
-        std::thread::Builder::new()
-            .name("network".into())
-            .spawn(move || {
-                let runtime =
-                    tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-                runtime.block_on(async {
-                    for (listener, to) in listeners {
-                        let listener = TcpListener::from_std(listener).expect("a listener of the runtime");
-                        tokio::spawn(listen(listener, to, Arc::clone(&on_thread)));
-                    }
-                    let _ = ended.await;
-                });
-            })
-            .expect("starting the network's thread");
-        Self { ways, clients, _end: end }
+        let mut relays = Vec::new();
+        for &way in &ways {
+            let clients = Arc::clone(&clients);
+            relays.push(Relay::start(way.from, async move |stream| serve(stream, way, &clients).await));
+        }
+        Self { ways, clients, _relays: relays }
     }
 
     /// Returns the ports for a broker. Broker ids start at 1.
@@ -146,29 +133,29 @@ impl Network {
 
     /// Cuts each connection of the client in the middle of its next message.
     pub fn cut(&self, client: &str) {
-        self.change(client, |weather| weather.cuts += 1);
+        self.change(client, |faults| faults.cuts += 1);
     }
 
     /// Closes the brokers' side of the client's connections without telling the client, and discards what it
     /// sends on them. New connections work.
     pub fn half_open(&self, client: &str) {
-        self.change(client, |weather| weather.halves += 1);
+        self.change(client, |faults| faults.halves += 1);
     }
 
     /// Delays all further traffic of the client, in both directions.
     pub fn delay(&self, client: &str, late: Duration) {
-        self.change(client, |weather| weather.pace = Pace::Late(late));
+        self.change(client, |faults| faults.pace = Pace::Late(late));
     }
 
     /// Holds all traffic of the client in both directions. New connections are accepted but held too, and
     /// none is closed.
     pub fn silence(&self, client: &str) {
-        self.change(client, |weather| weather.pace = Pace::Silent);
+        self.change(client, |faults| faults.pace = Pace::Silent);
     }
 
     /// Ends `delay` and `silence`, and delivers the traffic that was held.
     pub fn pass(&self, client: &str) {
-        self.change(client, |weather| weather.pace = Pace::Prompt);
+        self.change(client, |faults| faults.pace = Pace::Prompt);
     }
 
     /// The client's next EndTxn loses its connection, so that the client sends it again; the first copy
@@ -233,8 +220,8 @@ impl Network {
         }
     }
 
-    fn change(&self, client: &str, change: impl FnOnce(&mut Weather)) {
-        known(&self.clients, client).weather.send_modify(change);
+    fn change(&self, client: &str, change: impl FnOnce(&mut Faults)) {
+        known(&self.clients, client).faults.send_modify(change);
     }
 }
 
@@ -242,128 +229,136 @@ fn known(clients: &Clients, id: &str) -> Arc<Client> {
     Arc::clone(clients.lock().expect("the clients' lock").entry(id.to_owned()).or_default())
 }
 
-async fn listen(listener: TcpListener, broker: u16, clients: Arc<Clients>) {
-    loop {
-        if let Ok((stream, _)) = listener.accept().await {
-            let clients = Arc::clone(&clients);
-            // A broken connection is closed on both sides, so the error needs no handling.
-            tokio::spawn(async move { drop(connection(stream, broker, &clients).await) });
-        }
-    }
+/// Returns the `client.id` of the first request, and leaves the request in the buffer.
+fn client_id(buffer: &mut BytesMut) -> Option<String> {
+    let (header, rest) = buffer.split_at_checked(HEADER)?;
+    let length = i16::from_be_bytes(*header.last_chunk()?).max(0);
+    Some(String::from_utf8_lossy(rest.get(..length as usize)?).into_owned())
 }
 
-async fn connection(mut near: TcpStream, broker: u16, clients: &Clients) -> io::Result<()> {
-    near.set_nodelay(true)?;
-    let mut first = vec![0; HEADER];
-    near.read_exact(&mut first).await?;
-    let length = i16::from_be_bytes([first[HEADER - 2], first[HEADER - 1]]).max(0);
-    first.resize(HEADER + length as usize, 0);
-    near.read_exact(&mut first[HEADER..]).await?;
-    let client = known(clients, &String::from_utf8_lossy(&first[HEADER..]));
+/// Removes a complete request or response from the buffer, including its size prefix.
+pub(super) fn split_frame(buffer: &mut BytesMut) -> Option<BytesMut> {
+    let size = 4 + u32::from_be_bytes(*buffer.first_chunk()?) as usize;
+    (size <= buffer.len()).then(|| buffer.split_to(size))
+}
 
-    let mut weather = client.weather.subscribe();
-    passes(&client, &mut weather).await;
-    let begin = *weather.borrow();
-    let mut far = TcpStream::connect((Ipv4Addr::LOCALHOST, broker)).await?;
-    far.set_nodelay(true)?;
+async fn serve(mut client_stream: TcpStream, way: Way, clients: &Clients) -> io::Result<()> {
+    let mut buffer = BytesMut::new();
+    let client = known(clients, &relay::read_message(&mut client_stream, &mut buffer, client_id).await?);
+
+    wait_while_held(&client).await;
+    let mut faults = client.faults.subscribe();
+    let initial = *faults.borrow();
+    let mut broker_stream = relay::connect((Ipv4Addr::LOCALHOST, way.to)).await?;
     client.opened.fetch_add(1, Ordering::SeqCst);
 
-    let in_flight = InFlight::new(Way { from: near.local_addr()?.port(), to: broker });
-    let ((from_near, to_near), (from_far, to_far)) = (near.split(), far.split());
+    let in_flight = InFlight::new(way);
     let awaited = Awaited::default();
-    let flow = |from, to, read: &[u8]| Flow {
-        from,
+    let (from_client, to_client) = client_stream.split();
+    let (from_broker, to_broker) = broker_stream.split();
+    let flow = |direction, to| Flow {
+        direction,
         to,
-        read: read.into(),
+        broker_port: way.to,
         client: &client,
         in_flight: &in_flight,
-        cuts: begin.cuts,
+        awaited: &awaited,
+        initial_cuts: initial.cuts,
     };
-    let there = flow(from_near, to_far, &first).requests(broker, &awaited);
-    let back = flow(from_far, to_near, &[]).answers(&awaited);
+    let requests = relay::forward(from_client, buffer, flow(Direction::Requests, to_broker));
+    let responses = relay::forward(from_broker, BytesMut::new(), flow(Direction::Responses, to_client));
     tokio::select! {
-        done = async { tokio::try_join!(there, back) } => return done.map(drop),
-        _ = weather.wait_for(|now| now.halves != begin.halves) => {}
+        end = async { tokio::try_join!(requests, responses) } => return end.map(drop),
+        _ = faults.wait_for(|now| now.halves != initial.halves) => {}
     }
-    drop((far, awaited));
+    drop(broker_stream);
+    drop(awaited);
     client.broken.fetch_add(1, Ordering::SeqCst);
     // Discard the client's data until it closes the connection.
-    while near.read(&mut first).await? > 0 {}
-    Ok(())
+    tokio::io::copy(&mut client_stream, &mut tokio::io::sink()).await.map(drop)
 }
 
 /// Waits while the client's traffic is held or delayed.
-async fn passes(client: &Client, weather: &mut watch::Receiver<Weather>) {
-    let pace = weather.borrow_and_update().pace;
+async fn wait_while_held(client: &Client) {
+    let pace = client.faults.borrow().pace;
     if let Pace::Late(late) = pace {
         tokio::time::sleep(late).await;
         client.late.fetch_add(1, Ordering::SeqCst);
     }
-    let _ = weather.wait_for(|now| now.pace != Pace::Silent).await;
+    let _ = client.faults.subscribe().wait_for(|now| now.pace != Pace::Silent).await;
 }
 
-/// One direction of a connection. It runs until it has forwarded the end of the stream, and fails if the
-/// connection breaks or is cut.
+/// What one direction of a connection carries.
+#[derive(Clone, Copy)]
+pub(super) enum Direction {
+    Requests,
+    Responses,
+}
+
+/// Applies a client's faults to one direction of a connection.
 struct Flow<'a> {
-    from: ReadHalf<'a>,
+    direction: Direction,
     to: WriteHalf<'a>,
-    /// Bytes that have not been forwarded yet.
-    read: BytesMut,
+    broker_port: u16,
     client: &'a Client,
     in_flight: &'a InFlight,
-    cuts: u64,
+    awaited: &'a Awaited,
+    /// The value of [`Faults::cuts`] when the connection was opened.
+    initial_cuts: u64,
+}
+
+impl Hooks for Flow<'_> {
+    type Message = BytesMut;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<BytesMut> {
+        split_frame(buffer)
+    }
+
+    async fn on_read(&mut self, buffer: &[u8], new_bytes: usize) -> io::Result<()> {
+        wait_while_held(self.client).await;
+        if self.client.faults.borrow().cuts != self.initial_cuts {
+            self.to.write_all(&buffer[..buffer.len() - new_bytes.div_ceil(2)]).await?;
+            return Err(self.broken());
+        }
+        Ok(())
+    }
+
+    async fn on_message(&mut self, frame: BytesMut) -> io::Result<()> {
+        match self.direction {
+            Direction::Requests => self.on_request(&frame).await,
+            Direction::Responses => self.on_response(frame).await,
+        }
+    }
+
+    async fn on_end(&mut self, rest: io::Result<&[u8]>) -> io::Result<()> {
+        self.to.write_all(rest?).await?;
+        self.to.shutdown().await
+    }
 }
 
 impl Flow<'_> {
-    async fn requests(mut self, broker: u16, awaited: &Awaited) -> io::Result<()> {
-        while let Some(frame) = self.frame().await? {
-            if self.client.snares.pass(&frame, broker, awaited).await.is_err() {
-                return Err(self.broken());
-            }
-            self.client.replies.sent(&frame, self.in_flight);
-            self.to.write_all(&frame).await?;
-            let api = i16::from_be_bytes([frame[4], frame[5]]);
-            *self.client.requests.lock().expect("the requests' lock").entry(api).or_default() += 1;
+    async fn on_request(&mut self, frame: &[u8]) -> io::Result<()> {
+        if self.client.snares.pass(frame, self.broker_port, self.awaited).await.is_err() {
+            return Err(self.broken());
         }
+        self.client.replies.sent(frame, self.in_flight);
+        self.to.write_all(frame).await?;
+        let api = i16::from_be_bytes([frame[4], frame[5]]);
+        *self.client.requests.lock().expect("the requests' lock").entry(api).or_default() += 1;
         Ok(())
     }
 
-    async fn answers(mut self, awaited: &Awaited) -> io::Result<()> {
-        while let Some(mut frame) = self.frame().await? {
-            awaited.came(&frame);
-            match self.client.replies.received(&mut frame, self.in_flight) {
-                None => self.to.write_all(&frame).await?,
-                Some(Loss::Swallow) => {}
-                Some(Loss::Cut) => return Err(self.broken()),
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads the next request or response, including its size prefix.
-    async fn frame(&mut self) -> io::Result<Option<BytesMut>> {
-        let mut weather = self.client.weather.subscribe();
-        loop {
-            let size = self.read.first_chunk().map(|size| 4 + u32::from_be_bytes(*size) as usize);
-            if let Some(size) = size.filter(|size| *size <= self.read.len()) {
-                return Ok(Some(self.read.split_to(size)));
-            }
-            self.read.reserve(CHUNK);
-            let count = (&mut self.from).take(CHUNK as u64).read_buf(&mut self.read).await?;
-            passes(self.client, &mut weather).await;
-            if weather.borrow().cuts != self.cuts {
-                self.to.write_all(&self.read[..self.read.len() - count.div_ceil(2)]).await?;
-                return Err(self.broken());
-            }
-            if count == 0 {
-                self.to.write_all(&self.read).await?;
-                return self.to.shutdown().await.map(|()| None);
-            }
+    async fn on_response(&mut self, mut frame: BytesMut) -> io::Result<()> {
+        self.awaited.came(&frame);
+        match self.client.replies.received(&mut frame, self.in_flight) {
+            None => self.to.write_all(&frame).await,
+            Some(Loss::Swallow) => Ok(()),
+            Some(Loss::Cut) => Err(self.broken()),
         }
     }
 
     fn broken(&self) -> io::Error {
         self.client.broken.fetch_add(1, Ordering::SeqCst);
-        io::ErrorKind::ConnectionAborted.into()
+        relay::cut()
     }
 }

@@ -147,7 +147,7 @@ fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
 }
 
 /// In every version of these replies, a broker's port follows its host name.
-fn replace_address(frame: &mut [u8], way: Way) {
+pub(super) fn replace_address(frame: &mut [u8], way: Way) {
     for host in ["127.0.0.1", "localhost"] {
         let address = |port: u16| [host.as_bytes(), &i32::from(port).to_be_bytes()].concat();
         let (old, new) = (address(way.to), address(way.from));

@@ -16,7 +16,7 @@ use tokio::sync::{oneshot, watch};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 /// How long a delayed EndTxn waits if the next transaction sends nothing after its first Produce.
-const GOES_ON: Duration = Duration::from_secs(1);
+const NEXT_REQUEST_WAIT: Duration = Duration::from_secs(1);
 
 /// When the first copy of an EndTxn reaches the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,7 +53,7 @@ struct State {
     answer: Option<i16>,
     /// The `transactional.id` whose next transaction a delayed EndTxn waits for. The next fields track its
     /// progress.
-    stalks: Option<Vec<u8>>,
+    awaited_id: Option<Vec<u8>>,
     requests_since: u32,
     produce_answered: bool,
 }
@@ -121,7 +121,7 @@ impl Snare {
     }
 
     /// Applies the fault. An error cuts the connection.
-    async fn spring(self, request: Request, frame: &[u8], broker: u16) -> io::Result<()> {
+    async fn apply(self, request: Request, frame: &[u8], broker: u16) -> io::Result<()> {
         match self.harm {
             Harm::Hold => {
                 self.until(|state| state.released).await;
@@ -134,12 +134,12 @@ impl Snare {
             Harm::Cut(Cut::AfterBroker) => self.end(deliver(frame, request.version, broker).await),
             Harm::Late(late) => {
                 if late == Late::InNextTransaction {
-                    self.state.send_modify(|state| state.stalks = request.transactional_id);
+                    self.state.send_modify(|state| state.awaited_id = request.transactional_id);
                 }
                 tokio::spawn(self.deliver_late(late, frame.to_vec(), request.version, broker));
             }
         }
-        Err(io::ErrorKind::ConnectionAborted.into())
+        Err(crate::relay::cut())
     }
 
     async fn deliver_late(self, late: Late, frame: Vec<u8>, version: i16, broker: u16) {
@@ -149,7 +149,7 @@ impl Snare {
                 self.until(|state| state.released || state.produce_answered).await;
                 // Deliver it as late as possible. Adding a partition after the EndTxn would begin a
                 // transaction that hides the damage.
-                GOES_ON
+                NEXT_REQUEST_WAIT
             }
         };
         let due = self.until(|state| state.released || state.requests_since > 1);
@@ -159,11 +159,11 @@ impl Snare {
     }
 
     /// Forwards the first Produce of the awaited transaction, and holds its later requests.
-    async fn stalk(&self, request: &Request, awaited: &Awaited) {
+    async fn track_next_transaction(&self, request: &Request, awaited: &Awaited) {
         let mut number = 0;
         self.state.send_modify(|state| {
-            let is_meant = state.stalks.is_some() && state.stalks == request.transactional_id;
-            if is_meant && (state.requests_since > 0 || request.api == ApiKey::Produce) {
+            let is_awaited = state.awaited_id.is_some() && state.awaited_id == request.transactional_id;
+            if is_awaited && (state.requests_since > 0 || request.api == ApiKey::Produce) {
                 state.requests_since += 1;
                 number = state.requests_since;
             }
@@ -194,16 +194,16 @@ impl Snares {
     /// Returns when the request may be forwarded, or fails if its connection must be cut.
     pub(super) async fn pass(&self, frame: &[u8], broker: u16, awaited: &Awaited) -> io::Result<()> {
         let Some(request) = Request::read(frame) else { return Ok(()) };
-        for snare in self.laid() {
-            snare.stalk(&request, awaited).await;
+        for snare in self.pending() {
+            snare.track_next_transaction(&request, awaited).await;
         }
-        match self.laid().into_iter().find(|snare| snare.catches(&request)) {
-            Some(snare) => snare.spring(request, frame, broker).await,
+        match self.pending().into_iter().find(|snare| snare.catches(&request)) {
+            Some(snare) => snare.apply(request, frame, broker).await,
             None => Ok(()),
         }
     }
 
-    fn laid(&self) -> Vec<Snare> {
+    fn pending(&self) -> Vec<Snare> {
         let mut snares = self.0.lock().expect("the snares' lock");
         snares.retain(|snare| !snare.is_over());
         snares.clone()

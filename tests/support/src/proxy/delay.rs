@@ -1,43 +1,36 @@
 //! A proxy that simulates the distance to a database. It delays every reply and counts round trips.
 //!
-//! It does not read the protocol, so it works with TLS and takes little CPU time from a benchmark. It uses
-//! threads, because the timers of the async runtime are only accurate to a millisecond.
+//! It does not read the protocol, so it works with TLS and takes little CPU time from a benchmark.
 
-use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
-use std::thread;
+use std::cell::Cell;
+use std::io;
 use std::time::{Duration, Instant};
 
-use tokio::sync::watch;
+use bytes::BytesMut;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::net::tcp::WriteHalf;
+use tokio::sync::{mpsc, watch};
 
+use crate::relay::{self, Hooks, Relay};
 use crate::{ports, url};
 
-/// A running proxy that delays replies. Once it is dropped, it accepts no further connections.
+/// A running proxy that delays replies. Dropping it closes all of its connections.
 pub struct DelayProxy {
     url: String,
-    address: SocketAddr,
     round_trips: watch::Receiver<u64>,
-    is_dropped: Arc<AtomicBool>,
+    _relay: Relay,
 }
 
 impl DelayProxy {
     /// Starts a proxy in front of the server of a database URL.
     pub fn start(url: &str, delay: Duration) -> Self {
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, ports::free()));
-        let listener = TcpListener::bind(address).expect("binding the proxy's port");
         let (counter, round_trips) = watch::channel(0);
-        let is_dropped = Arc::new(AtomicBool::new(false));
-        let (server, must_stop) = (url::address(url).to_owned(), Arc::clone(&is_dropped));
-        thread::spawn(move || {
-            for client in listener.incoming().take_while(|_| !must_stop.load(Ordering::SeqCst)) {
-                let (server, counter) = (server.clone(), counter.clone());
-                // After an error, the client sees a closed connection.
-                thread::spawn(move || relay(&client?, &TcpStream::connect(server)?, delay, &counter));
-            }
+        let server = url::address(url).to_owned();
+        let relay = Relay::start(ports::free(), async move |client| {
+            serve(client, relay::connect(server).await?, delay, counter).await
         });
-        Self { url: url::with_address(url, &address.to_string()), address, round_trips, is_dropped }
+        Self { url: url::with_address(url, &relay.address()), round_trips, _relay: relay }
     }
 
     /// Returns the database URL with the proxy's address.
@@ -57,56 +50,79 @@ impl DelayProxy {
     }
 }
 
-impl Drop for DelayProxy {
-    fn drop(&mut self) {
-        self.is_dropped.store(true, Ordering::SeqCst);
-        // This wakes the thread that accepts connections.
-        let _ = TcpStream::connect(self.address);
+/// Forwards both directions of a connection until it is closed.
+async fn serve(
+    mut client: TcpStream,
+    mut server: TcpStream,
+    delay: Duration,
+    round_trips: watch::Sender<u64>,
+) -> io::Result<()> {
+    let (from_client, mut to_client) = client.split();
+    let (from_server, to_server) = server.split();
+    let has_reply = &Cell::new(true);
+    let (queue, mut queued) = mpsc::unbounded_channel();
+    let requests =
+        relay::forward(from_client, BytesMut::new(), Requests { to_server, has_reply, round_trips });
+    let replies = relay::forward(from_server, BytesMut::new(), Replies { delay, queue });
+    let deliveries = async {
+        while let Some((due, reply)) = queued.recv().await {
+            sleep_until(due).await;
+            has_reply.set(true);
+            to_client.write_all(&reply).await?;
+        }
+        Ok(())
+    };
+    tokio::select! {
+        end = requests => end,
+        (_, end) = async { tokio::join!(replies, deliveries) } => end,
     }
 }
 
-/// Forwards both directions of a connection until it is closed.
-fn relay(
-    mut client: &TcpStream,
-    mut server: &TcpStream,
-    delay: Duration,
-    counter: &watch::Sender<u64>,
-) -> io::Result<()> {
-    client.set_nodelay(true)?;
-    server.set_nodelay(true)?;
-    let has_reply = &AtomicBool::new(true);
-    // The queue lets the parts of a long reply wait at the same time, as they do on a network.
-    let (queue, replies) = mpsc::channel();
-    thread::scope(|scope| {
-        scope.spawn(move || {
-            read_while(client, |request| {
-                if has_reply.swap(false, Ordering::SeqCst) {
-                    counter.send_modify(|count| *count += 1);
-                }
-                server.write_all(request).is_ok()
-            });
-            server.shutdown(Shutdown::Both)
-        });
-        scope.spawn(move || {
-            read_while(server, |reply| queue.send((Instant::now() + delay, reply.to_vec())).is_ok());
-        });
-        for (due, reply) in replies {
-            thread::sleep(due.saturating_duration_since(Instant::now()));
-            has_reply.store(true, Ordering::SeqCst);
-            if client.write_all(&reply).is_err() {
-                break;
-            }
-        }
-        client.shutdown(Shutdown::Both)
-    })
+/// Sleeps on a thread, because the timers of the runtime are only accurate to a millisecond.
+async fn sleep_until(due: Instant) {
+    if Instant::now() < due {
+        let sleep = move || std::thread::sleep(due.saturating_duration_since(Instant::now()));
+        // This fails only when the relay is shutting down.
+        let _ = tokio::task::spawn_blocking(sleep).await;
+    }
 }
 
-/// Passes what arrives to `forward`, until the stream ends or `forward` returns false.
-fn read_while(mut stream: &TcpStream, mut forward: impl FnMut(&[u8]) -> bool) {
-    let mut buffer = vec![0; 256 * 1024];
-    while let Ok(length @ 1..) = stream.read(&mut buffer) {
-        if !forward(&buffer[..length]) {
-            break;
+/// Forwards requests at once, and counts the round trips.
+struct Requests<'a> {
+    to_server: WriteHalf<'a>,
+    has_reply: &'a Cell<bool>,
+    round_trips: watch::Sender<u64>,
+}
+
+impl Hooks for Requests<'_> {
+    type Message = BytesMut;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<BytesMut> {
+        (!buffer.is_empty()).then(|| buffer.split())
+    }
+
+    async fn on_message(&mut self, request: BytesMut) -> io::Result<()> {
+        if self.has_reply.replace(false) {
+            self.round_trips.send_modify(|count| *count += 1);
         }
+        self.to_server.write_all(&request).await
+    }
+}
+
+/// Queues replies, so that the parts of a long reply wait at the same time, as they do on a network.
+struct Replies {
+    delay: Duration,
+    queue: mpsc::UnboundedSender<(Instant, BytesMut)>,
+}
+
+impl Hooks for Replies {
+    type Message = BytesMut;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<BytesMut> {
+        (!buffer.is_empty()).then(|| buffer.split())
+    }
+
+    async fn on_message(&mut self, reply: BytesMut) -> io::Result<()> {
+        self.queue.send((Instant::now() + self.delay, reply)).map_err(io::Error::other)
     }
 }

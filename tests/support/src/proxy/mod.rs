@@ -1,25 +1,23 @@
 //! A proxy for Postgres and MySQL that recognises a COMMIT, and can lose the request or its response.
 //!
-//! Without a fault, all bytes pass unchanged, except that encryption is declined. The proxy has its own
-//! thread and runtime, so a test may block.
+//! Without a fault, all bytes pass unchanged, except that encryption is declined.
 
 mod delay;
 mod fault;
-mod relay;
+mod session;
 mod wire;
 
 use std::future::Future;
-use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use tokio::net::TcpListener;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
 pub use delay::DelayProxy;
 pub use fault::{Action, Cut, Point, Seen};
 use fault::{Passing, Rule, Transaction};
 
+use crate::relay::Relay;
 use crate::{eventually_within, ports, url};
 
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -45,7 +43,7 @@ struct Shared {
     protocol: Protocol,
     rules: Mutex<Vec<Rule>>,
     seen: Mutex<Seen>,
-    mode: watch::Sender<Mode>,
+    is_black_hole: watch::Sender<bool>,
     /// Rises with each release of held messages.
     releases: watch::Sender<u64>,
     /// Rises each time that all sessions are to be closed.
@@ -56,43 +54,24 @@ struct Shared {
 pub struct Proxy {
     url: String,
     shared: Arc<Shared>,
-    // Dropped with the proxy, which ends the thread.
-    _end: oneshot::Sender<()>,
+    relay: Relay,
 }
 
 impl Proxy {
     /// Starts a proxy in front of the server of a `postgres://` or `mysql://` URL.
     pub fn start(url: &str) -> Self {
-        let port = ports::free();
-        let (end, ended) = oneshot::channel();
         let shared = Arc::new(Shared {
             server: url::address(url).to_owned(),
             protocol: if url.starts_with("mysql:") { Protocol::Mysql } else { Protocol::Postgres },
             rules: Mutex::default(),
             seen: Mutex::default(),
-            mode: watch::channel(Mode::Pass).0,
+            is_black_hole: watch::channel(false).0,
             releases: watch::channel(0).0,
             cuts: watch::channel(0).0,
         });
         let on_thread = Arc::clone(&shared);
-        let listener =
-            std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("binding the proxy's port");
-        listener.set_nonblocking(true).expect("a listener for the runtime");
-        std::thread::Builder::new()
-            .name("proxy".into())
-            .spawn(move || {
-                let runtime =
-                    tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-                runtime.block_on(async {
-                    let listener = TcpListener::from_std(listener).expect("a listener of the runtime");
-                    tokio::select! {
-                        () = relay::listen(listener, on_thread) => {}
-                        _ = ended => {}
-                    }
-                });
-            })
-            .expect("starting the proxy's thread");
-        Self { url: url::with_address(url, &format!("127.0.0.1:{port}")), shared, _end: end }
+        let relay = Relay::start(ports::free(), async move |client| session::serve(client, &on_thread).await);
+        Self { url: url::with_address(url, &relay.address()), shared, relay }
     }
 
     /// Returns the database URL with the proxy's address.
@@ -138,18 +117,23 @@ impl Proxy {
     /// Holds all traffic of existing and new sessions, without closing any socket. `pass` delivers the held
     /// traffic, as a network does when it recovers.
     pub fn black_hole(&self) {
-        self.shared.mode.send_replace(Mode::BlackHole);
+        self.set_mode(Mode::BlackHole);
     }
 
     /// New connections are refused, as by a stopped server; sessions go on. The port is closed a moment
     /// later.
     pub fn refuse(&self) {
-        self.shared.mode.send_replace(Mode::Refuse);
+        self.set_mode(Mode::Refuse);
     }
 
     /// Ends `black_hole` and `refuse`.
     pub fn pass(&self) {
-        self.shared.mode.send_replace(Mode::Pass);
+        self.set_mode(Mode::Pass);
+    }
+
+    fn set_mode(&self, mode: Mode) {
+        self.shared.is_black_hole.send_replace(mode == Mode::BlackHole);
+        self.relay.set_open(mode != Mode::Refuse);
     }
 
     /// Closes all sessions, on both sides.

@@ -47,7 +47,7 @@ fn set(arena: &Arena, place: usize, hours: i64) {
 impl Fault for Clock {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let place = arena.pick(&mut self.dice).await?;
-        arena.crew.ends_well(place).await?;
+        arena.crew.stop(place).await?;
         self.place = Some(place);
         arena.crew.restart_as(place, Launch::with_clock);
         arena.owns_some(place).await?;
@@ -73,7 +73,7 @@ impl Fault for Clock {
 
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let Some(place) = self.place else { return Ok(()) };
-        arena.crew.ends_well(place).await?;
+        arena.crew.stop(place).await?;
         arena.crew.restart(place);
         arena.owns_some(place).await
     }

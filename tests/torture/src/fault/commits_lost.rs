@@ -72,7 +72,7 @@ impl CommitsLost {
 #[async_trait(?Send)]
 impl Fault for CommitsLost {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        arena.crew.is_asynchronous = true;
+        arena.crew.launcher.is_asynchronous = true;
         arena.crew.restart_all().await?;
         arena.rivals.all(Process::freeze);
         for _ in 0..CRASHES_MAX {
@@ -93,7 +93,7 @@ impl Fault for CommitsLost {
         arena.crew.proxies().for_each(Proxy::pass);
         arena.rivals.all(Process::thaw);
         self.excuse = None;
-        arena.crew.is_asynchronous = false;
+        arena.crew.launcher.is_asynchronous = false;
         arena.crew.restart_all().await
     }
 }

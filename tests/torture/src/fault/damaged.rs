@@ -5,11 +5,11 @@
 
 use async_trait::async_trait;
 use oncesink_test_support::Dice;
+use oncesink_test_support::driver::Instance;
 use oncesink_test_support::kafka::FlippedBit;
 
 use super::{Fault, Kind, Missed};
 use crate::arena::{Arena, PATIENCE, SECOND};
-use crate::crew::Instance;
 use crate::producers;
 use crate::run::Direction;
 
@@ -68,7 +68,7 @@ impl Fault for Damaged {
         let (_, seq, record) = producers::records(&arena.second, partition, 1).remove(0);
         let offset = transaction.produce(SECOND, [record]).await[0];
         self.place = (partition, offset);
-        self.said = arena.crew.said(&self.words());
+        self.said = arena.crew.count_lines(&self.words());
         let leader = arena.kafka.leader(SECOND, partition).await;
         let back = producers::behind_the_number(partition, seq);
         self.flipped = Some(arena.kafka.broker(leader).flip_bit(SECOND, partition, back));
@@ -83,7 +83,7 @@ impl Fault for Damaged {
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let words = self.words();
-        let is_met = async || arena.crew.said(&words) > self.said || aborted(arena).is_some();
+        let is_met = async || arena.crew.count_lines(&words) > self.said || aborted(arena).is_some();
         arena.until("an instance is given no record", is_met).await?;
         let (partition, offset) = self.place;
         match arena.stored_of(SECOND).await.get(partition as usize) {

@@ -85,7 +85,7 @@ impl Fault for Deadlock {
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        let said = async || arena.crew.retries("transient").await > 0.0;
+        let said = async || arena.retries("transient").await > 0.0;
         arena.until("an instance tried again after it", said).await
     }
 

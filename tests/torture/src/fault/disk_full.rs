@@ -40,7 +40,7 @@ async fn empty_log(arena: &Arena) -> Result<(), Missed> {
 #[async_trait(?Send)]
 impl Fault for DiskFull {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        self.before = arena.crew.said(words(arena.run.target));
+        self.before = arena.crew.count_lines(words(arena.run.target));
         self.excuse = Some(arena.watch.excuse());
         arena.say("the disk is full");
         arena.disk.fill();
@@ -51,7 +51,7 @@ impl Fault for DiskFull {
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        let refused = async || arena.crew.said(words(arena.run.target)) > self.before;
+        let refused = async || arena.crew.count_lines(words(arena.run.target)) > self.before;
         arena.until("an instance says that there is no room for its rows", refused).await
     }
 

@@ -40,7 +40,7 @@ fn server(arena: &Arena) -> Result<&PostgresServer, Missed> {
 impl Fault for Failover {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let standby = self.standby.insert(server(arena)?.standby().await);
-        arena.crew.second_host = Some(standby.address().to_owned());
+        arena.crew.launcher.second_host = Some(standby.address().to_owned());
         arena.crew.restart_all().await?;
         arena.all_owned().await?;
         standby.fall_behind().await;
@@ -70,7 +70,7 @@ impl Fault for Failover {
             arena.say("the former primary has taken its place back");
         }
         self.excuse = None;
-        arena.crew.second_host = None;
+        arena.crew.launcher.second_host = None;
         arena.crew.restart_all().await
     }
 }

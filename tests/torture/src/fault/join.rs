@@ -30,7 +30,7 @@ impl Fault for Join {
 
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let Some(guest) = self.guest else { return Ok(()) };
-        arena.crew.ends_well(guest).await?;
+        arena.crew.stop(guest).await?;
         arena.crew.dismiss(guest);
         arena.say("and has gone");
         arena.all_owned().await

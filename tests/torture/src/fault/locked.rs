@@ -52,7 +52,7 @@ impl Locked {
 #[async_trait(?Send)]
 impl Fault for Locked {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        self.before = (arena.crew.said(CONTENDED), arena.crew.retries("sick_object").await);
+        self.before = (arena.crew.count_lines(CONTENDED), arena.retries("sick_object").await);
         let partition = self.dice.place(arena.ledger.partitions() as usize);
         let topic = arena.ledger.topic;
         let lock = match (self.what, arena.run.target) {
@@ -78,8 +78,8 @@ impl Fault for Locked {
             return if held { Ok(()) } else { Err(Missed("rows were written past the lock".into())) };
         }
         let gave_up = async || match self.what {
-            What::Row => arena.crew.said(CONTENDED) > self.before.0,
-            _ => arena.crew.retries("sick_object").await > self.before.1,
+            What::Row => arena.crew.count_lines(CONTENDED) > self.before.0,
+            _ => arena.retries("sick_object").await > self.before.1,
         };
         arena.until("an instance has given up waiting for the lock", gave_up).await?;
         if self.what == What::Table {

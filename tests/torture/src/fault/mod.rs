@@ -46,11 +46,11 @@ mod sigkill;
 mod sigstop;
 mod twin;
 
-use std::fmt;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_test_support::Dice;
+pub(crate) use oncesink_test_support::driver::Missed;
 
 use crate::arena::Arena;
 use crate::run::{Direction, Protocol, Run, Target};
@@ -112,16 +112,6 @@ pub(crate) trait Fault {
 
     /// Takes it back, also when a step before has failed half-way.
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed>;
-}
-
-/// Why a fault was not carried out as planned.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Missed(pub(crate) String);
-
-impl fmt::Display for Missed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
 }
 
 /// A kind of fault, and the runs that it fits.

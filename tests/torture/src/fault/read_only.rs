@@ -39,14 +39,14 @@ async fn tell(arena: &Arena, read_only: bool) -> Result<(), Missed> {
 #[async_trait(?Send)]
 impl Fault for ReadOnly {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        self.before = arena.crew.retries("wrong_server").await;
+        self.before = arena.retries("wrong_server").await;
         self.excuse = Some(arena.watch.excuse());
         arena.say("the database may only be read");
         tell(arena, true).await
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        let left = async || arena.crew.retries("wrong_server").await >= self.before + 2.0;
+        let left = async || arena.retries("wrong_server").await >= self.before + 2.0;
         arena.until("instances have left a server that may not be written", left).await
     }
 

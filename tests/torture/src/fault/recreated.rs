@@ -36,11 +36,11 @@ impl Fault for Recreated {
         arena.all_written().await?;
         if self.stops {
             for place in 0..arena.crew.running.len() {
-                arena.crew.ends_well(place).await?;
+                arena.crew.stop(place).await?;
             }
         } else {
             // Before: they notice while the topic is still being made.
-            self.asked = arena.crew.said(ASKS);
+            self.asked = arena.crew.count_lines(ASKS);
         }
         arena.say(&format!("{SECOND} is deleted and made again"));
         arena.kafka.delete_topic(SECOND).await;
@@ -55,12 +55,14 @@ impl Fault for Recreated {
     }
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        arena.until("the instances ask for a person", async || arena.crew.said(ASKS) > self.asked).await
+        arena
+            .until("the instances ask for a person", async || arena.crew.count_lines(ASKS) > self.asked)
+            .await
     }
 
     async fn heal(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let reason = ["orders", SECOND, "--to", "earliest", "--reason", "made again"];
-        let reset = arena.crew.command("", &arena.admin, "reset").args(reason);
+        let reset = arena.crew.launcher.operator(&arena.admin).arg("reset").args(reason);
         let (code, lines) = reset.run(PATIENCE).await;
         arena.ledgers()[1].release();
         match code {

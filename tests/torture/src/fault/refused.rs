@@ -39,7 +39,7 @@ struct Refused {
 #[async_trait(?Send)]
 impl Fault for Refused {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
-        self.before = arena.crew.retries(self.class).await;
+        self.before = arena.retries(self.class).await;
         let Self { times, does, .. } = self;
         let trigger = format!(
             "CREATE SEQUENCE refusals;
@@ -54,7 +54,7 @@ impl Fault for Refused {
 
     async fn seen(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         let what = format!("instances tried again for {}", self.class);
-        let tried = async || arena.crew.retries(self.class).await >= self.before + f64::from(self.times);
+        let tried = async || arena.retries(self.class).await >= self.before + f64::from(self.times);
         arena.until(&what, tried).await
     }
 

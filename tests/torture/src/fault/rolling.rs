@@ -14,7 +14,7 @@ impl Fault for Rolling {
     async fn strike(&mut self, arena: &mut Arena) -> Result<(), Missed> {
         for place in 0..arena.crew.running.len() {
             arena.say(&format!("restarting instance {place}"));
-            arena.crew.ends_well(place).await?;
+            arena.crew.stop(place).await?;
             arena.crew.restart(place);
             // Else the next one would be restarted before this one works, which is no rolling restart.
             arena.owns_some(place).await?;

@@ -5,61 +5,25 @@
 
 use std::future::pending;
 use std::io;
-use std::net::Ipv4Addr;
-use std::ops::ControlFlow;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
+use tokio::net::tcp::OwnedWriteHalf;
 
 use super::fault::{Action, Passing, Transaction};
 use super::wire::postgres::{self, Opening};
 use super::wire::{self, Dialogue, Frame, Request, mysql};
-use super::{Mode, Protocol, Shared};
+use super::{Protocol, Shared};
+use crate::relay::{self, Hooks};
 
-/// Accepts sessions for ever.
-pub(super) async fn listen(listener: TcpListener, shared: Arc<Shared>) {
-    let address = listener.local_addr().expect("the proxy's address");
-    let mut mode = shared.mode.subscribe();
-    let mut open = Some(listener);
-    loop {
-        let refuses = *mode.borrow_and_update() == Mode::Refuse;
-        if refuses {
-            open = None;
-            if mode.changed().await.is_err() {
-                return;
-            }
-            continue;
-        }
-        if open.is_none() {
-            open = Some(
-                TcpListener::bind((Ipv4Addr::LOCALHOST, address.port()))
-                    .await
-                    .expect("binding the proxy's port again"),
-            );
-        }
-        let listener = open.as_ref().expect("bound above");
-        tokio::select! {
-            accepted = listener.accept() => {
-                if let Ok((client, _)) = accepted {
-                    tokio::spawn(session(client, Arc::clone(&shared)));
-                }
-            }
-            changed = mode.changed() => if changed.is_err() { return },
-        }
-    }
-}
-
-async fn session(client: TcpStream, shared: Arc<Shared>) {
+/// Runs a session until it ends or all sessions are cut.
+pub(super) async fn serve(client: TcpStream, shared: &Shared) -> io::Result<()> {
     let mut cuts = shared.cuts.subscribe();
-    let relay = async {
-        let _ = relay(client, &shared).await;
-    };
     tokio::select! {
-        () = relay => {}
-        _ = cuts.changed() => {}
+        end = run(client, shared) => end,
+        _ = cuts.changed() => Ok(()),
     }
 }
 
@@ -79,8 +43,7 @@ struct Swallow {
     then_stall: bool,
 }
 
-async fn relay(mut client: TcpStream, shared: &Shared) -> io::Result<()> {
-    client.set_nodelay(true)?;
+async fn run(mut client: TcpStream, shared: &Shared) -> io::Result<()> {
     let mut buffer = BytesMut::new();
     let (server, dialogue): (_, Box<dyn Dialogue>) = match shared.protocol {
         Protocol::Postgres => match open_postgres(&mut client, shared, &mut buffer).await? {
@@ -95,16 +58,17 @@ async fn relay(mut client: TcpStream, shared: &Shared) -> io::Result<()> {
     let answers = Mutex::new(Answers { asked: 1, ..Answers::default() });
     let (from_client, to_client) = client.into_split();
     let (from_server, to_server) = server.into_split();
-    let mut requests = Requests {
+    let requests = Requests {
         shared,
         answers: &answers,
         dialogue: &dialogue,
         transaction: Transaction::default(),
         to_server,
     };
+    let responses = Responses { shared, answers: &answers, dialogue: &dialogue, to_client };
     tokio::select! {
-        end = requests.run(from_client, buffer) => end,
-        end = answer(shared, &answers, &dialogue, from_server, to_client) => end,
+        end = relay::forward(from_client, buffer, requests) => end,
+        end = relay::forward(from_server, BytesMut::new(), responses) => end,
     }
 }
 
@@ -115,11 +79,9 @@ async fn open_postgres(
     buffer: &mut BytesMut,
 ) -> io::Result<Option<TcpStream>> {
     let opening = loop {
-        match postgres::opening(buffer) {
-            Some(Opening::Encryption) => client.write_all(b"N").await?,
-            Some(opening) => break opening,
-            None if client.read_buf(buffer).await? == 0 => return Ok(None),
-            None => {}
+        match relay::read_message(client, buffer, postgres::opening).await? {
+            Opening::Encryption => client.write_all(b"N").await?,
+            opening => break opening,
         }
     };
     let mut server = connect(shared).await?;
@@ -138,31 +100,19 @@ async fn open_postgres(
 /// Connects to the server and forwards its greeting.
 async fn open_mysql(client: &mut TcpStream, shared: &Shared) -> io::Result<TcpStream> {
     let mut server = connect(shared).await?;
-    let mut buffer = BytesMut::new();
-    let greeting = loop {
-        match mysql::greeting(&mut buffer) {
-            Some(greeting) => break greeting,
-            None if server.read_buf(&mut buffer).await? == 0 => {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            None => {}
-        }
-    };
+    let greeting = relay::read_message(&mut server, &mut BytesMut::new(), mysql::greeting).await?;
     client.write_all(greeting.bytes()).await?;
     Ok(server)
 }
 
 async fn connect(shared: &Shared) -> io::Result<TcpStream> {
     pass(shared).await;
-    let server = TcpStream::connect(&shared.server).await?;
-    server.set_nodelay(true)?;
-    Ok(server)
+    relay::connect(&shared.server).await
 }
 
 /// Waits while the proxy is a black hole.
 async fn pass(shared: &Shared) {
-    let mut mode = shared.mode.subscribe();
-    let _ = mode.wait_for(|mode| *mode != Mode::BlackHole).await;
+    let _ = shared.is_black_hole.subscribe().wait_for(|is_black_hole| !is_black_hole).await;
 }
 
 fn dialogue<'a>(of: &'a Mutex<Box<dyn Dialogue>>) -> MutexGuard<'a, Box<dyn Dialogue>> {
@@ -182,32 +132,35 @@ struct Requests<'a> {
     to_server: OwnedWriteHalf,
 }
 
+impl Hooks for Requests<'_> {
+    type Message = Frame;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<Frame> {
+        take(self.dialogue, buffer)
+    }
+
+    async fn on_message(&mut self, frame: Frame) -> io::Result<()> {
+        self.wait_while_blocked().await;
+        self.handle(&frame).await
+    }
+
+    /// Forwards the end of the stream, and leaves it to the server to close the session.
+    async fn on_end(&mut self, _: io::Result<&[u8]>) -> io::Result<()> {
+        self.wait_while_blocked().await;
+        self.to_server.shutdown().await?;
+        pending().await
+    }
+}
+
 impl Requests<'_> {
-    /// Runs until a fault closes the session. If the client's stream ends, that is forwarded, and the server
-    /// closes the session.
-    async fn run(&mut self, mut from_client: OwnedReadHalf, mut buffer: BytesMut) -> io::Result<()> {
-        loop {
-            while let Some(frame) = take(self.dialogue, &mut buffer) {
-                pass(self.shared).await;
-                if self.is_over() {
-                    pending::<()>().await;
-                }
-                if self.handle(&frame).await?.is_break() {
-                    return Ok(());
-                }
-            }
-            if !matches!(from_client.read_buf(&mut buffer).await, Ok(1..)) {
-                pass(self.shared).await;
-                if self.is_over() {
-                    pending::<()>().await;
-                }
-                self.to_server.shutdown().await?;
-                pending::<()>().await;
-            }
+    async fn wait_while_blocked(&self) {
+        pass(self.shared).await;
+        if self.is_over() {
+            pending::<()>().await;
         }
     }
 
-    async fn handle(&mut self, frame: &Frame) -> io::Result<ControlFlow<()>> {
+    async fn handle(&mut self, frame: &Frame) -> io::Result<()> {
         let asked = dialogue(self.dialogue).asked(frame);
         let commits = matches!(&asked.request, Request::Statement(sql) if wire::commits(sql));
         let action = match &asked.request {
@@ -225,10 +178,8 @@ impl Requests<'_> {
             }
             Request::Other => None,
         };
-        if let Some(action) = action
-            && self.act(action, frame).await?.is_break()
-        {
-            return Ok(ControlFlow::Break(()));
+        if let Some(action) = action {
+            self.act(action, frame).await?;
         }
         self.answers().asked += u64::from(asked.owes_ready);
         self.shared.seen().trips += u64::from(asked.waits);
@@ -242,15 +193,15 @@ impl Requests<'_> {
             self.shared.seen().commits_forwarded += 1;
             self.transaction = Transaction::default();
         }
-        Ok(ControlFlow::Continue(()))
+        Ok(())
     }
 
-    /// Breaks if the session is to be closed without forwarding the message.
-    async fn act(&mut self, action: Action, frame: &Frame) -> io::Result<ControlFlow<()>> {
+    /// Fails if the session is to be closed without forwarding the message.
+    async fn act(&mut self, action: Action, frame: &Frame) -> io::Result<()> {
         match action {
             Action::CutBefore => {
                 self.shared.seen().cuts += 1;
-                return Ok(ControlFlow::Break(()));
+                return Err(relay::cut());
             }
             Action::StallBefore | Action::StallMidway => {
                 if action == Action::StallMidway {
@@ -277,7 +228,7 @@ impl Requests<'_> {
             }
             Action::Respell(..) => {}
         }
-        Ok(ControlFlow::Continue(()))
+        Ok(())
     }
 
     /// Whether a fault prevents any further message of this session from reaching the server.
@@ -317,52 +268,67 @@ impl Drop for Held<'_> {
     }
 }
 
-/// The direction from the server to the client. Ends when the server does, or after an answer that was
-/// swallowed.
-async fn answer(
-    shared: &Shared,
-    answers: &Mutex<Answers>,
-    of: &Mutex<Box<dyn Dialogue>>,
-    mut from_server: OwnedReadHalf,
-    mut to_client: OwnedWriteHalf,
-) -> io::Result<()> {
-    let mut buffer = BytesMut::new();
-    loop {
-        let mut passed = BytesMut::new();
-        let mut end = None;
-        while let Some(frame) = take(of, &mut buffer) {
-            let answer = dialogue(of).answered(&frame);
-            shared.seen().commits_applied += u64::from(answer.committed);
-            let mut answers = answers.lock().expect("the answers' lock");
+/// The direction from the server to the client.
+struct Responses<'a> {
+    shared: &'a Shared,
+    answers: &'a Mutex<Answers>,
+    dialogue: &'a Mutex<Box<dyn Dialogue>>,
+    to_client: OwnedWriteHalf,
+}
+
+/// The frames that arrived together. They are sent in one write.
+#[derive(Default)]
+struct Response {
+    /// The frames that no fault swallows.
+    passed: BytesMut,
+    /// The fault whose swallowed answer is now complete.
+    completed: Option<Swallow>,
+}
+
+impl Hooks for Responses<'_> {
+    type Message = Response;
+
+    fn split(&mut self, buffer: &mut BytesMut) -> Option<Response> {
+        let mut response: Option<Response> = None;
+        while let Some(frame) = take(self.dialogue, buffer) {
+            let response = response.get_or_insert_default();
+            let answer = dialogue(self.dialogue).answered(&frame);
+            self.shared.seen().commits_applied += u64::from(answer.committed);
+            let mut answers = self.answers.lock().expect("the answers' lock");
             let swallow = answers.swallow.filter(|swallow| answers.ready + 1 >= swallow.number);
             answers.ready += u64::from(answer.ready);
-            if swallow.is_none() {
-                passed.extend_from_slice(frame.bytes());
+            match swallow {
+                None => response.passed.extend_from_slice(frame.bytes()),
+                Some(swallow) if answers.ready == swallow.number => response.completed = Some(swallow),
+                Some(_) => {}
             }
-            end = end.or(swallow.filter(|swallow| answers.ready == swallow.number));
         }
-        pass(shared).await;
+        response
+    }
+
+    async fn on_message(&mut self, response: Response) -> io::Result<()> {
+        pass(self.shared).await;
         // The server must finish its work even if the client has disconnected.
-        let _ = to_client.write_all(&passed).await;
-        match end {
+        let _ = self.to_client.write_all(&response.passed).await;
+        match response.completed {
             Some(Swallow { then_stall: true, .. }) => {
-                shared.seen().stalls += 1;
-                pending::<()>().await;
+                self.shared.seen().stalls += 1;
+                pending().await
             }
             Some(_) => {
-                shared.seen().cuts += 1;
-                return Ok(());
+                self.shared.seen().cuts += 1;
+                Err(relay::cut())
             }
-            None if matches!(from_server.read_buf(&mut buffer).await, Ok(1..)) => {}
-            None => {
-                let stalled =
-                    answers.lock().expect("the answers' lock").swallow.is_some_and(|s| s.then_stall);
-                if stalled {
-                    // The client does not learn that the server has ended the session.
-                    pending::<()>().await;
-                }
-                return Ok(());
-            }
+            None => Ok(()),
         }
+    }
+
+    async fn on_end(&mut self, _: io::Result<&[u8]>) -> io::Result<()> {
+        let swallow = self.answers.lock().expect("the answers' lock").swallow;
+        if swallow.is_some_and(|swallow| swallow.then_stall) {
+            // The client does not learn that the server has ended the session.
+            pending::<()>().await;
+        }
+        Ok(())
     }
 }

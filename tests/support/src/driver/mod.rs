@@ -1,0 +1,44 @@
+//! The processes, faults and queries that the programs `million` and `torture` share. Each program has its own
+//! schedule of faults and its own verdict.
+
+mod command;
+mod crew;
+pub mod faults;
+mod server;
+pub mod sql;
+
+use std::fmt;
+use std::time::{Duration, Instant};
+
+pub use command::{migrate, oncesink};
+pub use crew::{Crew, Instance, Launcher};
+pub use server::{Server, Urls};
+
+/// The deadline of each wait. It is far more than any step needs on a busy machine.
+pub const PATIENCE: Duration = Duration::from_secs(90);
+
+/// The reason why a step or a fault did not happen as planned.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Missed(pub String);
+
+impl fmt::Display for Missed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// Polls until a condition holds, or until [`PATIENCE`] has passed. `what` states the condition.
+pub async fn until(
+    what: &str,
+    interval: Duration,
+    mut holds: impl AsyncFnMut() -> bool,
+) -> Result<(), Missed> {
+    let start = Instant::now();
+    while !holds().await {
+        if start.elapsed() > PATIENCE {
+            return Err(Missed(format!("not seen within {PATIENCE:?}: {what}")));
+        }
+        tokio::time::sleep(interval).await;
+    }
+    Ok(())
+}
