@@ -1,5 +1,5 @@
-//! Tests the consumer thread, the assumptions about Kafka and librdkafka, the stores and the encoding of
-//! JSON. The tests are one binary, so that they can share real servers.
+//! Tests the consumer thread, the assumptions about Kafka and librdkafka, the stores, the conformance kit and
+//! the encoding of JSON. The tests are one binary, so that they can share real servers.
 //!
 //! Each test has its own topic, group and schema, and waits only by polling for a state with a deadline.
 
@@ -13,4 +13,5 @@ mod consumer_thread;
 mod encoding;
 mod member;
 mod mock;
+mod sabotage;
 mod store;

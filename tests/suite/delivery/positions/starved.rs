@@ -11,12 +11,10 @@ use crate::harness::TestPipeline;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn c143_a_client_that_brings_nothing_of_a_new_assignment_is_replaced() {
-    let fetches = Fetches::relay().await;
-    let cluster = KafkaCluster::start(KafkaOptions::one().behind(&fetches)).await;
-    let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
-    let mut pipeline = TestPipeline::between(kafka, Servers::shared().await.postgres(), "starved", 2).await;
+    let mut pipeline = TestPipeline::new("starved", 2).await;
+    let fetches = Fetches::in_front_of(&pipeline.brokers);
     pipeline.brokers = fetches.bootstrap();
-    // Twice as long a partition may get nothing.
+    // A client is replaced when a partition has received nothing for twice this time.
     pipeline.kafka_lines = "\"socket.timeout.ms\" = \"8000\"\n".to_owned();
     let process = pipeline.run();
     says(&process, &["2 partitions claimed"]).await;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use oncesink::mysql::{Mysql, MysqlConfig, Timeouts};
 use oncesink::store::{Claim, Store};
 use oncesink::{Class, Statements};
+use oncesink_test_support::Servers;
 use oncesink_test_support::eventually;
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
@@ -109,8 +110,7 @@ async fn hostile_defaults_of_a_server_change_nothing() {
 
 #[tokio::test]
 async fn settings_that_a_server_does_not_take_stop_the_start_by_name() {
-    let server = MysqlServer::start().await;
-    let schema = server.database("session_refused").await;
+    let schema = Servers::shared().await.mysql().await.database("session_refused").await;
     let fixture = StoreFixture { schema, group: "g".into() };
     // What undoes a pin between the two, as a proxy in front of the server may.
     let proxy = Proxy::start(fixture.schema.url());

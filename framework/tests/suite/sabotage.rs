@@ -2,11 +2,8 @@
 //! bugs fails the scenario that is meant to find it. The kit also reports declarations, skipped scenarios and
 //! panics accurately.
 //!
-//! The tests use SQLite and need no server. To see the reports, run `cargo test -p oncesink --test sabotage
-//! -- --include-ignored --nocapture`.
-
-// Helpers of tests fail as tests do.
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+//! The tests use SQLite and need no server. To see the reports, run `cargo test -p oncesink --test suite --
+//! --include-ignored --nocapture sabotage::`.
 
 use std::sync::Arc;
 
