@@ -1,12 +1,15 @@
-//! Memory under a backlog: what is resident at most while the command works through millions of records that were there before it came.
+//! Measures memory and time while the command writes a backlog of millions of records.
+
+use std::time::Duration;
 
 use crate::Bound;
 use crate::arena::Arena;
 use crate::scale::NOISE;
 
 const PARTITIONS: i32 = 6;
-/// The default of `memory`, and the program itself.
-const LIMIT_MB: f64 = 80.0;
+/// The default of the option `memory`. It applies to anonymous memory. The resident part of the program's code
+/// depends on the build and on the page cache, and says nothing about buffering.
+const LIMIT_MB: f64 = 64.0;
 pub(crate) const COLUMNS: &str =
     "id bigint, customer_id bigint, amount numeric(12,2), status text, note text";
 
@@ -24,23 +27,42 @@ pub(crate) fn order(n: u64) -> String {
 }
 
 pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
-    let (tenth, (seconds, peak)) = (work_off(arena, rows / 10).await.0, work_off(arena, rows).await);
+    let tenth = write_backlog(arena, rows / 10).await.seconds;
+    let Cost { seconds, resident_mb, anonymous_mb } = write_backlog(arena, rows).await;
+    let memory =
+        format!("backlog: peak anonymous memory with {rows} records ({resident_mb:.0} MB with code)");
     let time =
         format!("backlog: time of {rows} records ({seconds:.1} s) against a tenth of them ({tenth:.1} s)");
     vec![
-        Bound::at_most(LIMIT_MB, "MB", peak, format!("backlog: memory at its peak with {rows} records")),
+        Bound::at_most(LIMIT_MB, "MB", anonymous_mb, memory),
         Bound::at_most(10.0 * NOISE, "times", seconds / tenth, time),
     ]
 }
 
-/// Seconds and MB.
-async fn work_off(arena: &Arena, rows: u64) -> (f64, f64) {
+/// The duration and the peak memory of a run.
+struct Cost {
+    seconds: f64,
+    resident_mb: f64,
+    anonymous_mb: f64,
+}
+
+async fn write_backlog(arena: &Arena, rows: u64) -> Cost {
     let topic = arena.kafka.topic("backlog", PARTITIONS).await;
     arena.kafka.fill(&topic, PARTITIONS, rows, order).await;
     let sink = arena.sink(&topic, COLUMNS, "", "").await;
-    let cost = sink.finish(&sink.start(&["run", "--until-end"])).await;
+    let process = sink.start(&["run", "--until-end"]);
+    // The kernel records no peak for anonymous memory alone.
+    let sample = async {
+        let mut peak = 0.0_f64;
+        while let Some(current) = process.anonymous_mb() {
+            peak = peak.max(current);
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        peak
+    };
+    let ((seconds, resident_mb), anonymous_mb) = tokio::join!(sink.finish(&process), sample);
     let found: (i64, i64) =
         (sink.schema.count("orders").await, sink.schema.value("SELECT sum(id)::bigint FROM orders").await);
     assert_eq!(found, (rows as i64, (rows * (rows - 1) / 2) as i64), "rows and the sum of their numbers");
-    cost
+    Cost { seconds, resident_mb, anonymous_mb }
 }

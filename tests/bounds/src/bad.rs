@@ -6,7 +6,8 @@ use crate::backlog::{COLUMNS, order};
 
 const PARTITIONS: i32 = 6;
 const ROWS: u64 = 1_200_000;
-const ROUNDS: usize = 3;
+/// The median of five rounds tolerates two that other programs have disturbed.
+const ROUNDS: usize = 5;
 const LIMIT: f64 = 0.5;
 /// Of those that only the server finds each is tried by itself, and the others around it again: 0.12 was measured on a quiet machine.
 const LIMIT_REFUSED: f64 = 0.05;
