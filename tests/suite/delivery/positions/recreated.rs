@@ -73,8 +73,8 @@ async fn created_again_on_another_broker_it_is_fetched_from_there() {
     let kafka: &'static Kafka = Box::leak(Box::new(Kafka::connect(cluster.bootstrap())));
     let mut pipeline =
         TestPipeline::between(kafka, Servers::shared().await.postgres(), "led_elsewhere", 1).await;
-    // With this any other partition may get nothing for two minutes.
-    pipeline.kafka_lines = "\"socket.timeout.ms\" = \"60000\"\n".to_owned();
+    // Any stalled client is replaced after twice this timeout. That must be well beyond the deadline of this test.
+    pipeline.kafka_lines = format!("socket.timeout.ms = {}\n", PATIENCE.as_millis());
     let process = pipeline.run();
     pipeline.produce(10).await;
     pipeline.all_once().await;

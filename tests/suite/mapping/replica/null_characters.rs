@@ -33,3 +33,18 @@ async fn they_are_removed_from_everything_but_keys_and_bytes_on_postgres() {
     assert_eq!(pipeline.schema.texts("SELECT reason FROM oncesink_dead_letters").await, ["null_character"]);
     pipeline.cli("verify").await.done();
 }
+
+/// The key has a single source here, so no comparison of the record's key with its value can reject it.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_with_one_does_not_overwrite_another_row_on_postgres() {
+    let mut pipeline = TestPipeline::new("nul_key", 1).await;
+    pipeline.schema.execute("CREATE TABLE t (id text PRIMARY KEY, name text)").await;
+    pipeline.sink_lines = "on_bad_record = 'dead-letter'
+        table = { table = 't', mode = 'upsert', key_from = 'value', delete = 'none', null_characters = 'remove' }"
+        .into();
+    let rows = [json!({ "id": "a", "name": "first\0" }), json!({ "id": "a\0", "name": "second" })];
+    pipeline.kafka.produce(&pipeline.topic, rows.map(|row| Record::to(0).value(row.to_string()))).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT concat_ws(' ', id, name) FROM t").await, ["a first"]);
+    assert_eq!(pipeline.schema.texts("SELECT reason FROM oncesink_dead_letters").await, ["null_character"]);
+}

@@ -336,3 +336,22 @@ async fn two_writers_of_the_same_keys_do_not_deadlock_whatever_the_order_of_thei
     assert_eq!(deadlocks, (0, 0));
     assert_eq!(fixture.database.count(&format!("t WHERE a = {}", ROUNDS - 1)).await, 400);
 }
+
+/// Writers cannot deadlock if all of them lock rows in the same order. A write that times out at a locked row
+/// keeps its earlier locks, which shows that order.
+#[tokio::test]
+async fn rows_are_locked_in_the_order_of_their_keys_on_mysql() {
+    let ddl =
+        format!("CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES {}", numbers(1..6, ", 0"));
+    let fixture = Fixture::new("lock_order", &ddl).await;
+    let sink = fixture.open(UPSERT, &["t"]).await.unwrap();
+    let mut blocker = fixture.database.connection().await;
+    blocker.execute("BEGIN; UPDATE t SET a = 2 WHERE id = 3").await.unwrap();
+
+    let mut descending = batch(&[5, 4, 3, 2, 1].map(|id| format!(r#"{{"id":{id},"a":1}}"#)));
+    descending.set_encoded(sink.encode(&descending).unwrap());
+    let mut tx = fixture.begin().await;
+    let failure = failure(sink.write(&mut tx, &descending).await.unwrap_err());
+    assert!(failure.message.contains("error 1205"), "{failure}");
+    assert_eq!(fixture.rows("SELECT id FROM t ORDER BY id FOR UPDATE SKIP LOCKED").await, ["4", "5"]);
+}
