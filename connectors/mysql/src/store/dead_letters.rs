@@ -28,6 +28,8 @@ pub(super) fn room(tx: &Tx) -> DeadLetterLimit {
 
 /// Stores dead letters, using statements of bounded size.
 pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
+    // A later rollback to its savepoint would also undo the dead letters.
+    tx.sql().finish_pending_rollback().await?;
     let packet = tx.server().max_allowed_packet;
     let table = tx.names.shown(bookkeeping::DEAD_LETTERS);
     let mut rest = letters;

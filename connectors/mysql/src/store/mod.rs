@@ -36,6 +36,8 @@ mod row_size;
 pub(crate) mod script;
 mod sql;
 pub use sql::SqlExecutor;
+mod nested;
+pub use nested::NestedTransaction;
 mod tx;
 pub use tx::Tx;
 
@@ -80,7 +82,10 @@ use self::frozen_sessions::RowLockHolders;
 
 // These names were released, and must keep working.
 #[doc(hidden)]
-pub use self::{ServerInfo as Server, SqlExecutor as Sql, TableDurability as Storage};
+pub use self::{ServerInfo as Server, TableDurability as Storage};
+// With a second export, the compiler would use this name in its messages.
+#[doc(hidden)]
+pub type Sql = SqlExecutor;
 
 /// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {

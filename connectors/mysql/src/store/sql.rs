@@ -5,36 +5,43 @@
 //! hides, and the guard rejects a transaction that had one. A connector must never get the raw connection,
 //! which would bypass this.
 
+mod savepoints;
+
 use std::fmt;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream, Stream, StreamExt, TryStreamExt};
+use futures_util::{FutureExt, TryFutureExt};
 use oncesink_engine::Failure;
+use oncesink_engine::custom_sink::copy_failure;
 use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
 use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 
+use self::savepoints::{SavepointStatement, Savepoints, is_recoverable};
 use super::ignored;
 use super::script::{self, Command, Replies};
 
 /// Runs a connector's statements in an open transaction. Use it as in `sqlx::query(..).execute(tx.sql())`, or
 /// with any of the `fetch` methods.
 ///
-/// For nested transactions, use savepoints directly: `SAVEPOINT x`, `ROLLBACK TO x` and
-/// `RELEASE SAVEPOINT x`.
-///
-/// The transaction cannot commit after a statement has failed, or if a result was not read to its end.
+/// The transaction cannot commit after a statement has failed, or if a result was not read to its end. To
+/// recover from an error, use [`begin`](Self::begin), or run `SAVEPOINT x` and `ROLLBACK TO x` as separate
+/// statements.
 pub struct SqlExecutor {
     connection: MySqlConnection,
     tracker: StatementTracker,
+    savepoints: Savepoints,
+    pub(super) nested_depth: usize,
+    /// The savepoint of a nested transaction that was dropped, and has not been rolled back yet.
+    pub(super) pending_rollback: Option<String>,
 }
 
 /// Tracks whether a connector's statements have failed or are still unfinished.
 #[derive(Default)]
 struct StatementTracker {
-    /// The first error that occurred.
+    /// The first error that no savepoint can forgive, or else the first error.
     failed: Option<Failure>,
     /// Whether the result of a statement has not been read to its end.
     open: bool,
@@ -43,15 +50,22 @@ struct StatementTracker {
 impl StatementTracker {
     fn note(&mut self, error: &sqlx::Error) {
         self.open = false;
-        if self.failed.is_none() {
-            self.failed = Some(super::classify::classify_borrowed(error));
+        let failure = super::classify::classify_borrowed(error);
+        if self.failed.as_ref().is_none_or(|first| is_recoverable(first) && !is_recoverable(&failure)) {
+            self.failed = Some(failure);
         }
     }
 }
 
 impl SqlExecutor {
     pub(super) fn new(connection: MySqlConnection) -> Self {
-        Self { connection, tracker: StatementTracker::default() }
+        Self {
+            connection,
+            tracker: StatementTracker::default(),
+            savepoints: Savepoints::default(),
+            nested_depth: 0,
+            pending_rollback: None,
+        }
     }
 
     /// Returns the raw connection for oncesink's own statements, whose errors are always propagated.
@@ -65,6 +79,8 @@ impl SqlExecutor {
 
     /// See [`super::Tx::run`].
     pub(super) async fn run(&mut self, limit: usize, commands: &[Command<'_>]) -> Replies {
+        // The tracker records a failure of the rollback.
+        let _ = self.finish_pending_rollback().await;
         let was_open = std::mem::replace(&mut self.tracker.open, true);
         let replies = script::run(&mut self.connection, limit, commands).await;
         self.tracker.open = was_open;
@@ -84,9 +100,33 @@ impl SqlExecutor {
         self.tracker.note(error);
     }
 
+    /// Returns the error that prevents the commit, if there is one.
+    #[doc(hidden)]
+    pub async fn unrecovered_error(&mut self) -> Option<Failure> {
+        // The tracker records a failure of the rollback.
+        let _ = self.finish_pending_rollback().await;
+        self.tracker.failed.as_ref().map(copy_failure)
+    }
+
+    /// Runs a statement that needs no special treatment for savepoints.
+    fn run_tracked<'e, 'q: 'e, E: Execute<'q, MySql> + 'q>(
+        &'e mut self,
+        query: E,
+    ) -> BoxStream<'e, QueryResultOrRow> {
+        self.savepoints.note_other_statement(query.sql());
+        let SqlExecutor { connection, tracker, .. } = self;
+        tracker.open = true;
+        let answer = if ignored::may_hide(query.sql()) {
+            run_with_ignore(connection, query).flatten_stream().boxed()
+        } else {
+            connection.fetch_many(query)
+        };
+        TrackedResults { answer, tracker }.boxed()
+    }
+
     /// Returns a failure if the connector ignored an error or left a result unread.
-    pub(super) fn flaw(&mut self) -> Option<Failure> {
-        if let Some(failure) = self.tracker.failed.take() {
+    pub(super) async fn flaw(&mut self) -> Option<Failure> {
+        if let Some(failure) = self.unrecovered_error().await {
             let said = failure.to_string();
             let mut flaw = Failure::fatal(format!(
                 "the connector swallowed an error of a statement and continued: {said}"
@@ -106,7 +146,7 @@ impl SqlExecutor {
 
 impl fmt::Debug for SqlExecutor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sql").finish_non_exhaustive()
+        f.debug_struct("SqlExecutor").finish_non_exhaustive()
     }
 }
 
@@ -160,14 +200,17 @@ impl<'c> Executor<'c> for &'c mut SqlExecutor {
         'q: 'e,
         E: 'q,
     {
-        let SqlExecutor { connection, tracker } = self;
-        tracker.open = true;
-        let answer = if ignored::may_hide(query.sql()) {
-            run_with_ignore(connection, query).flatten_stream().boxed()
-        } else {
-            connection.fetch_many(query)
+        let savepoint = SavepointStatement::parse(query.sql());
+        if savepoint.is_none() && self.pending_rollback.is_none() {
+            return self.run_tracked(query);
+        }
+        let results = async move {
+            self.finish_pending_rollback().await?;
+            let Some(savepoint) = savepoint else { return Ok(self.run_tracked(query)) };
+            self.run_savepoint(savepoint).await?;
+            Ok::<_, sqlx::Error>(stream::iter([Ok(Either::Left(MySqlQueryResult::default()))]).boxed())
         };
-        TrackedResults { answer, tracker }.boxed()
+        results.try_flatten_stream().boxed()
     }
 
     /// Keeps reading after the first row, because an error may follow and a procedure returns several
@@ -199,7 +242,7 @@ impl<'c> Executor<'c> for &'c mut SqlExecutor {
     where
         'c: 'e,
     {
-        let SqlExecutor { connection, tracker } = self;
+        let SqlExecutor { connection, tracker, .. } = self;
         tracker.open = true;
         Box::pin(async move {
             let prepared = connection.prepare_with(sql, parameters).await;
@@ -215,7 +258,7 @@ impl<'c> Executor<'c> for &'c mut SqlExecutor {
     where
         'c: 'e,
     {
-        let SqlExecutor { connection, tracker } = self;
+        let SqlExecutor { connection, tracker, .. } = self;
         tracker.open = true;
         Box::pin(async move {
             let described = connection.describe(sql).await;

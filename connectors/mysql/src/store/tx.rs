@@ -8,7 +8,7 @@
 //! transaction, and any statement after a deadlock. We also compare the server's count of rolled-back
 //! statements, which reveals an error that a procedure has ignored.
 //!
-//! Invariant: COMMIT is sent once, only by [`commit`], and never after a statement has failed.
+//! Invariant: COMMIT is sent once, only by [`commit`], and never after an error that no savepoint has undone.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -58,9 +58,28 @@ enum TransactionProtection {
 
 impl Tx {
     /// Returns the executor for statements, as in `sqlx::query(..).execute(tx.sql())`. Any error prevents the
-    /// commit, whether or not you propagate it.
+    /// commit, whether or not you propagate it, unless a [nested transaction](SqlExecutor::begin) undoes it.
     pub fn sql(&mut self) -> &mut SqlExecutor {
         &mut self.sql
+    }
+
+    /// Checks that the session responds and that no error was ignored. The transaction stays open.
+    #[doc(hidden)]
+    pub async fn check_statements(&mut self) -> Result<(), Failure> {
+        let flaw = self.sql.flaw().await;
+        let count = self.connection().fetch_all(ROLLBACK_COUNT).await.and_then(rollback_count)?;
+        if let Some(flaw) = flaw {
+            return Err(flaw);
+        }
+        match self.protection {
+            TransactionProtection::SavepointAndCount { rollbacks, .. }
+            | TransactionProtection::Xa { rollbacks, .. }
+                if count != rollbacks + self.sql.forgiven_rollbacks() =>
+            {
+                Err(Failure::fatal("a procedure or a trigger has caught an error"))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the id by which the session can be terminated on the server.
@@ -96,7 +115,7 @@ impl Tx {
 }
 
 /// A query for the number of statements that the server has rolled back in this session.
-const ROLLBACK_COUNT: &str = "SHOW SESSION STATUS LIKE 'Handler_rollback'";
+pub(super) const ROLLBACK_COUNT: &str = "SHOW SESSION STATUS LIKE 'Handler_rollback'";
 
 fn random_name() -> String {
     format!("oncesink_{}", Uuid::new_v4().simple())
@@ -164,7 +183,7 @@ fn begin_failed(error: sqlx::Error) -> Failure {
 }
 
 /// Returns the count of rolled-back statements, which is the only result row of a script.
-fn rollback_count(rows: Vec<sqlx::mysql::MySqlRow>) -> Result<u64, sqlx::Error> {
+pub(super) fn rollback_count(rows: Vec<sqlx::mysql::MySqlRow>) -> Result<u64, sqlx::Error> {
     let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
     let count: String = row.try_get_unchecked(1)?;
     count.parse().map_err(|_| sqlx::Error::Decode("a count that is not a number".into()))
@@ -180,7 +199,7 @@ fn refuses_xa(number: u16) -> bool {
 /// transaction that [`begin`] opened. With known statements, [`commit`] checks that in the same round trip as
 /// COMMIT.
 pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
-    if let Some(flaw) = tx.sql.flaw() {
+    if let Some(flaw) = tx.sql.flaw().await {
         return Err(flaw);
     }
     let (text, before) = match &tx.protection {
@@ -199,7 +218,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     if let TransactionProtection::Xa { ended, .. } = &mut tx.protection {
         *ended = true;
     }
-    if after != before {
+    if after != before + tx.sql.forgiven_rollbacks() {
         // Only without XA can the connector have rolled back by itself.
         let or = match tx.protection {
             TransactionProtection::SavepointAndCount { .. } => {
