@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use oncesink_engine::config::{Config, Secret, SinkKind};
+use oncesink_engine::custom_sink::DEFAULT_TIMEOUT;
 use oncesink_engine::tables::DEFAULT_HANDLER_TARGET;
 use oncesink_engine::{ConfigSource, Isolation, Topics};
 use serde::Serialize;
 
+use super::call::TopicHandler;
 use super::database::HandlerDatabase;
 use super::error::ConsumerError;
 use super::event::FromRecord;
@@ -16,7 +18,11 @@ use super::options::ConsumerOptions;
 use super::relay::{RelaySupport, SqlRelay};
 use super::route::{Route, TypedRoute};
 use super::sink::{HandlerSink, KIND};
+use super::time_limit::CallTimeLimit;
 use crate::relay::OutboxStore;
+
+/// A topic or a pattern, and its handler.
+type TopicRoute<C> = (Topics, Arc<dyn Route<C>>);
 
 /// Reads topics and passes their records to handlers, which write to the database `D`. `S` is the state that
 /// they receive.
@@ -29,7 +35,9 @@ use crate::relay::OutboxStore;
 #[must_use = "a consumer does nothing until it is run"]
 pub struct Consumer<D: HandlerDatabase, S = ()> {
     options: ConsumerOptions,
-    sink: HandlerSink<D>,
+    routes: Vec<TopicRoute<D::Connection>>,
+    target: String,
+    isolation: Isolation,
     state: Arc<S>,
     pub(super) relay: Option<&'static dyn RelaySupport<D>>,
     pub(super) migrates: bool,
@@ -66,14 +74,11 @@ impl Consumer<crate::sqlite::Sqlite> {
 impl<D: HandlerDatabase> Consumer<D> {
     /// Creates a consumer in code that is generic over the database.
     pub fn new(name: &str, brokers: &str, url: &str) -> Self {
-        let sink = HandlerSink {
+        let consumer = Self {
+            options: ConsumerOptions::new(name),
             routes: Vec::new(),
             target: DEFAULT_HANDLER_TARGET.to_owned(),
             isolation: Isolation::Serializable,
-        };
-        let consumer = Self {
-            options: ConsumerOptions::new(name),
-            sink,
             state: Arc::new(()),
             relay: None,
             migrates: false,
@@ -90,22 +95,21 @@ impl<D: HandlerDatabase> Consumer<D> {
 impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Sets the value that the handlers registered after this call receive as their third parameter.
     pub fn state<New: Send + Sync + 'static>(self, state: New) -> Consumer<D, New> {
-        let Self { options, sink, relay, migrates, health, .. } = self;
-        Consumer { options, sink, state: Arc::new(state), relay, migrates, health }
+        let Self { options, routes, target, isolation, relay, migrates, health, .. } = self;
+        Consumer { options, routes, target, isolation, state: Arc::new(state), relay, migrates, health }
     }
 
     /// Calls the handler for each record of a topic, in the order of its partition. A topic that begins with
     /// `^` is a regular expression. A name takes precedence over a pattern, and an earlier pattern over a
     /// later one.
     pub fn on<T, Format: 'static, Shape: 'static>(
-        mut self,
+        self,
         topic: &str,
         handler: impl for<'a> Handler<'a, D::Connection, T, S, Shape>,
     ) -> Self
     where
         T: FromRecord<Format>,
     {
-        self.options.has_record_handler = true;
         let route = TypedRoute::<_, S, (T, Format, Shape), false>::new(handler, &self.state);
         self.route(topic, Arc::new(route))
     }
@@ -127,7 +131,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     fn route(mut self, topic: &str, route: Arc<dyn Route<D::Connection>>) -> Self {
         // The check of the options reports an invalid topic.
         let topics = Secret::parse(topic).and_then(|topic| Topics::parse([topic.expose()]));
-        self.sink.routes.push((topics.unwrap_or_default(), route));
+        self.routes.push((topics.unwrap_or_default(), route));
         self.options.topics.push(topic.to_owned());
         self
     }
@@ -145,7 +149,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
 
     /// Sets the isolation level. The default is [`Isolation::Serializable`].
     pub fn isolation(mut self, isolation: Isolation) -> Self {
-        self.sink.isolation = isolation;
+        self.isolation = isolation;
         self
     }
 
@@ -153,7 +157,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// the same topic, database and target, because it may be the same consumer under a new name. The target
     /// is stored with the offsets, so keep it stable.
     pub fn target(mut self, target: &str) -> Self {
-        target.clone_into(&mut self.sink.target);
+        target.clone_into(&mut self.target);
         self
     }
 
@@ -209,7 +213,18 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Returns the handlers as the configuration of their sink.
     #[doc(hidden)]
     pub fn handlers(&self) -> ConfigSource<HandlerSink<D>> {
-        let sink = self.sink.clone();
+        // Invalid options are reported when the consumer runs. The conformance kit does not use them.
+        let timeout = self.config().map_or(DEFAULT_TIMEOUT, |config| config.sinks[0].timeout);
+        let handlers = self.routes.iter().cloned().map(|(topics, route)| TopicHandler {
+            topics,
+            route,
+            time_limit: CallTimeLimit::new(timeout),
+        });
+        let sink = HandlerSink {
+            handlers: handlers.collect(),
+            target: self.target.clone(),
+            isolation: self.isolation,
+        };
         Arc::new(move || Ok(sink.clone()))
     }
 
@@ -220,8 +235,13 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Returns the first topic that is not a pattern, and the largest number of records in a batch, if known.
     #[cfg(feature = "testing")]
     pub(crate) fn kit_defaults(&self) -> (Option<&Arc<str>>, Option<usize>) {
-        let topic = self.sink.routes.iter().find_map(|(topics, _)| topics.names().first());
-        (topic, self.options.batch_rows().and_then(|rows| rows.try_into().ok()))
+        /// The kit does not size its transactions by time, so record handlers need a fixed limit.
+        const RECORD_HANDLER_ROWS: usize = 500;
+        let topic = self.routes.iter().find_map(|(topics, _)| topics.names().first());
+        let has_record_handler = self.routes.iter().any(|(_, route)| !route.is_batch());
+        let configured =
+            self.options.of_sink("batch.rows").and_then(|rows| rows.as_integer()?.try_into().ok());
+        (topic, configured.or(has_record_handler.then_some(RECORD_HANDLER_ROWS)))
     }
 
     fn database() -> &'static str {

@@ -7,6 +7,9 @@ use oncesink_engine::custom_sink::{self, classify_missing_row};
 use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, Record, SinkError};
 use sqlx::error::DatabaseError;
 
+use super::database::is_invalid_statement;
+use super::standard;
+
 /// The result of a handler.
 pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 
@@ -15,11 +18,12 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 /// | Error | Effect |
 /// |---|---|
 /// | [`reject`], a violated constraint, or `fetch_one` without a row | `on_bad_record` applies. |
-/// | [`retry`] | The partition waits at the record, and tries it again. |
-/// | A lost connection, a conflict or a missing table | The transaction is retried. |
-/// | Any other error, or a panic | The partition stops at the record. |
+/// | A lost connection or a conflict | The transaction is retried. |
+/// | A panic, an invalid statement or an ignored SQL error | The partition stops at the record. |
+/// | [`retry`], a timeout or any other error | The partition waits at the record, and tries it again. |
 ///
-/// `?` converts standard errors and `anyhow::Error`. A sqlx error keeps its meaning when it is wrapped.
+/// `?` converts standard errors and `anyhow::Error`. A sqlx error and a [`standard::Error`] keep their meaning
+/// when they are wrapped.
 #[derive(Debug)]
 pub struct HandlerError(Box<SinkError>);
 
@@ -47,26 +51,8 @@ impl HandlerError {
         Self(Box::new(error.into()))
     }
 
-    /// Attributes the error to a record, which saves the writer the search for it.
     pub(super) fn of_record(self, record: &Record<'_>) -> Self {
-        match *self.0 {
-            // The writer names the record after it has confirmed the cause.
-            SinkError::Failed(failure) if custom_sink::needs_search(&failure) => Self::new(failure),
-            SinkError::Failed(Failure {
-                class: Class::BadRecord,
-                data: Some(data),
-                message,
-                sql_state,
-                ..
-            }) => {
-                let DataError { reason, table, column } = *data;
-                Self::new(BadRecord { sql_state, table, column, ..record.bad_record(reason, message) })
-            }
-            SinkError::Failed(failure) => {
-                Self::new(failure.context(&format!("{}@{}", record.topic_partition(), record.offset())))
-            }
-            bad @ SinkError::Bad(_) => Self::new(bad),
-        }
+        Self::new(attribute_to(*self.0, record))
     }
 
     pub(super) fn into_sink_error(self) -> SinkError {
@@ -74,31 +60,87 @@ impl HandlerError {
     }
 }
 
-impl<E: Into<anyhow::Error>> From<E> for HandlerError {
-    fn from(error: E) -> Self {
-        let error = match error.into().downcast::<SinkError>() {
-            Ok(error) => return Self::new(error),
-            Err(error) => error,
-        };
-        let failure = error.chain().find_map(known_cause);
-        Self::new(failure.unwrap_or_else(|| custom_sink::failed(format!("the handler failed: {error:#}"))))
+/// Attributes the error to a record, which saves the writer the search for it.
+pub(super) fn attribute_to(error: SinkError, record: &Record<'_>) -> SinkError {
+    let SinkError::Failed(failure) = error else { return error };
+    match &failure.data {
+        Some(data) if failure.class == Class::BadRecord && !custom_sink::needs_search(&failure) => {
+            let DataError { reason, table, column } = (**data).clone();
+            BadRecord {
+                sql_state: failure.sql_state,
+                table,
+                column,
+                ..record.bad_record(reason, failure.message)
+            }
+            .into()
+        }
+        _ => {
+            let position = format!("{}@{}", record.topic_partition(), record.offset());
+            custom_sink::at_record(failure.context(&position), record).into()
+        }
     }
 }
 
-/// Classifies a database error. The messages around it are dropped, because they may repeat the server's
-/// text, which can quote the record.
-fn known_cause(cause: &(dyn Error + 'static)) -> Option<Failure> {
-    // A transparent wrapper hides the sqlx error, and shows only its source.
-    if let Some(error) = cause.downcast_ref::<Box<dyn DatabaseError>>() {
-        return Some(Failure::of_server(&**error));
-    }
-    Some(match cause.downcast_ref::<sqlx::Error>()? {
-        // This can depend on the record, as when one row has an unexpected null.
-        error @ sqlx::Error::ColumnDecode { .. } => {
-            custom_sink::failed(format!("the handler failed: {error}"))
+/// Returns whether the error is the handler's own verdict, and not that of the database.
+pub(super) fn is_rejection(error: &SinkError) -> bool {
+    match error {
+        SinkError::Bad(records) => records.iter().any(|bad| bad.reason == Reason::Rejected),
+        SinkError::Failed(failure) => {
+            failure.data.as_ref().is_some_and(|data| data.reason == Reason::Rejected)
         }
+    }
+}
+
+impl<E: Into<anyhow::Error>> From<E> for HandlerError {
+    fn from(error: E) -> Self {
+        let error: anyhow::Error = error.into();
+        // A value that was given to `context` is not part of the chain.
+        let context = error.downcast_ref::<standard::Error>().and_then(Error::source);
+        let known = context.into_iter().chain(error.chain()).find_map(known_cause);
+        Self::new(
+            known
+                .unwrap_or_else(|| custom_sink::unavailable(format!("the handler failed: {error:#}")).into()),
+        )
+    }
+}
+
+/// Classifies one of our errors or a database error. The messages around it are dropped, because they may
+/// repeat the server's text, which can quote the record.
+fn known_cause(cause: &(dyn Error + 'static)) -> Option<SinkError> {
+    match cause.downcast_ref::<SinkError>() {
+        Some(SinkError::Bad(records)) => Some(SinkError::Bad(records.clone())),
+        Some(SinkError::Failed(failure)) => Some(custom_sink::copy_failure(failure).into()),
+        None => database_failure(cause).map(SinkError::from),
+    }
+}
+
+fn database_failure(cause: &(dyn Error + 'static)) -> Option<Failure> {
+    if let Some(error) = cause.downcast_ref::<sqlx::Error>() {
+        return Some(of_driver(error));
+    }
+    // A transparent wrapper hides the sqlx error, and shows only its source and its text.
+    if let Some(error) = cause.downcast_ref::<Box<dyn DatabaseError>>() {
+        return Some(of_server(&**error));
+    }
+    let no_row = sqlx::Error::RowNotFound;
+    (cause.to_string() == no_row.to_string()).then(|| of_driver(&no_row))
+}
+
+fn of_driver(error: &sqlx::Error) -> Failure {
+    match error {
+        sqlx::Error::Database(error) => of_server(&**error),
         error => classify_missing_row(Failure::of_driver(error)),
-    })
+    }
+}
+
+fn of_server(error: &(dyn DatabaseError + 'static)) -> Failure {
+    let failure = Failure::of_server(error);
+    if !is_invalid_statement(error) {
+        return failure;
+    }
+    custom_sink::failed(format!(
+        "the handler sent an invalid statement: {failure}. Check its SQL, and call bind once for each parameter"
+    ))
 }
 
 impl fmt::Display for HandlerError {

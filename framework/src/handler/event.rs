@@ -1,5 +1,6 @@
 //! The types into which a record is decoded for a handler.
 
+use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -22,7 +23,8 @@ use crate::decode::{Change, Decode};
 /// `Format` tells the implementations apart, and the compiler infers it.
 #[diagnostic::on_unimplemented(
     message = "a handler cannot receive `{Self}`",
-    note = "derive `serde::Deserialize` for it, and use owned fields such as `String`"
+    note = "derive `serde::Deserialize` for it, and use owned fields such as `String`",
+    note = "for tombstones, take `Event<Option<T>>` instead of `Option<Event<T>>`"
 )]
 pub trait FromRecord<Format>: Sized + Send + 'static {
     /// Decodes a record of this slice.
@@ -51,6 +53,7 @@ where
 }
 
 /// A value that is one line of CSV. `T` is a struct with one field for each value, in order.
+#[derive(Debug)]
 #[non_exhaustive]
 pub struct Csv<T, const DELIMITER: char = ','> {
     /// The decoded line.
@@ -66,6 +69,7 @@ impl<T: DeserializeOwned + Send + 'static, const DELIMITER: char> FromRecord<Own
 }
 
 /// A value that is plain UTF-8 text.
+#[derive(Debug)]
 #[non_exhaustive]
 pub struct Text {
     /// The whole value.
@@ -79,6 +83,7 @@ impl FromRecord<OwnFormat> for Text {
 }
 
 /// A value that the handler decodes itself.
+#[derive(Debug)]
 #[non_exhaustive]
 pub struct Raw {
     /// The whole value, or `None` for a tombstone.
@@ -146,6 +151,7 @@ impl<T> Event<T> {
     }
 
     /// Does the same as [`reject`] for this record. In a batch handler, this saves the search for it.
+    /// To reject several events at once, use [`Rejections`](super::Rejections).
     #[must_use = "return the error, as in `return Err(event.reject(..))`"]
     pub fn reject(&self, code: &'static str) -> HandlerError {
         reject(code).of_record(&self.record())
@@ -157,5 +163,12 @@ impl<T> Deref for Event<T> {
 
     fn deref(&self) -> &T {
         &self.value
+    }
+}
+
+/// Shows only the position of the record, so that `#[tracing::instrument]` does not log its content.
+impl<T> fmt::Debug for Event<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Event({}@{})", self.slice.topic_partition(), self.offset)
     }
 }

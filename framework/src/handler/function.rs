@@ -12,6 +12,7 @@ use super::error::HandlerError;
 #[diagnostic::on_unimplemented(
     message = "this function cannot be used as a handler",
     note = "a handler is `async fn(&mut {C}, YourType) -> HandlerResult`, with an optional third parameter `&{S}`",
+    note = "use an `async fn` instead of a closure, and pass what it captures with `.state(..)`",
     note = "call `.state(..)` before `.on(..)`, and use the connection type of sqlx 0.8",
     note = "a handler must not hold a value that is not `Send`, such as a `MutexGuard`, across an `.await`"
 )]

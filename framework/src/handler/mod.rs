@@ -38,7 +38,9 @@
 //! record, but only one of these calls is committed. It must therefore have no effect outside its connection.
 //!
 //! [`FromRecord`] lists the types that a handler can receive, and [`HandlerError`] describes its errors.
+//! With `anyhow` or your own error type, use the functions in [`standard`].
 
+mod call;
 mod consumer;
 mod database;
 mod error;
@@ -48,10 +50,13 @@ mod health;
 mod options;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod outbox;
+mod rejections;
 mod relay;
 mod route;
 mod run;
 mod sink;
+pub mod standard;
+mod time_limit;
 
 pub use consumer::Consumer;
 pub use database::HandlerDatabase;
@@ -61,5 +66,6 @@ pub use function::Handler;
 pub use health::Health;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub use outbox::{OutboxConnection, emit};
+pub use rejections::Rejections;
 #[doc(hidden)]
 pub use sink::HandlerSink;

@@ -10,15 +10,11 @@ use toml::{Table, Value};
 use super::error::ConsumerError;
 use crate::plan::time_zone::SessionZone;
 
-/// The default of `batch.rows` if a handler is called for each record. It keeps transactions short.
-const RECORDS_PER_TRANSACTION: i64 = 500;
-
 /// The sections of the configuration, and the mistakes that were found while they were collected.
 #[derive(Clone, Default)]
 pub(super) struct ConsumerOptions {
     pub(super) name: String,
     pub(super) topics: Vec<String>,
-    pub(super) has_record_handler: bool,
     root: Table,
     mistakes: Vec<String>,
 }
@@ -57,14 +53,8 @@ impl ConsumerOptions {
         self.set(&Vec::from_iter([section, name].into_iter().chain(key.split('.'))), value);
     }
 
-    fn of_sink(&self, key: &str) -> Option<&Value> {
+    pub(super) fn of_sink(&self, key: &str) -> Option<&Value> {
         key.split('.').try_fold(self.root.get("sinks")?.get(&self.name)?, |section, key| section.get(key))
-    }
-
-    /// Returns `batch.rows`, unless it has the default of the file or is not a number.
-    pub(super) fn batch_rows(&self) -> Option<i64> {
-        self.of_sink("batch.rows")
-            .map_or(self.has_record_handler.then_some(RECORDS_PER_TRANSACTION), Value::as_integer)
     }
 
     /// Returns the text of the equivalent file. `database` is the kind of the relay's source.
@@ -74,9 +64,6 @@ impl ConsumerOptions {
             all.mistakes.push(format!("sinks.{}.topics: register each topic with Consumer::on", self.name));
         }
         all.set_of_sink("topics", &self.topics);
-        if let Some(rows) = self.batch_rows() {
-            all.set_of_sink("batch.rows", rows);
-        }
         if self.root.contains_key("relays") {
             let mut source = self.of_sink("target").and_then(Value::as_table).cloned().unwrap_or_default();
             source.remove("session_time_zone");

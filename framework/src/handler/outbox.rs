@@ -55,3 +55,19 @@ impl OutboxConnection for crate::mysql::SqlExecutor {
         Ok(())
     }
 }
+
+#[cfg(feature = "postgres")]
+#[async_trait]
+impl OutboxConnection for sqlx::Transaction<'_, sqlx::Postgres> {
+    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()> {
+        (**self).insert_event(values).await
+    }
+}
+
+#[cfg(feature = "mysql")]
+#[async_trait]
+impl OutboxConnection for crate::mysql::NestedTransaction<'_> {
+    async fn insert_event(&mut self, values: [&str; 4]) -> sqlx::Result<()> {
+        (**self).insert_event(values).await
+    }
+}

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::Arc;
+use std::vec::IntoIter;
 
 use async_trait::async_trait;
 use oncesink_engine::{BadRecord, Part, SinkError};
@@ -11,7 +12,7 @@ use super::error::HandlerResult;
 use super::event::FromRecord;
 use super::function::Handler;
 
-/// The inputs of a handler for some parts, as a `Vec` of its type.
+/// The inputs of a handler for some parts, as an iterator over its type.
 pub(super) type Inputs = Box<dyn Any + Send>;
 
 /// A handler that writes through the connection `C`.
@@ -20,8 +21,11 @@ pub(super) trait Route<C>: Send + Sync {
     /// Decodes the records, and adds those that do not fit to `bad`.
     fn decode(&self, parts: &[Part], bad: &mut Vec<BadRecord>) -> Result<Inputs, SinkError>;
 
-    /// Calls the handler with the inputs that [`Route::decode`] has returned for these parts.
-    async fn handle(&self, connection: &mut C, parts: &[Part], inputs: Inputs) -> HandlerResult;
+    /// Returns whether one call takes all inputs, instead of a single one.
+    fn is_batch(&self) -> bool;
+
+    /// Calls the handler with the next of the inputs that [`Route::decode`] has returned.
+    async fn call_next(&self, connection: &mut C, inputs: &mut Inputs) -> HandlerResult;
 }
 
 /// A handler with its state. `Types` are its input, the input's format and the shape of its signature.
@@ -49,17 +53,13 @@ where
         decode::<T, Format>(parts, bad)
     }
 
-    async fn handle(&self, connection: &mut C, parts: &[Part], inputs: Inputs) -> HandlerResult {
-        let mut inputs = unbox::<T>(inputs).into_iter();
-        for part in parts {
-            for (record, input) in part.records().zip(&mut inputs) {
-                self.handler
-                    .call(connection, input, &self.state)
-                    .await
-                    .map_err(|error| error.of_record(&record))?;
-            }
-        }
-        Ok(())
+    fn is_batch(&self) -> bool {
+        false
+    }
+
+    async fn call_next(&self, connection: &mut C, inputs: &mut Inputs) -> HandlerResult {
+        let input = remaining::<T>(inputs).next().unwrap_or_else(|| unreachable!("each record has an input"));
+        self.handler.call(connection, input, &self.state).await
     }
 }
 
@@ -75,12 +75,13 @@ where
         decode::<T, Format>(parts, bad)
     }
 
-    async fn handle(&self, connection: &mut C, parts: &[Part], inputs: Inputs) -> HandlerResult {
-        let inputs = unbox::<T>(inputs);
-        let Some(first) = parts.iter().find_map(|part| part.records().next()) else { return Ok(()) };
-        let is_alone = inputs.len() == 1;
-        let result = self.handler.call(connection, inputs, &self.state).await;
-        result.map_err(|error| if is_alone { error.of_record(&first) } else { error })
+    fn is_batch(&self) -> bool {
+        true
+    }
+
+    async fn call_next(&self, connection: &mut C, inputs: &mut Inputs) -> HandlerResult {
+        let input = remaining::<T>(inputs).collect::<Vec<T>>();
+        self.handler.call(connection, input, &self.state).await
     }
 }
 
@@ -98,9 +99,9 @@ fn decode<T: FromRecord<Format>, Format>(
             }
         }
     }
-    Ok(Box::new(inputs))
+    Ok(Box::new(inputs.into_iter()))
 }
 
-fn unbox<T: Any>(inputs: Inputs) -> Vec<T> {
-    *inputs.downcast().unwrap_or_else(|_| unreachable!("a route receives only what it has decoded"))
+fn remaining<T: Any>(inputs: &mut Inputs) -> &mut IntoIter<T> {
+    inputs.downcast_mut().unwrap_or_else(|| unreachable!("a route receives only what it has decoded"))
 }

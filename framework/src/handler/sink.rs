@@ -5,24 +5,30 @@
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use oncesink_engine::{Batch, Encoded, Failure, Isolation, Sink, SinkError, Topics, Written};
+use oncesink_engine::{
+    Batch, Class, Encoded, Failure, Isolation, Part, Sink, SinkError, Written, custom_sink,
+};
 use serde::{Deserialize, Deserializer};
 
+use super::call::{TopicHandler, check_for_ignored_error};
 use super::database::HandlerDatabase;
-use super::error::HandlerError;
-use super::route::{Inputs, Route};
+use super::error::is_rejection;
+use super::route::Inputs;
 
 /// The kind of the sink, and its default target. Both are stored.
 pub(super) const KIND: &str = "handler";
 
-/// A topic or a pattern, and its handler.
-type TopicRoute<C> = (Topics, Arc<dyn Route<C>>);
+/// The time that the confirmation of a rejection may wait for locks. It is shorter than the second after
+/// which Postgres ends a deadlock with an error that the handler could hide again.
+const CONFIRMATION_WAIT: Duration = Duration::from_millis(750);
+const SERIALIZATION_FAILURE: &str = "40001";
 
 /// The handlers of a consumer. The sink is its own configuration.
 pub struct HandlerSink<D: HandlerDatabase> {
-    pub(super) routes: Vec<TopicRoute<D::Connection>>,
+    pub(super) handlers: Arc<[TopicHandler<D>]>,
     pub(super) target: String,
     pub(super) isolation: Isolation,
 }
@@ -40,9 +46,9 @@ type DecodedBatch = Mutex<Option<Vec<DecodedParts>>>;
 impl<D: HandlerDatabase> HandlerSink<D> {
     /// Returns the index of the handler that names the topic, or else of the first whose pattern matches.
     fn route_of(&self, topic: &str) -> Result<usize, Failure> {
-        let named = self.routes.iter().position(|(topics, _)| topics.is_named(topic));
+        let named = self.handlers.iter().position(|handler| handler.topics.is_named(topic));
         named
-            .or_else(|| self.routes.iter().position(|(topics, _)| topics.select(topic)))
+            .or_else(|| self.handlers.iter().position(|handler| handler.topics.select(topic)))
             .ok_or_else(|| Failure::configuration(format!("no handler is registered for topic {topic:?}")))
     }
 
@@ -53,10 +59,80 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         for same in routes.chunk_by(usize::eq) {
             let (route, parts) = (same[0], next..next + same.len());
             next = parts.end;
-            let inputs = self.routes[route].1.decode(&batch.parts()[parts.clone()], &mut bad)?;
+            let inputs = self.handlers[route].route.decode(&batch.parts()[parts.clone()], &mut bad)?;
             decoded.push(DecodedParts { route, parts, inputs });
         }
         if bad.is_empty() { Ok(decoded) } else { Err(SinkError::Bad(bad)) }
+    }
+
+    fn has_record_handler(&self, decoded: &[DecodedParts]) -> bool {
+        decoded.iter().any(|parts| !self.handlers[parts.route].route.is_batch())
+    }
+
+    async fn call_handlers(
+        &self,
+        tx: &mut D::Tx,
+        batch: &Batch,
+        decoded: Vec<DecodedParts>,
+    ) -> Result<(), SinkError> {
+        for DecodedParts { route, parts, mut inputs } in decoded {
+            let handler = &self.handlers[route];
+            let records = Vec::from_iter(batch.parts()[parts].iter().flat_map(Part::records));
+            let per_call = if handler.route.is_batch() { usize::MAX } else { 1 };
+            for records in records.chunks(per_call) {
+                handler.call(tx, &mut inputs, records).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that a rejection is not a conflict that the handler has hidden, by repeating the call where no
+    /// conflict can occur. Returns the error to report. The transaction must be rolled back in any case.
+    async fn confirm(
+        &self,
+        tx: &mut D::Tx,
+        batch: &Batch,
+        rejection: SinkError,
+        took: Duration,
+    ) -> SinkError {
+        let Some(first) = batch.records().next() else { return rejection };
+        let alone = custom_sink::first_record_alone(batch);
+        let batch = match &rejection {
+            SinkError::Bad(records) if records.len() > 1 => batch,
+            SinkError::Bad(records)
+                if records
+                    .iter()
+                    .any(|bad| bad.place == *first.topic_partition() && bad.offset == first.offset()) =>
+            {
+                &alone
+            }
+            // The writer has this record judged again when it is the first of its transaction.
+            _ => return rejection,
+        };
+        let patience = 2 * took + CONFIRMATION_WAIT;
+        match D::restart_without_conflicts(tx, patience).await {
+            Ok(true) => {}
+            Ok(false) => return rejection,
+            Err(failure) => return failure.into(),
+        }
+        let repeated = async { self.call_handlers(tx, batch, self.decode(batch)?).await };
+        match tokio::time::timeout(patience, repeated).await {
+            Ok(Err(error)) => error,
+            Ok(Ok(())) => {
+                let conflict = Failure::new(
+                    Class::Transient,
+                    "the handler rejected a record because of a concurrent transaction",
+                );
+                Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..conflict }
+                    .into()
+            }
+            Err(_) => {
+                let waiting = custom_sink::cancelled(
+                    "the handler's rejection could not be confirmed, probably because another transaction holds a lock",
+                );
+                if batch.len() == 1 { custom_sink::at_record(waiting, &first).into() } else { waiting.into() }
+            }
+        }
     }
 }
 
@@ -79,14 +155,25 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        Ok(Encoded::new(DecodedBatch::new(Some(self.decode(batch)?))))
+        let decoded = self.decode(batch)?;
+        let has_record_handler = self.has_record_handler(&decoded);
+        let encoded = Encoded::new(DecodedBatch::new(Some(decoded)));
+        Ok(if has_record_handler { custom_sink::for_record_handler(encoded) } else { encoded })
     }
 
     async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
         let decoded = batch.encoded::<DecodedBatch>().and_then(|decoded| decoded.lock().ok()?.take());
-        for DecodedParts { route, parts, inputs } in decoded.map_or_else(|| self.decode(batch), Ok)? {
-            let handled = self.routes[route].1.handle(D::connection(tx), &batch.parts()[parts], inputs);
-            handled.await.map_err(HandlerError::into_sink_error)?;
+        let decoded = decoded.map_or_else(|| self.decode(batch), Ok)?;
+        if batch.len() > 1 && self.has_record_handler(&decoded) {
+            D::shorten_lock_waits(tx).await?;
+        }
+        let began = Instant::now();
+        match self.call_handlers(tx, batch, decoded).await {
+            Ok(()) => check_for_ignored_error::<D>(tx).await?,
+            Err(error) if is_rejection(&error) => {
+                return Err(self.confirm(tx, batch, error, began.elapsed()).await);
+            }
+            Err(error) => return Err(error),
         }
         Ok(Written::records(batch.len()))
     }
@@ -94,7 +181,7 @@ impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
 
 impl<D: HandlerDatabase> Clone for HandlerSink<D> {
     fn clone(&self) -> Self {
-        Self { routes: self.routes.clone(), target: self.target.clone(), isolation: self.isolation }
+        Self { handlers: Arc::clone(&self.handlers), target: self.target.clone(), isolation: self.isolation }
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use anyhow::Context;
-use oncesink::handler::{Consumer, HandlerResult, reject, retry};
+use anyhow::{Context, bail};
+use oncesink::handler::{Consumer, HandlerResult, reject, retry, standard};
 use oncesink::postgres::Postgres;
 use oncesink::sqlx::{self, PgConnection};
 use oncesink::testing::HandlerOutcome;
@@ -13,11 +13,11 @@ use super::bank::{Bank, Calls, Payment, Sql, in_time, pay};
 use crate::harness::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_error_or_a_panic_stops_the_partition_at_its_record() {
+async fn an_invalid_statement_or_a_panic_stops_the_partition_at_its_record() {
     async fn fragile(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
         assert_ne!(payment.id, 27, "on purpose");
         if payment.id == 13 {
-            "x".parse::<i64>().context("reading the rate")?;
+            db.run("SELEC 1").await.context("reading the rate")?;
         }
         pay(db, payment, calls).await
     }
@@ -25,7 +25,7 @@ async fn an_error_or_a_panic_stops_the_partition_at_its_record() {
     bank.send((0..40).map(|id| (id, 0, 1))).await;
     let consumer = bank.consumer().on(&bank.topic, fragile);
     for (offset, cause, fix) in [
-        (13, "reading the rate: invalid digit", "skip @/0 --expect 13 --reason test"),
+        (13, "syntax error", "skip @/0 --expect 13 --reason test"),
         (27, "panicked", "resume @/0 --dead-letter"),
     ] {
         in_time(consumer.run_to_end()).await.unwrap_err();
@@ -117,4 +117,43 @@ async fn a_wrapped_database_error_keeps_its_meaning() {
     assert_eq!(send("retry").await, Ok(HandlerOutcome::Retry));
     assert!(send("no table").await.unwrap_err().starts_with("t/0@5: relation \"absent\""));
     assert!(send("code").await.unwrap_err().contains("not a valid rejection code"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
+    #[derive(Debug, thiserror::Error)]
+    enum ShopError {
+        #[error("sold out")]
+        SoldOut(#[source] standard::Error),
+        #[error(transparent)]
+        Handler(#[from] standard::Error),
+        #[error(transparent)]
+        Database(#[from] sqlx::Error),
+    }
+    async fn fail(db: &mut PgConnection, how: String) -> anyhow::Result<()> {
+        let rejection = standard::reject("sold_out");
+        match &*how {
+            "plain" => bail!(rejection),
+            "with context" => Err(rejection).context("ordering"),
+            "as context" => None.context(rejection),
+            "source" => bail!(ShopError::SoldOut(rejection)),
+            "transparent" => bail!(ShopError::from(rejection)),
+            "retry" => bail!(ShopError::from(standard::retry("later"))),
+            "emit" => standard::emit(db, "order", 1, "placed", &1).await.context("announcing"),
+            _ => Ok(db.number("SELECT 1 WHERE false").await.map(drop).map_err(ShopError::from)?),
+        }
+    }
+    let bank = <Bank>::new(1, 100).await;
+    let outbox = "CREATE TABLE oncesink_outbox
+                  (aggregate_type text, aggregate_id text UNIQUE, event_type text, payload text)";
+    bank.pipeline.schema.execute(outbox).await;
+    let mut test = bank.consumer().on("t", fail).test().await.unwrap();
+    let mut send = async |how: &str| test.send("t", format!("{how:?}")).await.unwrap();
+    for how in ["plain", "with context", "as context", "source", "transparent"] {
+        assert_eq!(send(how).await, HandlerOutcome::Rejected("rejected:sold_out"), "{how}");
+    }
+    assert_eq!(send("retry").await, HandlerOutcome::Retry);
+    assert_eq!(send("emit").await, HandlerOutcome::Applied);
+    assert_eq!(send("emit").await, HandlerOutcome::Rejected("unique"));
+    assert_eq!(send("no row").await, HandlerOutcome::Rejected("foreign_key"));
 }

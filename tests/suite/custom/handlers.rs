@@ -103,3 +103,17 @@ async fn only_the_events_of_committed_records_are_published_on_mysql() {
     test.send(&bank.topic, super::bank::json(9, 1, 1)).await.unwrap();
     assert_eq!(test.emitted().await.unwrap()[0].payload, "9");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_record_handler_gets_short_transactions() {
+    #[tracing::instrument(skip(db))]
+    async fn slow(db: &mut PgConnection, payment: Event<Payment>) -> oncesink::sqlx::Result<()> {
+        db.run(&format!("SELECT pg_sleep(0.01); INSERT INTO payments VALUES ({})", payment.id)).await
+    }
+    let bank = <Bank>::new(1, 0).await;
+    bank.send((0..120).map(|id| (id, 0, 1))).await;
+    in_time(bank.consumer().on(&bank.topic, slow).run_to_end()).await.unwrap();
+    let transactions: i64 =
+        bank.pipeline.schema.value("SELECT count(DISTINCT xmin::text) FROM payments").await;
+    assert!(transactions >= 7, "{transactions} transactions for 1.2 seconds of work");
+}

@@ -3,11 +3,14 @@
 mod bank;
 mod concurrency;
 mod errors;
+mod faults;
 mod formats;
 mod handlers;
 mod host;
 mod identity;
 mod kit;
+mod nested;
+mod rejections;
 mod settings;
 mod sinks;
 mod time_zone;

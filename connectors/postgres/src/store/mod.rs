@@ -37,6 +37,7 @@ mod frozen_sessions;
 
 mod tx;
 pub use tx::Tx;
+mod handlers;
 
 mod dead_letters;
 

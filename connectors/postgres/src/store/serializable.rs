@@ -15,7 +15,7 @@ use super::tx::{RECORD_TIMESTAMP, Tx, storable};
 
 /// The lock timeout for the sink's statements. A transaction that waits for a row fails anyway if the other
 /// one commits, and the server would take a second to detect a deadlock.
-const LOCK_TIMEOUT: &str = "50ms";
+pub(super) const LOCK_TIMEOUT: &str = "50ms";
 
 /// Returns whether the failure is a serialization failure, a deadlock or a lock timeout.
 pub(super) fn is_conflict(failure: &Failure) -> bool {

@@ -27,6 +27,8 @@ pub struct Tx {
     /// connection sets this. Only code that knows all effects of its statements restores the earlier value.
     pub(crate) needs_guard: bool,
     pub(super) is_serializable: bool,
+    /// The BEGIN statement and the settings that followed it.
+    pub(super) begin_text: String,
 }
 
 impl Tx {
@@ -79,7 +81,7 @@ pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, 
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into()))
         .await
         .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
-    Ok(Tx { session, savepoint, needs_guard: true, is_serializable: false })
+    Ok(Tx { session, savepoint, needs_guard: true, is_serializable: false, begin_text: settings })
 }
 
 /// Begins a transaction that writes a sink's rows, in replica mode if the store has it.

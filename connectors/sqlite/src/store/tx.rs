@@ -58,6 +58,13 @@ impl Tx {
         Ok(LockedConnection::lock(self.sql()).await?.variable_limit())
     }
 
+    /// Checks that no error has made SQLite roll the whole transaction back.
+    #[doc(hidden)]
+    pub async fn check_open(&mut self) -> Result<(), Failure> {
+        let is_open = LockedConnection::lock(self.sql()).await?.in_transaction();
+        if is_open { Ok(()) } else { Err(Failure::fatal("SQLite has rolled the transaction back")) }
+    }
+
     /// Returns whether the connector has no nested transaction open. It first waits for the driver's thread,
     /// which rolls back a dropped transaction asynchronously.
     async fn is_outermost(&mut self) -> bool {
