@@ -10,6 +10,7 @@ mod encode;
 mod events;
 mod formats;
 mod handler_batch;
+mod handler_locks;
 mod insert;
 mod keyed;
 mod latency;
@@ -169,6 +170,9 @@ async fn measure(asked: &Asked) -> Vec<Figure> {
     }
     if asked.wants(handler_batch::NAME) {
         figures.push(handler_batch::measure(kafka().await, &postgres, rows * 5, asked.rounds()).await);
+    }
+    for name in handler_locks::NAMES.into_iter().filter(|name| asked.wants(name)) {
+        figures.push(handler_locks::measure(name, kafka().await, &postgres, asked.rounds()).await);
     }
     for shape in shapes::ALL.iter().filter(|shape| asked.wants(shape.name)) {
         figures.push(shape.measure(kafka().await, &postgres, rows, asked.rounds()).await);

@@ -36,6 +36,8 @@ pub(crate) const NAMES: &[&str] = &[
     "network_mysql",
     "redis_increments",
     "handler_batch",
+    "handler_locks_postgres",
+    "handler_locks_mysql",
     "cpu_nested_field",
     "cpu_when",
     "cpu_newer",
