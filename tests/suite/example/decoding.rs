@@ -1,6 +1,6 @@
-//! Custom sinks that decode their records, with the tables and the configuration of their guide.
+//! Custom sinks that decode their records.
 
-#[path = "../../../examples/decoding/payments.rs"]
+#[path = "../../released/examples/decoding/payments.rs"]
 mod payments;
 
 use std::sync::Arc;
@@ -9,7 +9,6 @@ use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkKind, Suppo
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::schemas::{RegistrySettings, Schemas};
 use oncesink::{SinkOutcome, SinkSettings, SinkTask};
-use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;
 use oncesink_test_support::registry::{Front, Mood, Registry, framed};
@@ -18,8 +17,6 @@ use oncesink_test_support::{eventually, unique};
 use self::payments::Payments;
 use super::example;
 use crate::harness::{PATIENCE, TestDatabase, TestPipeline};
-
-const GUIDE: &str = "docs/guides/decoding-records.md";
 
 const AVRO: &str = r#"{"type": "record", "name": "Payment", "fields": [
     {"name": "id", "type": "long"},
@@ -68,12 +65,10 @@ async fn register(language: &str, schema: &str) -> u32 {
     Registry::shared().await.register(&unique("payments"), language, schema, &[]).await
 }
 
-/// Returns a topic with these values, and a database with the tables of the guide.
+/// Returns a topic with these values, and a database with the tables of the sinks.
 async fn pipeline(values: impl IntoIterator<Item = Vec<u8>>) -> TestPipeline {
     let pipeline = TestPipeline::new("decoding", 1).await;
-    for statement in Page::read(GUIDE).blocks("sql") {
-        pipeline.schema.execute(statement).await;
-    }
+    pipeline.schema.execute(super::shop::TABLES).await;
     send(&pipeline, values).await;
     pipeline
 }
@@ -83,23 +78,15 @@ async fn send(pipeline: &TestPipeline, values: impl IntoIterator<Item = Vec<u8>>
     pipeline.kafka.produce(&pipeline.topic, records).await;
 }
 
-/// Returns the example with the configuration of the guide, changed to this kind and these servers.
+/// Returns the command with a sink of this kind.
 fn program(pipeline: &TestPipeline, kind: &str, registry: Option<&str>, sink_lines: &str) -> Launch {
-    let topic = &pipeline.topic;
+    let TestPipeline { topic, brokers, url, .. } = pipeline;
     let section = registry.map(|url| format!("[schema_registry]\nurl = {url:?}\n")).unwrap_or_default();
-    let config = Page::read(GUIDE).blocks("toml")[0]
-        .replace("localhost:9092", &pipeline.brokers)
-        .replace("postgres://app@localhost/shop", &pipeline.url)
-        .replace("[schema_registry]\nurl = \"http://localhost:8081\"\n", &section)
-        .replace("kind = \"payments\"", &format!("kind = {kind:?}"))
-        .replace(
-            "topics = [\"payments\"]",
-            &format!(
-                "topics = [{topic:?}]\ngroup = {topic:?}\non_bad_record = \"dead-letter\"\n{sink_lines}"
-            ),
-        );
-    assert!(!config.contains("localhost:8081"), "{config}");
-    Launch::new(example("decoding"))
+    let config = format!(
+        "[kafka]\nbrokers = {brokers:?}\n{section}[sinks.shop]\ntopics = [{topic:?}]\ngroup = {topic:?}\n\
+         on_bad_record = 'dead-letter'\n{sink_lines}\ntarget = {{ kind = {kind:?}, url = {url:?} }}"
+    );
+    Launch::new(example("custom_sinks"))
         .file("oncesink.toml", &config)
         .env("ONCESINK_HTTP__LISTEN", "127.0.0.1:0")
 }

@@ -1,15 +1,15 @@
 //! Runs the conformance kit on the examples that use bundled stores.
 
-#[path = "../../../examples/transaction_hook/bookings.rs"]
+#[path = "../../released/examples/transaction_hook_0ee6aefd/bookings.rs"]
 mod bookings;
 #[path = "../../../examples/custom_connector.rs"]
 #[allow(dead_code, reason = "its main runs as a program")]
 mod custom_connector;
-#[path = "../../../examples/transaction_hook/kit.rs"]
+#[path = "../../released/examples/transaction_hook_0ee6aefd/kit.rs"]
 mod kit;
-#[path = "../../../examples/transaction_hook/mysql.rs"]
+#[path = "../../released/examples/transaction_hook_0ee6aefd/mysql.rs"]
 mod mysql;
-#[path = "../../../examples/transaction_hook/postgres.rs"]
+#[path = "../../released/examples/transaction_hook_0ee6aefd/postgres.rs"]
 mod postgres;
 
 use oncesink::testing::Kit;

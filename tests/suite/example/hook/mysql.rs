@@ -59,7 +59,7 @@ impl HookPipeline {
     fn launch(&self) -> Launch {
         let config =
             self.pipeline.config().replace("\"mysql\"", &format!("\"bookings-mysql\", {}", self.keys));
-        Launch::new(super::super::example("transaction_hook")).file("oncesink.toml", &config)
+        Launch::new(super::super::example("custom_sinks")).file("oncesink.toml", &config)
     }
 
     async fn until_end(&self) -> CommandOutput {
