@@ -67,6 +67,7 @@ fn every_block_of_rust_is_a_part_of_an_example() {
 /// The test of the ledger as the docs show it, without blanks: ours is one call longer, so that its lines are cut elsewhere.
 fn shown_test() -> String {
     let (_, test) = include_str!("ledger.rs").rsplit_once("#[tokio::test").expect("a test");
+    let test = test.replace("#[ignore = \"slow\"]", "");
     squeezed(&format!("#[tokio::test{test}")).replace(".url(Servers::shared().await.postgres().url())", "")
 }
 
