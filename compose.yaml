@@ -7,6 +7,8 @@ x-oncesink: &oncesink
   read_only: true
   volumes:
     - ./deploy/compose/oncesink.toml:/data/oncesink.toml:ro,z
+    # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
+    - /tmp
 
 services:
   kafka:

@@ -92,6 +92,9 @@ spec:
             # Mount the whole directory. With subPath, a rotated secret would not reach the pod.
             - name: secrets
               mountPath: /run/secrets/oncesink
+            # Without a writable /tmp, `oncesink verify` keeps all rows in memory.
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: config
           configMap:
@@ -99,3 +102,5 @@ spec:
         - name: secrets
           secret:
             secretName: oncesink
+        - name: tmp
+          emptyDir: {}

@@ -36,7 +36,8 @@ class Compose(unittest.TestCase):
 
     def test_what_is_mounted_is_there(self):
         for volume in self.all("volumes"):
-            self.assertTrue(Path(volume["source"]).is_file(), volume)
+            if volume["type"] == "bind":
+                self.assertTrue(Path(volume["source"]).is_file(), volume)
 
     def test_no_port_is_open_to_other_hosts(self):
         self.assertEqual({port.get("host_ip") for port in self.all("ports")}, {"127.0.0.1"})
@@ -63,7 +64,8 @@ class Compose(unittest.TestCase):
             "SINKS__ORDERS__TARGET__URL": url,
         }
         options = [word for key, value in settings.items() for word in ("--setenv", f"ONCESINK_{key}", value)]
-        (file,) = self.services["oncesink"]["volumes"]
+        file, temporary = self.services["oncesink"]["volumes"]
+        self.assertEqual((temporary["type"], temporary["target"]), ("volume", "/tmp"))
         options += ["--share-net", "--ro-bind", file["source"], file["target"], "--remount-ro", "/"]
         image = Image(self)
         for arguments in (self.services["migrate"]["command"], ["run", "--until-end"]):
