@@ -20,6 +20,7 @@ mod diagnosis;
 mod documented;
 mod json_file;
 mod logging;
+mod open_files;
 mod options;
 mod output;
 #[doc(inline)]
@@ -145,6 +146,7 @@ impl Command {
         // `run` and `monitor` have no output but their log, so --json applies to the log. For the other
         // commands, it applies only to the result.
         logging::start(json && matches!(command, CliCommand::Run { .. } | CliCommand::Monitor(_)))?;
+        open_files::raise_limit();
         let kinds = self.registry.kinds();
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         if let Some(program) = std::env::args_os().next() {

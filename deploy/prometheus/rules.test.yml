@@ -156,6 +156,21 @@ tests:
             exp_annotations: { summary: "Records of t were saved as dead letters. See oncesink dead-letters list." }
       - { alertname: OncesinkDeadLetters, eval_time: 20m, exp_alerts: [] }
 
+  - name: a skipped bad record, but not a filtered one
+    interval: 1m
+    input_series:
+      - series: oncesink_bad_records_skipped_total{topic="t"}
+        values: 0 1+0x30
+      - series: oncesink_records_skipped_total{topic="filtered"}
+        values: 0+5x30
+    alert_rule_test:
+      - alertname: OncesinkBadRecordsSkipped
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, topic: t }
+            exp_annotations: { summary: "Bad records of t were skipped. See the log for their offsets." }
+      - { alertname: OncesinkBadRecordsSkipped, eval_time: 20m, exp_alerts: [] }
+
   - name: an event that waits in an outbox
     interval: 1m
     input_series:

@@ -63,6 +63,12 @@ groups:
         annotations:
           summary: "Records of {{ $labels.topic }} were saved as dead letters. See oncesink dead-letters list."
 
+      - alert: OncesinkBadRecordsSkipped
+        expr: sum by (job, group, topic) (increase(oncesink_bad_records_skipped_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Bad records of {{ $labels.topic }} were skipped. See the log for their offsets."
+
       - alert: OncesinkOutboxLag
         expr: max by (job, relay) (oncesink_relay_oldest_event_seconds) > 300
         for: 5m

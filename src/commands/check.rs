@@ -15,7 +15,7 @@ use serde::Serialize;
 use super::check_capacity::event_id_capacity;
 use super::check_records::{event_ids, ids_shared_by_topics, mapping};
 use super::cluster::StoredTopicStatus;
-use super::{CommandContext, cluster, obstacles, operator_name};
+use super::{CommandContext, cluster, group_conflict, obstacles, operator_name};
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
 use crate::terminal::{Colour, Terminal};
@@ -138,6 +138,11 @@ pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, C
                 Some(startup) => startup,
                 None => check_startup(context, sink).await?,
             };
+            if let Ok(checked) = &startup
+                && let Some(conflict) = group_conflict::find(context, &checked.monitor, sink).await
+            {
+                findings.checks.push(CheckFinding::new("group", &sink.name, Err(conflict)));
+            }
             report_startup(sink, startup, &mut findings);
         }
         if findings.checks.iter().skip(before).all(|finding| finding.ok) {

@@ -13,6 +13,7 @@ pub(crate) mod dead_letters;
 pub(crate) mod dedupe;
 pub(crate) mod duplicates;
 pub(crate) mod events;
+pub(crate) mod group_conflict;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod migrate;

@@ -11,7 +11,7 @@ use oncesink::kafka::{Monitor, TopicState};
 use oncesink::store::operator_rules::StatusRow;
 use oncesink::{SinkError, TopicPartition, Topics};
 
-use super::{CommandContext, cluster, operator_name};
+use super::{CommandContext, cluster, group_conflict, operator_name};
 use crate::exit::CliError;
 
 /// Returns one sentence for each problem, including its fix. `kafka_error` is an earlier error from Kafka. If
@@ -27,9 +27,7 @@ pub(crate) async fn find(
         None if sink.relay().is_some() => {
             super::relay::ledger(context, sink).await.err().into_iter().collect()
         }
-        None => {
-            in_kafka(&context.config.kafka, sink, &names).await.unwrap_or_else(|failed| vec![failed.message])
-        }
+        None => in_kafka(context, sink, &names).await.unwrap_or_else(|failed| vec![failed.message]),
     };
     found.extend(target(context, sink, &names).await);
     if let Ok(store) = context.store(sink) {
@@ -65,10 +63,11 @@ pub(crate) async fn without_rows(
 }
 
 async fn in_kafka(
-    kafka: &KafkaSection,
+    context: &CommandContext,
     sink: &SinkSection,
     names: &[Arc<str>],
 ) -> Result<Vec<String>, CliError> {
+    let kafka = &context.config.kafka;
     let monitor = cluster::monitor(kafka)?;
     let mut found = Vec::new();
     for facts in monitor.topics(names).await.map_err(|error| cluster::kafka_error(kafka, &error))? {
@@ -78,7 +77,10 @@ async fn in_kafka(
             TopicState::Error(reason) => found.push(format!("topic {}: {reason}", facts.name)),
         }
     }
-    found.extend(group(&monitor, kafka, sink).await);
+    match group(&monitor, kafka, sink).await {
+        Some(refusal) => found.push(refusal),
+        None => found.extend(group_conflict::find(context, &monitor, sink).await),
+    }
     Ok(found)
 }
 

@@ -13,7 +13,7 @@ use crate::exit::{CliError, Exit};
 use crate::http::{self, HttpServer};
 use crate::overview::{MonitorScope, SnapshotCollector};
 use crate::progress::ProgressReporter;
-use crate::{signals, systemd};
+use crate::{open_files, signals, systemd};
 
 /// How often the status page is refreshed while it has a viewer.
 const PAGE_INTERVAL: Duration = Duration::from_secs(2);
@@ -28,6 +28,7 @@ pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool
         Err(_) if any_port => HttpServer::bind(SocketAddr::new(listen.ip(), 0)).await?,
         bound => bound?,
     };
+    open_files::warn_if_too_low(&context.config.sinks);
     let mut tasks = Vec::new();
     for sink in &context.config.sinks {
         if sink.relay().is_some() {

@@ -6,6 +6,7 @@ mod logins;
 mod logs;
 mod metrics;
 mod monitor;
+mod resources;
 mod secrets;
 mod secured;
 mod stalls;

@@ -17,6 +17,7 @@ use super::{
     Config, Environment, REFERENCE, RELAY_REFERENCE, SinkKind, SinkSection, SupportedKindsAndProperties,
     kafka, section,
 };
+use crate::model::settings::defaults::{MEMORY, PROCESS_MEMORY};
 use crate::util::secret::Secret;
 use crate::util::units::{show_bytes, show_duration};
 
@@ -84,6 +85,7 @@ impl ResolvedConfig {
             let [top, _] = sink.keys_in_file();
             printer.section(&[top, &sink.name], table_in(&root, &[top, &sink.name]));
         }
+        note_shared_memory(&mut keys, &config);
         Ok(Self { keys })
     }
 
@@ -134,6 +136,20 @@ impl ResolvedConfig {
             text.push('\n');
         }
         text
+    }
+}
+
+/// Says where the default of `memory` is only an upper limit. A file that sets it would lift the budget.
+fn note_shared_memory(keys: &mut [ResolvedOption], config: &Config) {
+    let sinks = config.sinks.iter().filter(|sink| sink.shares_memory()).count() as u64;
+    if sinks * MEMORY <= PROCESS_MEMORY {
+        return;
+    }
+    for key in keys.iter_mut().filter(|key| key.from == DEFAULT) {
+        if matches!(key.path.as_slice(), [_, _, name] if name == "memory") {
+            key.remark =
+                format!("{DEFAULT}; without this line, {sinks} sinks share {}", show_bytes(PROCESS_MEMORY));
+        }
     }
 }
 

@@ -37,6 +37,9 @@ pub(crate) struct SinkConfig {
     /// The options of the public struct. They can be read as if they were fields of this one.
     pub(crate) base: SinkSettings,
     pub(crate) options: SinkOptions,
+    /// Whether the sink takes its memory from the budget of the process.
+    pub(crate) shares_memory: bool,
+    pub(crate) sets_batch_bytes: bool,
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     pub(crate) dedupe: Option<DedupeOptions>,
     pub(crate) start_group: Option<String>,
@@ -51,6 +54,8 @@ impl SinkConfig {
         Self {
             base: SinkSettings::for_store(kafka, sink),
             options: sink.options.clone(),
+            shares_memory: sink.shares_memory(),
+            sets_batch_bytes: sink.places.batch_bytes.is_some(),
             bad_records_max: sink.bad_records_max,
             dedupe: sink.dedupe.clone(),
             start_group: sink.start_group.clone(),
@@ -111,6 +116,8 @@ impl From<SinkSettings> for SinkConfig {
     fn from(settings: SinkSettings) -> Self {
         Self {
             options: SinkOptions::defaults(&settings),
+            shares_memory: settings.memory == defaults::MEMORY,
+            sets_batch_bytes: settings.batch.bytes as u64 != defaults::BATCH_BYTES,
             base: settings,
             bad_records_max: Some(defaults::BAD_RECORDS_MAX),
             dedupe: None,

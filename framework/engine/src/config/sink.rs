@@ -107,6 +107,8 @@ pub struct BatchSection {
 pub(crate) struct OptionLocations {
     pub(crate) group: Location,
     pub(crate) memory: Location,
+    /// Whether `memory` is the location of the option itself, and not that of its section.
+    pub(crate) has_memory: bool,
     pub(crate) batch_bytes: Option<Location>,
 }
 
@@ -120,6 +122,11 @@ impl SinkSection {
     /// Returns the relay's settings, if this is the sink of a relay's ledger.
     pub fn relay(&self) -> Option<&RelaySection> {
         self.relay.as_deref()
+    }
+
+    /// Returns whether the sink takes its memory from the budget of the process.
+    pub(crate) fn shares_memory(&self) -> bool {
+        !self.places.has_memory && self.memory == MEMORY && self.relay.is_none()
     }
 
     /// Returns the name of the top-level table that contains this section, and the name of its database
@@ -167,6 +174,7 @@ pub(crate) fn read(
     let mut section = SectionReader::new(node, problems);
     let group_at = section.location_of("group");
     let memory_at = section.location_of("memory");
+    let has_memory = section.has("memory");
     let topics = section.required("topics", "[\"orders\"]", |node| Ok(node.clone()));
     let group = section.optional("group", |node| group(section::non_empty(node)?));
     let start_at = section.location_of("start");
@@ -254,7 +262,7 @@ pub(crate) fn read(
         dedupe,
         target,
         tables,
-        places: OptionLocations { group: group_at, memory: memory_at, batch_bytes: bytes_at },
+        places: OptionLocations { group: group_at, memory: memory_at, has_memory, batch_bytes: bytes_at },
         options: SinkOptions { batch_interval },
         relay: None,
         schemas,

@@ -68,6 +68,8 @@ pub struct TopicCounts {
     pub(crate) counts: Counts,
     pub(crate) rows: usize,
     pub(crate) duplicates: usize,
+    /// How many of the skipped records were bad.
+    pub(crate) skipped_bad: usize,
     /// The number of dead letters for each reason code.
     pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
 }
@@ -79,6 +81,7 @@ impl TopicCounts {
             read: 0,
             rows: 0,
             duplicates: 0,
+            skipped_bad: 0,
             counts: Counts::default(),
             dead_lettered: BTreeMap::new(),
         }
@@ -103,7 +106,10 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicCounts>
                 // This policy leaves out no bad records. If it did, the counts would not add up.
                 OnBadRecord::Stop => {}
                 OnBadRecord::DeadLetter => *topic_counts.dead_lettered.entry(bad.code()).or_default() += 1,
-                OnBadRecord::Skip => topic_counts.counts.skipped += 1,
+                OnBadRecord::Skip => {
+                    topic_counts.counts.skipped += 1;
+                    topic_counts.skipped_bad += 1;
+                }
             }
         }
     }

@@ -322,6 +322,13 @@ impl TablePreparation {
                 Ok(()) => alteration
                     .refused("the database accepted the statement, but its catalog does not show the change"),
                 Err(failure) if is_passing(&failure) => failure.context(&alteration.line()),
+                // The SQLSTATE tells a batch job that it should wait, as for a lock.
+                Err(failure)
+                    if matches!(failure.class, Class::SickObject | Class::Timeout)
+                        && !needs_operator(failure.sql_state.as_deref()) =>
+                {
+                    Failure { sql_state: failure.sql_state, ..alteration.refused(failure.message) }
+                }
                 Err(failure) => alteration.refused(failure),
             });
         }
@@ -351,6 +358,13 @@ impl TablePreparation {
         }
         Ok(none_dropped(managed, &self.in_use).is_ok())
     }
+}
+
+/// Returns whether a problem with a table lasts until an operator acts. The standard SQLSTATE classes 42 and 3F
+/// stand for a missing object, a missing privilege or an invalid statement. Without a SQLSTATE, the sink itself
+/// has found the table or the mapping unusable. Other problems, such as a lock, can end by themselves.
+pub(crate) fn needs_operator(sql_state: Option<&str>) -> bool {
+    sql_state.is_none_or(|state| state.starts_with("42") || state.starts_with("3F"))
 }
 
 fn is_passing(failure: &Failure) -> bool {

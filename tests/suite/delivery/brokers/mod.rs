@@ -6,6 +6,7 @@ mod lost_replies;
 mod permissions;
 mod samples;
 mod scenarios;
+mod stalled_clients;
 mod unsupported;
 
 use oncesink_test_support::kafka::Network;

@@ -26,7 +26,7 @@ async fn it_ends_with_four_and_names_the_partitions_that_stopped_short() {
     let (code, lines) = pipeline.command(&["run", "--until-end"]).run(PATIENCE).await;
     assert_eq!(code, 4, "{lines:#?}");
     // Up to the end of the message: no other partition is named.
-    let short = format!("these partitions are stopped or paused: {}/1\"", pipeline.topic);
+    let short = format!("these partitions are blocked, stopped or paused: {}/1\"", pipeline.topic);
     assert!(lines.iter().any(|line| line.text.contains(&short)), "{short}: {lines:#?}");
     assert_eq!((pipeline.stored(0).await, pipeline.stored(1).await, pipeline.stored(2).await), (15, 10, 15));
     assert_eq!(seqs(&pipeline, &pipeline.topic, 1).await, (0..10).collect::<Vec<i64>>());

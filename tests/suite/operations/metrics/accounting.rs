@@ -73,3 +73,18 @@ async fn the_books_balance_by_topic_in_mixed_batches() {
     pipeline.each_once().await;
     assert_eq!(pipeline.schema.count(&format!("\"{other}\"")).await as f64, expected[1][1]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skipped_bad_records_are_counted_apart_from_filtered_ones() {
+    let mut pipeline = TestPipeline::new("skipped_bad", 1).await;
+    pipeline.sink_lines = "on_bad_record = 'skip'\ntable.delete = 'none'".to_owned();
+    pipeline.produce(1).await;
+    let bad = Record::to(0).value("no JSON");
+    pipeline.kafka.produce(&pipeline.topic, [bad.clone(), Record::to(0).key("tombstone"), bad]).await;
+    let (_process, http) = super::running(&pipeline).await;
+    scraped(&http, |scrape| {
+        books(scrape, &pipeline.topic) == [4.0, 1.0, 0.0, 0.0, 3.0]
+            && scrape.sum("oncesink_bad_records_skipped_total", &[]) == 2.0
+    })
+    .await;
+}

@@ -13,21 +13,24 @@ on_all!(several_rows_for_one_partition_give_a_warning_and_no_lag);
 async fn an_open_transaction_has_an_age_and_is_named() {
     let mut pipeline = TestPipeline::new("monitor_open", 1).await;
     pipeline.produce(2).await;
-    let _sink = pipeline.run();
+    let process = pipeline.run();
+    let sink = Http::of(&process).await;
     pipeline.all_once().await;
     let mut open = pipeline.kafka.begin(Duration::from_secs(600)).await;
-    open.produce(&pipeline.topic, [Record::to(0).value(row(0, 99)).timestamp(ago(100))]).await;
+    open.produce(&pipeline.topic, [Record::to(0).value(row(0, 99)).timestamp(ago(1000))]).await;
     pipeline.produce(3).await;
     let (_monitor, http) = monitor(&pipeline, &[]).await;
-    scraped(&http, |scrape| scrape.value(LAG_SECONDS, &[]) >= Some(100.0)).await;
+    scraped(&http, |scrape| scrape.value(LAG_SECONDS, &[]) >= Some(1000.0)).await;
     let reason = "a producer's transaction at offset 2 is still open";
     pipeline.cli("status --check").await.failed(1, reason);
     status(&http, |status| {
         status["problems"][0]["reason"].as_str().is_some_and(|text| text.contains(reason))
     })
     .await;
+    sink.scrape_until(PATIENCE, |scrape| scrape.value("oncesink_lag_seconds", &[]) >= Some(1000.0)).await;
     open.abort().await;
     pipeline.all_once().await;
+    sink.scrape_until(PATIENCE, |scrape| scrape.value("oncesink_lag_seconds", &[]) == Some(0.0)).await;
     scraped(&http, |scrape| {
         scrape.value(LAG_SECONDS, &[]) == Some(0.0) && scrape.sum(STATE, &[("state", "running")]) == 1.0
     })

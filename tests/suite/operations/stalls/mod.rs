@@ -1,10 +1,12 @@
 //! A stall is reported in four places: once in the log with its fix, in `status`, in `/readyz` and as a
 //! metric. When the cause is removed, the sink resumes by itself and the reports clear.
 
+mod batch_jobs;
 mod fixture;
 mod others;
 mod refusals;
 mod site;
+mod two_databases;
 mod ways;
 
 use oncesink_test_support::eventually;

@@ -190,6 +190,11 @@ impl Network {
         known(&self.clients, client).replies.replace_cluster_id(real, reported);
     }
 
+    /// Sets whether the Metadata replies to this client list no brokers.
+    pub fn hide_brokers(&self, client: &str, are_hidden: bool) {
+        known(&self.clients, client).replies.hide_brokers(are_hidden);
+    }
+
     /// Returns how many of the client's Metadata requests asked for its permissions on topics.
     pub fn permission_checks(&self, client: &str) -> u64 {
         known(&self.clients, client).replies.permission_checks()

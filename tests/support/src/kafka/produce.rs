@@ -218,8 +218,23 @@ impl Kafka {
         count: u64,
         record: impl Fn(u64) -> (Option<String>, String) + Send + 'static,
     ) {
+        self.fill_as(&[("compression.type", "lz4")], topic, partitions, count, record).await;
+    }
+
+    /// Like [`Self::fill_with_keys`], with these properties for the producer.
+    pub async fn fill_as(
+        &self,
+        properties: &[(&str, &str)],
+        topic: &str,
+        partitions: i32,
+        count: u64,
+        record: impl Fn(u64) -> (Option<String>, String) + Send + 'static,
+    ) {
         let (mut config, topic) = (self.client_config(), topic.to_owned());
-        config.set("acks", "all").set("linger.ms", "50").set("compression.type", "lz4");
+        config.set("acks", "all").set("linger.ms", "50");
+        for (key, value) in properties {
+            config.set(*key, *value);
+        }
         let work = move || {
             let producer: BaseProducer<Counted> =
                 config.create_with_context(Counted::default()).expect("making a producer");

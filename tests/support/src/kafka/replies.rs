@@ -68,6 +68,7 @@ struct State {
     to_lose: Option<(Reply, Loss, LostReply)>,
     limits: Vec<(ApiKey, Option<i16>)>,
     permission_checks: u64,
+    hides_brokers: bool,
     /// The real cluster id and its replacement, both encoded.
     cluster_id: Option<[Vec<u8>; 2]>,
 }
@@ -89,6 +90,10 @@ impl Replies {
 
     pub(super) fn replace_cluster_id(&self, real: &str, reported: Option<&str>) {
         self.state().cluster_id = Some([Some(real), reported].map(compact_string));
+    }
+
+    pub(super) fn hide_brokers(&self, are_hidden: bool) {
+        self.state().hides_brokers = are_hidden;
     }
 
     pub(super) fn permission_checks(&self) -> u64 {
@@ -119,6 +124,7 @@ impl Replies {
         let request = in_flight.requests.lock().expect("the requests' lock").remove(&correlation)?;
         let mut state = self.state();
         match request.api {
+            ApiKey::Metadata if state.hides_brokers => remove_brokers(frame),
             ApiKey::Metadata | ApiKey::FindCoordinator => replace_address(frame, in_flight.way),
             ApiKey::ApiVersions if request.version >= 3 => limit_versions(frame, &state.limits),
             _ => {}
@@ -135,6 +141,16 @@ impl Replies {
         lost.0.store(true, Ordering::SeqCst);
         Some(loss)
     }
+}
+
+/// From version 9 on, the size, correlation id, tags and throttle time are followed by a compact array of
+/// brokers. Each has an id, a host, a port, a rack and tags.
+fn remove_brokers(frame: &mut BytesMut) {
+    const BROKERS: usize = 13;
+    let after_string = |at: usize| at + usize::from(frame[at]).max(1);
+    let end = (1..frame[BROKERS]).fold(BROKERS + 1, |at, _| after_string(after_string(at + 4) + 4) + 1);
+    let body = [&frame[4..BROKERS], &[1], &frame[end..]].concat();
+    *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
 }
 
 fn compact_string(text: Option<&str>) -> Vec<u8> {

@@ -10,9 +10,9 @@
 //! validate the leader epoch.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -22,6 +22,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::context::{CallbackContext, CallbackEvent};
 use super::events::{ConsumerCommand, ConsumerEvent, FatalErrorKind};
+use super::fetch_size::{FetchSize, QueueMeter};
 use super::ffi::{self, ConsumerQueue, SharedClient, SharedQueue, WakePipe, WriterQueueReader};
 use super::login::{self, TokenStatus};
 use super::membership::{MembershipAction, MembershipInput, RebalanceState};
@@ -161,8 +162,13 @@ pub(crate) fn start_mirrored(
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
     let queues: Result<Vec<_>, _> = (0..writers).map(|_| SharedQueue::new(&client).map(Arc::new)).collect();
     let queues = queues.map_err(|error| ClientError::new(&error))?;
-    let drains =
-        queues.iter().map(|shared| WriterQueueReader::new(Arc::clone(shared), Arc::clone(&wake))).collect();
+    let fetch_size = fetch_size(settings, &client);
+    let drains = queues
+        .iter()
+        .map(|shared| {
+            WriterQueueReader::new(Arc::clone(shared), QueueMeter::new(&fetch_size), Arc::clone(&wake))
+        })
+        .collect();
     if !settings.topics.is_empty() {
         subscribe(&client, &settings.topics).map_err(|error| ClientError::new(&error))?;
     }
@@ -188,6 +194,18 @@ pub(crate) fn start_mirrored(
         .spawn(move || run(consumer_thread))
         .map_err(|error| ClientError::new(&error))?;
     Ok((ConsumerHandle { commands, wake, clock, thread: Some(thread), tokens }, drains))
+}
+
+/// Connects the choice of the fetch size to a client, unless the configuration has a size.
+fn fetch_size(settings: &ConsumerSettings, client: &SharedClient) -> Arc<Mutex<FetchSize>> {
+    let is_fixed = settings.properties.contains_key("fetch.max.bytes");
+    let client = Arc::downgrade(client);
+    FetchSize::shared(settings.queue_limits(), move |bytes| {
+        if let Some(client) = client.upgrade().filter(|_| !is_fixed) {
+            tracing::debug!("fetching up to {bytes} bytes at a time");
+            ffi::set_fetch_max_bytes(&client, bytes);
+        }
+    })
 }
 
 fn run(consumer_thread: ConsumerThread) {

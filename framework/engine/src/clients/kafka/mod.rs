@@ -15,7 +15,7 @@
 // the consumer group. All unsafe code is in one module.
 
 mod settings;
-pub(crate) use settings::{ANSWER_MAX, CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};
+pub(crate) use settings::{CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};
 #[doc(hidden)]
 pub use settings::{ConsumerSettings, FORCED_PROPERTIES};
 mod properties;
@@ -37,8 +37,10 @@ mod mirror;
 pub(crate) use consumer::start_mirrored;
 pub(crate) use mirror::{MIRRORED, MirroredOffsets};
 mod close;
+mod fetch_size;
 mod ffi;
 pub(crate) mod refusal;
+pub(crate) mod watchdog;
 #[doc(hidden)]
 pub use refusal::ProducerPermission;
 mod assignment;

@@ -4,8 +4,8 @@
 //! fetch.
 //!
 //! Invariants: each request runs on the blocking thread pool, never blocks the caller, and ends at its
-//! timeout. Offsets are read with an explicit isolation level. A client that keeps reporting a partition as
-//! unknown is replaced, because that can last for minutes after a broker has come back.
+//! timeout. Offsets are read with an explicit isolation level. A client that makes no progress is
+//! [replaced](super::watchdog).
 
 mod advertised;
 mod api_versions;
@@ -37,7 +37,7 @@ pub use topics::{TopicFacts, TopicState};
 pub use writing::{TopicWritability, TransactionalIdResponse};
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use self::client::{MonitorClient, MonitorState, client_of, config, create};
@@ -45,9 +45,22 @@ use super::consumer::ClientError;
 use super::ffi::{self, AdminError};
 use super::last_timeout::LastTimeout;
 use super::login::TokenError;
+use super::watchdog::Activity;
 use super::{ErrorCode, SecretsFingerprint};
+use crate::model::settings::SinkSettings;
+use crate::util::secret::Secret;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// The time from the first of a series of failed requests until a new client is tried.
+const STALLED_MAX: Duration = Duration::from_secs(10);
+
+/// The monitors that the sinks of this process share.
+static SHARED: Mutex<Vec<SharedMonitor>> = Mutex::new(Vec::new());
+
+struct SharedMonitor {
+    properties: BTreeMap<String, Secret>,
+    state: Weak<MonitorState>,
+}
 
 /// The error of a metadata request.
 #[doc(hidden)]
@@ -126,6 +139,20 @@ impl Monitor {
         Self::with_properties(properties, Some(source), None)
     }
 
+    /// Returns the renewing monitor of all sinks that have the same Kafka properties, including the login.
+    pub(crate) fn shared(settings: &SinkSettings) -> Result<Self, ClientError> {
+        let mut shared = locked(&SHARED);
+        shared.retain(|monitor| monitor.state.strong_count() > 0);
+        let same = shared.iter().find(|monitor| monitor.properties == settings.kafka);
+        if let Some(state) = same.and_then(|monitor| monitor.state.upgrade()) {
+            return Ok(Self(state));
+        }
+        let source = settings.clone();
+        let monitor = Self::renewing(Arc::new(move || source.properties()))?;
+        shared.push(SharedMonitor { properties: settings.kafka.clone(), state: Arc::downgrade(&monitor.0) });
+        Ok(monitor)
+    }
+
     /// Creates a renewing monitor for a Kafka store. It reconnects after any client of the store has timed
     /// out.
     pub(super) fn heeding(source: PropertySource, last_timeout: &LastTimeout) -> Result<Self, ClientError> {
@@ -142,14 +169,13 @@ impl Monitor {
         let properties = Mutex::new(properties);
         let last_timeout =
             last_timeout.map(|last_timeout| (last_timeout.clone(), Mutex::new(Instant::now())));
-        let (unknown, forbidden) = (Mutex::default(), Mutex::default());
         Ok(Self(Arc::new(MonitorState {
             source,
             properties,
             secrets,
             client,
-            unknown,
-            forbidden,
+            watchdog: Mutex::default(),
+            forbidden: Mutex::default(),
             last_timeout,
         })))
     }
@@ -186,7 +212,12 @@ impl Monitor {
         question: impl FnOnce(&MonitorClient) -> Result<T, AdminError> + Send + 'static,
     ) -> Result<T, MonitorError> {
         let inner = Arc::clone(&self.0);
-        let asked = tokio::task::spawn_blocking(move || inner.ask(question));
+        let asked = tokio::task::spawn_blocking(move || {
+            let answer = inner.ask(question);
+            let is_unanswered = matches!(answer, Err(MonitorError::Transient(_)));
+            inner.observe(Activity::Request, is_unanswered, STALLED_MAX);
+            answer
+        });
         asked.await.unwrap_or_else(|_| Err(MonitorError::Transient("the request was cancelled".into())))
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use rdkafka::ClientConfig;
 
+use super::fetch_size::QueueLimits;
 use crate::model::settings::GroupProtocol;
 
 /// Properties that the framework sets itself; a configuration must not name them.
@@ -89,7 +90,7 @@ impl fmt::Debug for ConsumerSettings {
 const FETCH_SHARE_MAX: usize = 1_048_576;
 const FETCH_SHARE_MIN: usize = 262_144;
 /// The maximum size of a fetch response. It is small, because a response can exceed the queue's limit by its
-/// whole size.
+/// whole size. A running sink [chooses](super::fetch_size) a size up to this one.
 pub(super) const FETCH_MAX: u64 = 1_048_576;
 /// The largest queue size that librdkafka accepts.
 pub(crate) const QUEUE_KILOBYTES_MAX: u32 = 2_097_151;
@@ -99,7 +100,7 @@ const MESSAGE_MAX_DEFAULT: u64 = 1_000_000;
 /// The time without a response after which a connection is closed, in milliseconds, as in the Java clients.
 /// librdkafka's default is a minute. A broker's partitions stall for that long when a connection is dropped
 /// silently, for example by a firewall.
-pub(crate) const ANSWER_MAX: &str = "30000";
+const ANSWER_MAX: u64 = 30_000;
 /// The range for how long a broker may hold a fetch that finds no records, in milliseconds. The upper limit
 /// is librdkafka's default.
 const FETCH_WAIT_MIN: usize = 50;
@@ -155,7 +156,7 @@ impl ConsumerSettings {
         let fetch_max = FETCH_MAX.max(self.number("message.max.bytes", MESSAGE_MAX_DEFAULT));
         config
             .set("client.id", CLIENT_ID)
-            .set("socket.timeout.ms", ANSWER_MAX)
+            .set("socket.timeout.ms", ANSWER_MAX.to_string())
             .set(METADATA_INTERVAL, METADATA_EVERY.as_millis().to_string())
             .set("fetch.queue.backoff.ms", "5")
             .set("fetch.max.bytes", fetch_max.to_string())
@@ -173,6 +174,17 @@ impl ConsumerSettings {
 
     fn number(&self, key: &str, default: u64) -> u64 {
         self.properties.get(key).and_then(|value| value.parse().ok()).unwrap_or(default)
+    }
+
+    pub(crate) fn socket_timeout(&self) -> Duration {
+        Duration::from_millis(self.number("socket.timeout.ms", ANSWER_MAX))
+    }
+
+    pub(super) fn queue_limits(&self) -> QueueLimits {
+        QueueLimits {
+            records: self.number("queued.min.messages", self.queue_records()) as usize,
+            value_bytes: self.queue_kilobytes as usize * 1000,
+        }
     }
 
     /// Returns the limit on the number of queued records. The limit in bytes counts only values, so small
@@ -199,7 +211,7 @@ impl ConsumerSettings {
 
     /// Returns `max.poll.interval.ms`. With the classic protocol, librdkafka requires it to be at least the
     /// session timeout.
-    fn poll_interval(&self) -> Duration {
+    pub(crate) fn poll_interval(&self) -> Duration {
         match self.protocol {
             GroupProtocol::Cooperative => self.max_poll_interval.max(self.session_timeout),
             GroupProtocol::Consumer => self.max_poll_interval,

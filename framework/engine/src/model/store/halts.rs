@@ -15,6 +15,18 @@ pub(crate) const REFUSED: &str = "refused: ";
 /// The prefix of the reason for a stop that only a reset can end.
 const NEEDS_RESET: &str = "needs a reset";
 
+/// The prefix of the reason for a partition that a foreign member of the consumer group holds.
+pub const ASSIGNED_TO: &str = "the consumer group assigned it to ";
+
+/// Returns the message about a group member that does not write its partitions to our target. It is not stored.
+pub fn group_conflict(group: &str, member: &str) -> String {
+    format!(
+        "group {group}: its member {member} has partitions, but does not write them to this database. If it \
+         writes to another database, each of the two gets only part of the records: stop it, or give it \
+         another group. Otherwise, see its log"
+    )
+}
+
 /// The reset that a partition needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NeededReset {

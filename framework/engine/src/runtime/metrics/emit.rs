@@ -33,6 +33,7 @@ pub(crate) struct TopicMetricHandles {
     collapsed: Counter,
     deleted: Counter,
     skipped: Counter,
+    skipped_bad: Counter,
     duplicate: Counter,
     labels: (Arc<str>, Arc<str>),
     gaps: [Counter; 3],
@@ -58,6 +59,7 @@ impl TopicMetricHandles {
             collapsed: count(names::RECORDS_COLLAPSED),
             deleted: count(names::RECORDS_DELETED),
             skipped: count(names::RECORDS_SKIPPED),
+            skipped_bad: count(names::BAD_RECORDS_SKIPPED),
             duplicate: count(names::RECORDS_DUPLICATE),
             labels: (Arc::clone(group), Arc::clone(topic)),
             gaps: [gap("missing"), gap("below"), gap("unwanted")],
@@ -85,6 +87,7 @@ impl TopicMetricHandles {
         self.collapsed.increment(counts.collapsed as u64);
         self.deleted.increment(counts.deleted as u64);
         self.skipped.increment(counts.skipped as u64);
+        self.skipped_bad.increment(topic_counts.skipped_bad as u64);
         self.duplicate.increment(topic_counts.duplicates as u64);
         let (group, topic) = &self.labels;
         for (reason, records) in dead_lettered {
@@ -120,7 +123,7 @@ pub(crate) fn begin(group: &Arc<str>, owner: &Arc<str>) {
     zero(names::RETRIES, "class", &RETRIED.map(Class::label));
     zero(names::IN_DOUBT, "settled", &["applied", "not_applied", "fenced", "rewound"]);
     zero(names::REBALANCES, "kind", &["assign", "revoke", "lost"]);
-    zero(names::CLIENTS_REPLACED, "cause", &["starved", "login", "died"]);
+    zero(names::CLIENTS_REPLACED, "cause", &["starved", "join", "login", "died"]);
 }
 
 /// The failure classes after which a transaction is retried, whole or in parts.

@@ -20,6 +20,8 @@ pub mod names {
     /// See [`super::LIST`].
     pub const RECORDS_SKIPPED: &str = "oncesink_records_skipped_total";
     /// See [`super::LIST`].
+    pub const BAD_RECORDS_SKIPPED: &str = "oncesink_bad_records_skipped_total";
+    /// See [`super::LIST`].
     pub const RECORDS_DUPLICATE: &str = "oncesink_records_duplicate_total";
     /// See [`super::LIST`].
     pub const RECORDS_DEAD_LETTERED: &str = "oncesink_records_dead_lettered_total";
@@ -142,6 +144,11 @@ pub const LIST: &[Metric] = &[
         "Records skipped by the configuration, including bad records when on_bad_record = \"skip\".",
     ),
     counter(
+        names::BAD_RECORDS_SKIPPED,
+        &["group", "topic"],
+        "Bad records that were dropped because of on_bad_record = \"skip\".",
+    ),
+    counter(
         names::RECORDS_DEAD_LETTERED,
         &["group", "topic", "reason"],
         "Bad records stored as dead letters, by reason code, such as not_a_number or unique; only with \
@@ -186,7 +193,8 @@ pub const LIST: &[Metric] = &[
         names::CLIENTS_REPLACED,
         &["group", "cause"],
         "Kafka clients that were replaced, by cause: starved (a partition had lag but received no records), \
-         login (secrets or certificates have changed), died (the client failed or stopped unexpectedly).",
+         join (the client did not join its consumer group), login (secrets or certificates have changed), \
+         died (the client failed or stopped unexpectedly).",
     ),
     counter(
         names::OFFSET_GAPS,

@@ -1,6 +1,6 @@
 //! The state of a running sink that metrics and health checks see: its current partitions and its stalls.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -18,7 +18,7 @@ use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
 /// A loop that has not iterated for this long is considered hung.
 const HANGS_AFTER: Duration = Duration::from_secs(30);
 
-/// The state of a partition that the group assigned to a member that is not a sink.
+/// The state of a partition that the group assigned to a member that does not write to our target.
 pub(crate) const ASSIGNED_ELSEWHERE: &str = "elsewhere";
 
 /// The state of one partition, as the supervisor last published it.
@@ -28,6 +28,14 @@ pub(crate) struct PartitionView {
     pub(crate) stored: Option<i64>,
     /// The log's ends, with the offset that was known to be stored before they were read.
     pub(crate) ends: Option<(Option<i64>, PartitionBounds)>,
+}
+
+impl PartitionView {
+    /// Returns the offset of an open Kafka transaction, if all records before it are stored.
+    pub(crate) fn held_back_at(&self) -> Option<i64> {
+        let (_, ends) = self.ends?;
+        self.stored.filter(|stored| *stored == ends.last_stable && *stored < ends.high_watermark)
+    }
 }
 
 /// The fence and stored offset of a partition that is running in this process.
@@ -46,6 +54,10 @@ pub struct LiveSink {
     /// The number of topics that the sink reads.
     topics: AtomicUsize,
     buffered: Mutex<Vec<SharedBufferedRecords>>,
+    /// The first record of each open Kafka transaction that holds back a partition.
+    held_back: Mutex<HashMap<TopicPartition, FirstRecordTime>>,
+    /// The last fence that this process had for each partition, including those that were revoked since.
+    own_fences: Mutex<HashMap<TopicPartition, Fence>>,
     /// The supervisor's last heartbeat. It is `None` before the start, between two clients and after the end.
     heartbeat: Mutex<Option<Heartbeat>>,
     /// When an offset of any partition was last stored.
@@ -81,6 +93,8 @@ impl LiveSink {
             stall_table: Mutex::default(),
             topics: AtomicUsize::new(0),
             buffered: Mutex::default(),
+            held_back: Mutex::default(),
+            own_fences: Mutex::default(),
             heartbeat: Mutex::new(None),
             stored: Mutex::new(None),
             processed: AtomicU64::new(0),
@@ -119,6 +133,14 @@ impl LiveSink {
 
     pub(crate) fn set_buffered(&self, buffered: Vec<SharedBufferedRecords>) {
         *self.buffered.lock().unwrap_or_else(PoisonError::into_inner) = buffered;
+    }
+
+    pub(crate) fn set_held_back(&self, held_back: HashMap<TopicPartition, FirstRecordTime>) {
+        *self.held_back.lock().unwrap_or_else(PoisonError::into_inner) = held_back;
+    }
+
+    pub(crate) fn own_fences(&self) -> MutexGuard<'_, HashMap<TopicPartition, Fence>> {
+        self.own_fences.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn beat(&self, slowest: Duration) {
@@ -274,6 +296,8 @@ impl LiveSink {
 
     fn series(&self, place: &TopicPartition, shown: &PartitionView) -> PartitionMetrics {
         let (buffered_records, first) = self.held(place, shown.stored);
+        let held_back = self.held_back.lock().unwrap_or_else(PoisonError::into_inner).get(place).copied();
+        let first = first.or(held_back.filter(|first| Some(first.from) == shown.held_back_at()));
         let ends = shown.ends.map(|(_, ends)| ends);
         let before = |end: fn(&PartitionBounds) -> i64| {
             shown.ends.and_then(|(stored, ends)| Some((end(&ends) - stored?).max(0)))
@@ -424,7 +448,7 @@ impl LiveSink {
 }
 
 /// Returns the current time in milliseconds since the Unix epoch.
-fn now() -> i64 {
+pub(super) fn now() -> i64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     i64::try_from(now).unwrap_or(i64::MAX)
 }

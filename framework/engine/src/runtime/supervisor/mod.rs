@@ -11,6 +11,7 @@ mod expiry;
 mod foreign_members;
 mod handover;
 mod live;
+mod memory;
 mod new_topics;
 pub(crate) mod preflight;
 mod run;
@@ -24,6 +25,7 @@ pub(crate) mod state;
 mod status_logger;
 mod subscription;
 mod table_owners;
+mod transaction_ages;
 mod watch;
 mod watchers;
 

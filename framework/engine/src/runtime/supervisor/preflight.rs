@@ -142,9 +142,7 @@ pub(crate) async fn check_for<S: Store, K: Sink<S>>(
     let wait = live.is_some();
     let retry = StartupRetry { live, until_end: settings.until_end };
     let topics = settings.selection()?;
-    let source = settings.clone();
-    let monitor = Monitor::renewing(Arc::new(move || source.properties()))
-        .map_err(|error| Failure::fatal(error.to_string()))?;
+    let monitor = Monitor::shared(settings).map_err(|error| Failure::fatal(error.to_string()))?;
     let cluster_id = retry.wait(AwaitedService::Kafka, || cluster_id(&monitor, settings)).await?;
     let transactions = match (store.seat(), live) {
         (Some(_), _) => Some(TransactionContents::RecordsAndOffsets),

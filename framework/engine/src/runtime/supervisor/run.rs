@@ -6,6 +6,7 @@
 mod effects;
 mod epochs;
 mod failures;
+mod foreign_partitions;
 mod login;
 mod messages;
 mod mirroring;
@@ -13,9 +14,11 @@ mod observations;
 mod oversized;
 mod shutdown;
 mod stall_notes;
+mod stalled_client;
 mod startup;
 mod ticks;
 mod unknown_schemas;
+mod until_end;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -50,7 +53,6 @@ use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::TableConflictWatcher;
 use crate::runtime::supervisor::watch::{BackgroundTaskResult, KnownRow, SharedWatchList, WatchList, watch};
 use crate::runtime::supervisor::watchers::credentials::{ClientCredentials, LoginFailureAction};
-use crate::runtime::supervisor::watchers::fetch_stalls::FetchStallDetector;
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::watchers::rebalance_stalls::RebalanceStallTimer;
@@ -237,7 +239,7 @@ struct Supervisor<S: Store> {
     /// The search for a record batch that exceeds the client's size limit.
     search: Option<oversized::OversizedBatchSearch>,
     rebalance_stalls: RebalanceStallTimer,
-    fetch_stalls: FetchStallDetector,
+    progress: stalled_client::ConsumerProgress,
     joined: bool,
     /// Whether the group has evicted this member and it has not rejoined yet.
     was_evicted: bool,
@@ -254,6 +256,7 @@ struct Supervisor<S: Store> {
     /// With `until_end`, the claim under which each partition has stored records or seen the end of its log.
     /// Until then, the log may differ from the one that its stored offset belongs to.
     confirmed: HashMap<TopicPartition, ClaimNumber>,
+    obstacles: until_end::Obstacles,
     reading_ends: bool,
     /// The task that is writing stall reasons to the database.
     noting: Option<tokio::task::AbortHandle>,

@@ -19,6 +19,7 @@ use crate::model::store::Store;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::metrics::GaugeRecorder;
 use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::memory::MemoryShare;
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
 
@@ -196,6 +197,12 @@ impl SinkTask {
         self
     }
 
+    /// Leaves the memory budget of the process to the others. It is for a sink that holds only a few records.
+    pub(crate) fn outside_memory_budget(mut self) -> Self {
+        self.settings.shares_memory = false;
+        self
+    }
+
     /// Wraps the sink in another task. `outer` receives the sink's future, a sender that stops the sink, and
     /// the shutdown signal.
     pub(crate) fn within<F: Future<Output = SinkOutcome> + Send + 'static>(
@@ -264,7 +271,9 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
     let (stop, stopped) = watch::channel(false);
     let mut running =
         RunningSinks { tasks: JoinSet::new(), unfinished: sinks.iter().map(SinkTask::live).collect(), stop };
-    for SinkTask { name, live, settings, records_gauges, start } in sinks {
+    // All sinks are counted before the first one takes its share.
+    let shares = Vec::from_iter(sinks.iter().map(|sink| MemoryShare::register(&sink.settings)));
+    for (SinkTask { name, live, settings, records_gauges, start }, share) in sinks.into_iter().zip(shares) {
         let ended = start(settings, stopped.clone());
         let task = async move {
             let mut gauges = records_gauges.then(|| GaugeRecorder::new(live.clone()));
@@ -272,6 +281,7 @@ pub async fn run(sinks: Vec<SinkTask>, shutdown: impl Future<Output = ()>) -> Ve
                 Some(gauges) => gauges.record_during(ended).await,
                 None => ended.await,
             };
+            drop(share);
             live.end(&ended);
             gauges.iter_mut().for_each(GaugeRecorder::record);
             (name, live, ended)

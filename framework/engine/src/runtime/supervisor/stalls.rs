@@ -267,6 +267,15 @@ impl StallTable {
         });
     }
 
+    /// Returns the partitions that have a stall with this cause.
+    pub(crate) fn partitions_with(&self, cause: StallCause) -> Vec<TopicPartition> {
+        let places = self.stalls.keys().filter_map(|key| match key {
+            (StallScope::Partition(place), found) if *found == cause => Some(place.clone()),
+            _ => None,
+        });
+        places.collect()
+    }
+
     /// Returns whether this stall is raised, however briefly.
     pub(crate) fn holds(&self, scope: &StallScope, cause: StallCause) -> bool {
         self.stalls.contains_key(&(scope.clone(), cause))

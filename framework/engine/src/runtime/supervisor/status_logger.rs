@@ -321,7 +321,7 @@ impl StatusLogger {
             SinkOutcome::Short(places) => {
                 let places: Vec<String> = places.iter().map(ToString::to_string).collect();
                 tracing::error!(
-                    "{}: the end is not reached, because these partitions are stopped or paused: {}",
+                    "{}: the end is not reached, because these partitions are blocked, stopped or paused: {}",
                     self.name,
                     places.join(", ")
                 );

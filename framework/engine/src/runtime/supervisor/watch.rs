@@ -13,7 +13,7 @@ use crate::clients::kafka::{
 };
 use crate::model::record::TopicPartition;
 use crate::model::store::{Fence, Row, Store};
-use crate::runtime::supervisor::foreign_members::ForeignPartition;
+use crate::runtime::supervisor::foreign_members::GroupFindings;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::new_topics::NewTopic;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
@@ -47,8 +47,8 @@ pub(crate) enum BackgroundTaskResult {
     Oversized(Vec<(TopicPartition, i64, OversizedResponse)>),
     /// The offset rows that show whether `until_end` is reached, or `None` if they could not be read.
     Reached(Option<Vec<Row>>),
-    /// All partitions that foreign group members hold and that have unread records.
-    ForeignPartitions(Vec<ForeignPartition>),
+    /// What the other members of the consumer group do with their partitions.
+    Group(GroupFindings),
     /// Another program is writing the same records to the same tables.
     OtherProgram(crate::Failure),
     /// A stall reason has been stored for a partition, under this claim.

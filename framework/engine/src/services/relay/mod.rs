@@ -127,8 +127,8 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     pub fn new(kafka: &KafkaSection, sink: &SinkSection, store: S) -> Result<Self, Failure> {
         let section =
             sink.relay().ok_or_else(|| Failure::fatal(format!("{} is not a relay", sink.name)))?.clone();
-        let (settings, kafka) = (SinkSettings::for_store(kafka, sink), kafka.clone());
-        let monitor = Monitor::renewing(Arc::new(move || kafka.current()));
+        let settings = SinkSettings::for_store(kafka, sink);
+        let monitor = Monitor::shared(&settings);
         Ok(Self {
             monitor: monitor.map_err(|error| Failure::fatal(error.to_string()))?,
             ledger: TopicPartition::new(format!("{LEDGER_PREFIX}{}", sink.name), 0),

@@ -54,7 +54,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         let task =
             SinkTask::new::<S, VerifiedOutbox<K>>(self.settings.clone(), Arc::clone(&self.store), config);
         let live = task.live();
-        task.within(move |mut sink, stop, mut shutdown| async move {
+        task.outside_memory_budget().within(move |mut sink, stop, mut shutdown| async move {
             let source = tokio::select! {
                 source = self.start(StartupRetry { live: Some(&live), until_end }) => match source {
                     Ok(source) => source,

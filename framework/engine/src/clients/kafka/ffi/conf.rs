@@ -1,8 +1,36 @@
-//! The names of librdkafka's properties.
+//! The names of librdkafka's properties, and the one property that changes while a client runs.
 
+use std::ffi::{CString, c_char};
 use std::ptr;
 
 use rdkafka::bindings as native;
+use rdkafka::consumer::Consumer;
+
+use super::SharedClient;
+
+/// Changes `fetch.max.bytes` of a running consumer. Calls for the same client must not overlap.
+///
+/// librdkafka documents a client's configuration as read-only, and has no other way to bound a decompressed
+/// response. Check the argument below before you upgrade it.
+pub(in crate::clients::kafka) fn set_fetch_max_bytes(client: &SharedClient, bytes: usize) {
+    let Ok(value) = CString::new(bytes.to_string()) else { return };
+    let mut error = [0 as c_char; 128];
+    // SAFETY: the configuration is part of the client's heap allocation. In librdkafka 2.16.0, the call stores
+    // one aligned `int`, and sets a flag that was already set at creation. It frees nothing. Broker threads
+    // read that `int` without a lock, but only to copy it into a Fetch request, where either value is valid.
+    let result = unsafe {
+        native::rd_kafka_conf_set(
+            native::rd_kafka_conf(client.client().native_ptr()).cast_mut(),
+            c"fetch.max.bytes".as_ptr(),
+            value.as_ptr(),
+            error.as_mut_ptr(),
+            error.len(),
+        )
+    };
+    if result != native::rd_kafka_conf_res_t::RD_KAFKA_CONF_OK {
+        tracing::warn!("librdkafka rejects fetch.max.bytes = {bytes}, so compressed topics need more memory");
+    }
+}
 
 /// Returns the names of all client and topic properties of this build, including aliases and unsorted. The
 /// list is empty if memory runs out.

@@ -183,6 +183,7 @@ unsafe fn group_member(member: *const native::rd_kafka_MemberDescription_t) -> G
         GroupMember {
             client_id: text(native::rd_kafka_MemberDescription_client_id(member)),
             host: text(native::rd_kafka_MemberDescription_host(member)).trim_start_matches('/').to_owned(),
+            is_static: !native::rd_kafka_MemberDescription_group_instance_id(member).is_null(),
             partitions: partitions.collect(),
         }
     }

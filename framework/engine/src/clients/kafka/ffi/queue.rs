@@ -10,6 +10,7 @@ use std::mem::ManuallyDrop;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::ptr::{self, NonNull};
 use std::sync::Arc;
+use std::time::Instant;
 
 use rdkafka::TopicPartitionList;
 use rdkafka::bindings as native;
@@ -18,9 +19,10 @@ use rdkafka::error::{IsError, KafkaError, KafkaResult};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::record::{NativeEvent, QueueItem};
+use super::record::{NativeEvent, QueueItem, RawRecord};
 use super::wake_pipe::{WAKE_UP, WakePipe};
 use crate::clients::kafka::context::CallbackContext;
+use crate::clients::kafka::fetch_size::QueueMeter;
 use crate::clients::kafka::login::AuthenticatedClient;
 use crate::model::record::TopicPartition;
 
@@ -90,6 +92,30 @@ impl SharedQueue {
         handle.map(Self).ok_or_else(|| std::io::Error::other("librdkafka returned no queue"))
     }
 
+    fn len(&self) -> usize {
+        // SAFETY: the queue is valid.
+        unsafe { native::rd_kafka_queue_length(self.0.queue.as_ptr()) }
+    }
+
+    /// Returns a lower bound for the offsets after this record that have not been fetched. It uses the high
+    /// watermark of the last response, and sends no request.
+    fn unfetched_after(&self, record: &RawRecord<'_>) -> usize {
+        let Ok(topic) = CString::new(record.topic()) else { return 0 };
+        let client = self.0.client.client().native_ptr();
+        let (mut low, mut high) = (0, 0);
+        // SAFETY: the client, the name and the outputs are valid. After an error, the outputs are unchanged.
+        unsafe {
+            native::rd_kafka_get_watermark_offsets(
+                client,
+                topic.as_ptr(),
+                record.partition(),
+                &raw mut low,
+                &raw mut high,
+            )
+        };
+        usize::try_from(high - record.offset()).unwrap_or(0).saturating_sub(self.len())
+    }
+
     /// Forwards a partition's records to this queue. Each unassign removes the forward, but only some time
     /// after the call has returned. So call this before an assign, or the first records reach the consumer's
     /// queue, and call it again afterwards.
@@ -148,6 +174,7 @@ pub struct WriterQueueReader {
     // The drop order matters: first the event, then the queue, and the consumer thread is notified last.
     current: Option<NativeEvent>,
     queue: Arc<SharedQueue>,
+    meter: QueueMeter,
     _gone: NotifyOnDrop,
 }
 
@@ -162,8 +189,12 @@ impl Drop for NotifyOnDrop {
 
 impl WriterQueueReader {
     /// Creates the reading end of a queue. It writes to `gone` when it is dropped.
-    pub(in crate::clients::kafka) fn new(queue: Arc<SharedQueue>, gone: Arc<WakePipe>) -> Self {
-        Self { current: None, queue, _gone: NotifyOnDrop(gone) }
+    pub(in crate::clients::kafka) fn new(
+        queue: Arc<SharedQueue>,
+        meter: QueueMeter,
+        gone: Arc<WakePipe>,
+    ) -> Self {
+        Self { current: None, queue, meter, _gone: NotifyOnDrop(gone) }
     }
 
     /// Returns a descriptor that becomes readable **only** when the queue changes from empty to non-empty, or
@@ -204,8 +235,13 @@ impl WriterQueueReader {
 
     /// Returns the number of queued items, including stale ones from earlier assignments.
     pub fn waiting(&self) -> usize {
-        // SAFETY: the queue is valid.
-        unsafe { native::rd_kafka_queue_length(self.queue.0.queue.as_ptr()) }
+        self.queue.len()
+    }
+
+    /// Returns whether the queue has recently reached its limit. A partition can then go without records
+    /// because the others took all the room.
+    pub(crate) fn was_full(&self, now: Instant) -> bool {
+        self.meter.was_full(now)
     }
 
     /// Returns the next item without waiting. The item is valid until the next call.
@@ -213,8 +249,20 @@ impl WriterQueueReader {
         self.current = None;
         // SAFETY: the queue is valid, and we own the returned event.
         let event = unsafe { native::rd_kafka_queue_poll(self.queue.0.queue.as_ptr(), 0) };
-        let event = self.current.insert(NativeEvent::adopt(event)?);
-        Some(event.item())
+        let Some(event) = NativeEvent::adopt(event) else {
+            self.meter.end_round(Instant::now());
+            return None;
+        };
+        let item = self.current.insert(event).item();
+        if let QueueItem::Record(record) = &item {
+            self.meter.polled(record.value().map_or(0, <[u8]>::len), || self.queue.len());
+            if self.meter.is_decision_due() {
+                self.meter.decide_growth(self.queue.unfetched_after(record), Instant::now());
+            }
+        } else {
+            self.meter.polled(0, || self.queue.len());
+        }
+        Some(item)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use rdkafka::ClientConfig;
 use rdkafka::client::ClientContext;
@@ -11,13 +11,13 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::KafkaError;
 
-use super::offsets::UnknownPartitions;
-use super::{MonitorError, PropertySource, locked};
+use super::{MonitorError, PropertySource, TIMEOUT, locked};
 use crate::clients::diagnose::brokers::{self, LastConnectionError};
 use crate::clients::kafka::consumer::ClientError;
 use crate::clients::kafka::ffi::{self, AdminError, InterruptibleContext};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
+use crate::clients::kafka::watchdog::{Activity, Overdue, Watchdog};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
 
 /// The socket timeout, after which an unresponsive connection is closed. It is short because any broker may
@@ -70,7 +70,7 @@ pub(super) struct MonitorState {
     pub(super) properties: Mutex<BTreeMap<String, String>>,
     pub(super) secrets: Mutex<SecretsFingerprint>,
     pub(super) client: Mutex<Arc<MonitorClient>>,
-    pub(super) unknown: Mutex<UnknownPartitions>,
+    pub(super) watchdog: Mutex<Watchdog>,
     /// The topics that we were not allowed to read when their permissions were last checked.
     pub(super) forbidden: Mutex<HashSet<String>>,
     /// The last timeout among the clients of a Kafka store, and when this monitor last checked it.
@@ -181,7 +181,31 @@ impl MonitorState {
         }
     }
 
-    pub(super) fn replace_client(&self, why: &str) {
+    /// Tells the watchdog whether an activity has failed, and tries a new client in the background if that has
+    /// lasted for `limit`.
+    pub(super) fn observe(self: &Arc<Self>, activity: Activity, is_stalled: bool, limit: Duration) {
+        if let Some(overdue) = locked(&self.watchdog).observe(activity, is_stalled, limit, Instant::now()) {
+            let state = Arc::clone(self);
+            std::thread::spawn(move || state.replace_if_reachable(&overdue));
+        }
+    }
+
+    /// During an outage, the old client is kept. It may know more brokers than the configuration names.
+    fn replace_if_reachable(&self, overdue: &Overdue) {
+        let stalled = Arc::clone(&locked(&self.client));
+        let Some(fresh) = self.new_client() else { return };
+        if !ffi::describe_cluster(&fresh, TIMEOUT).is_ok_and(|(_, brokers)| !brokers.is_empty()) {
+            return;
+        }
+        let mut current = locked(&self.client);
+        // A client that was installed meanwhile may have newer secrets.
+        if Arc::ptr_eq(&current, &stalled) {
+            tracing::info!("{overdue}");
+            *current = Arc::new(fresh);
+        }
+    }
+
+    fn replace_client(&self, why: &str) {
         if self.reconnect() {
             tracing::warn!("{why}");
         }
@@ -189,21 +213,21 @@ impl MonitorState {
 
     /// Replaces the client, which discards its pending requests. Returns whether a new one could be created.
     pub(super) fn reconnect(&self) -> bool {
+        let Some(fresh) = self.new_client() else { return false };
+        let old = std::mem::replace(&mut *locked(&self.client), Arc::new(fresh));
+        // Destroying a client may wait for its connections.
+        std::thread::spawn(move || drop(old));
+        true
+    }
+
+    fn new_client(&self) -> Option<MonitorClient> {
         let properties = locked(&self.properties).clone();
-        match create(&properties) {
-            Ok(fresh) => {
-                // Otherwise a later refusal would count as one at startup, which ends the sink.
-                let answered = locked(&self.client).context().answered.load(Ordering::Relaxed);
-                fresh.context().answered.store(answered, Ordering::Relaxed);
-                let old = std::mem::replace(&mut *locked(&self.client), Arc::new(fresh));
-                // Destroying a client may wait for its connections.
-                std::thread::spawn(move || drop(old));
-                true
-            }
-            Err(error) => {
-                tracing::warn!(%error, "the monitoring client could not be replaced");
-                false
-            }
-        }
+        let fresh = create(&properties)
+            .inspect_err(|error| tracing::warn!(%error, "the monitoring client could not be replaced"))
+            .ok()?;
+        // Otherwise a later refusal would count as one at startup, which ends the sink.
+        let answered = locked(&self.client).context().answered.load(Ordering::Relaxed);
+        fresh.context().answered.store(answered, Ordering::Relaxed);
+        Some(fresh)
     }
 }

@@ -18,6 +18,8 @@ pub struct GroupMember {
     pub client_id: String,
     /// The address that it connected from.
     pub host: String,
+    /// Whether it has a `group.instance.id`. It then remains a member for a while after it has stopped.
+    pub is_static: bool,
     /// The partitions that are assigned to it.
     pub partitions: BTreeSet<TopicPartition>,
 }

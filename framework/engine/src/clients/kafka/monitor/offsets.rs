@@ -1,15 +1,18 @@
 //! Requests for the start and end offsets of partitions, and for the offset at a time.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use super::{Monitor, MonitorClient, MonitorError, TIMEOUT, locked, missing};
+use super::{Monitor, MonitorClient, MonitorError, STALLED_MAX, TIMEOUT, missing};
 use crate::clients::kafka::ErrorCode;
 use crate::clients::kafka::ffi::{self, AdminError, IncludeAuthorizedOperations, ListedOffset, OffsetQuery};
+use crate::clients::kafka::watchdog::Activity;
 use crate::model::record::TopicPartition;
 
-/// A client that has not known a partition for this long is replaced.
-const UNKNOWN_LASTS: Duration = Duration::from_secs(10);
+/// How long the offsets of a partition may be unavailable before a new client is tried. It allows for a leader
+/// election. A client that does not know the partition at all gets less time, because that can last for minutes
+/// after a broker has come back.
+const UNAVAILABLE_MAX: Duration = Duration::from_secs(30);
 
 /// The start and end offsets of a partition.
 #[doc(hidden)]
@@ -27,26 +30,6 @@ pub struct PartitionBounds {
 }
 
 type ListedOffsets = HashMap<TopicPartition, Result<(i64, Option<i32>), AdminError>>;
-
-/// The partitions that the client reports as unknown, each with the time since when it has done so.
-#[derive(Default)]
-pub(super) struct UnknownPartitions(HashMap<TopicPartition, Instant>);
-
-impl UnknownPartitions {
-    /// Records the answers, and returns whether one of their partitions has been unknown for too long.
-    fn lasts(&mut self, answers: &[ListedOffset], now: Instant) -> bool {
-        let mut lasts = false;
-        for answer in answers {
-            if is_unknown(answer) {
-                let since = *self.0.entry(answer.place.clone()).or_insert(now);
-                lasts |= now.duration_since(since) >= UNKNOWN_LASTS;
-            } else {
-                self.0.remove(&answer.place);
-            }
-        }
-        lasts
-    }
-}
 
 impl Monitor {
     /// Returns the start and end offsets of these partitions, in the same order.
@@ -97,17 +80,16 @@ impl Monitor {
             return Ok(queries.iter().map(|_| ListedOffsets::new()).collect());
         }
         let asked = places.to_vec();
-        let answers = self.ask(move |client| list_offsets(client, &asked, &queries)).await?;
-        // All queries of one request use the same metadata, so checking the first is enough.
-        if let Some(answers) = answers.first() {
-            let mut unknown = locked(&self.0.unknown);
-            if unknown.lasts(answers, Instant::now()) {
-                unknown.0.clear();
-                self.0.replace_client(
-                    "a partition has been missing from the monitoring client's metadata for too long; \
-                         replacing the client",
-                );
+        let answers = self.ask(move |client| list_offsets(client, &asked, &queries)).await;
+        let answers = answers.inspect_err(|_| {
+            for place in places {
+                self.0.observe(Activity::ListOffsets(place.clone()), true, UNAVAILABLE_MAX);
             }
+        })?;
+        // All queries of one request use the same metadata, so checking the first is enough.
+        for answer in answers.first().into_iter().flatten() {
+            let limit = if is_unknown(answer) { STALLED_MAX } else { UNAVAILABLE_MAX };
+            self.0.observe(Activity::ListOffsets(answer.place.clone()), answer.found.is_err(), limit);
         }
         let by_place = |list: Vec<ListedOffset>| list.into_iter().map(|a| (a.place, a.found)).collect();
         Ok(answers.into_iter().map(by_place).collect())
@@ -143,31 +125,4 @@ fn ends_of(place: &TopicPartition, answers: &[ListedOffsets]) -> Result<Partitio
     };
     let ((log_start, _), (high_watermark, leader_epoch), (last_stable, _)) = (of(0)?, of(1)?, of(2)?);
     Ok(PartitionBounds { log_start, high_watermark, last_stable, leader_epoch })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn answer(partition: i32, code: Option<ErrorCode>) -> ListedOffset {
-        let found = code.map_or(Ok((7, None)), |code| Err(AdminError { code, reason: String::new() }));
-        ListedOffset { place: TopicPartition::new("orders", partition), found }
-    }
-
-    #[test]
-    fn a_partition_that_stays_unknown_beside_others_that_are_known_needs_another_client() {
-        let (mut unknown, begin) = (UnknownPartitions::default(), Instant::now());
-        let at = |seconds| begin + Duration::from_secs(seconds);
-        let new = || [answer(2, Some(ErrorCode::UnknownPartition))];
-        assert!(!unknown.lasts(&new(), at(0)));
-        assert!(!unknown.lasts(&[answer(0, None), answer(1, None)], at(5)), "others are known");
-        assert!(!unknown.lasts(&new(), at(9)));
-        assert!(unknown.lasts(&new(), at(10)));
-        assert!(!unknown.lasts(&[answer(2, None)], at(11)));
-        assert!(!unknown.lasts(&new(), at(30)), "it was known meanwhile");
-        assert!(
-            !unknown.lasts(&[answer(0, Some(ErrorCode::BrokerTransportFailure))], at(50)),
-            "no answer is none"
-        );
-    }
 }

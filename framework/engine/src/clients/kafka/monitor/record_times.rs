@@ -12,7 +12,7 @@ use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::{Message, Offset, TopicPartitionList};
 
 use super::log_reader::is_of_a_connection;
-use super::sample::READING;
+use super::sample::{READING, SMALL_RESPONSES};
 use super::{Monitor, MonitorClient, client_of, config, locked};
 use crate::clients::kafka::{ClientError, ErrorCode};
 use crate::model::record::TopicPartition;
@@ -67,7 +67,7 @@ impl Monitor {
     ) -> Result<RecordTimeReader, ClientError> {
         let mut config = config(&locked(&self.0.properties));
         config.set("group.id", group);
-        for (key, value) in READING.into_iter().chain(SMALL_FETCHES) {
+        for (key, value) in READING.into_iter().chain(SMALL_RESPONSES).chain(SMALL_FETCHES) {
             config.set(key, value);
         }
         if reads_uncommitted {

@@ -36,6 +36,11 @@ pub(super) const READING: [(&str, &str); 9] = [
     ("fetch.queue.backoff.ms", "5"),
 ];
 
+/// The properties of a consumer that needs only a few records. A response is decompressed as a whole, so it is
+/// kept small. librdkafka requires `message.max.bytes` to follow, which does not limit the size of a record.
+pub(super) const SMALL_RESPONSES: [(&str, &str); 2] =
+    [("fetch.max.bytes", "65536"), ("message.max.bytes", "65536")];
+
 impl Monitor {
     /// Returns up to `each` records from the start of each partition. A partition that delivers none in time
     /// is left out. The consumer group is named for brokers that check it, and is not joined.
@@ -50,7 +55,7 @@ impl Monitor {
     ) -> Result<Vec<Part>, MonitorError> {
         let mut config = config(&locked(&self.0.properties));
         config.set("group.id", group);
-        for (key, value) in READING {
+        for (key, value) in READING.into_iter().chain(SMALL_RESPONSES) {
             config.set(key, value);
         }
         let wanted: Vec<(TopicPartition, PartitionBounds)> =

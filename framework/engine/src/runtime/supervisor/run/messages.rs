@@ -96,6 +96,7 @@ impl<S: Store> Supervisor<S> {
             }
             WriterMessage::Report(report) => self.report(report),
             WriterMessage::PartitionFailed { place, reason, sql_state } => {
+                self.obstacles.table_failed(&place, sql_state.as_deref());
                 let reason = Failure::fatal(reason).of_sink(&self.settings.name).message;
                 self.status_logger.report_failure(
                     &place,
@@ -140,6 +141,7 @@ impl<S: Store> Supervisor<S> {
                 self.step(PartitionEvent::Refenced { place, claim, fence });
             }
             WriterReport::Gone { place, claim, why } => {
+                self.obstacles.given_up(&place, &why);
                 self.on_partition_given_up(&place, &why);
                 self.step(PartitionEvent::Gone { place, claim, why });
             }

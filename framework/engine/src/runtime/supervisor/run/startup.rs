@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
-use crate::runtime::supervisor::handover;
 use crate::runtime::supervisor::preflight::empty_target_check;
+use crate::runtime::supervisor::{handover, memory, transaction_ages};
 
 impl<S: Store> Supervisor<S> {
     /// Starts the Kafka client, the writers and the background tasks.
@@ -18,6 +18,7 @@ impl<S: Store> Supervisor<S> {
         checked: &Arc<StartupCheckReport>,
         shutdown: Receiver<bool>,
     ) -> Result<Self, Failure> {
+        let settings = &memory::within_budget(settings);
         let (events, kafka) = unbounded_channel();
         let (claim_results_tx, claim_results) = unbounded_channel();
         let (writer_messages_tx, writer_messages) = unbounded_channel();
@@ -29,6 +30,7 @@ impl<S: Store> Supervisor<S> {
         let properties = settings.properties().map_err(Failure::fatal)?;
         let credentials = ClientCredentials::new(properties.clone());
         let consumer = settings.consumer(&topics, partitions, &properties);
+        let progress = stalled_client::ConsumerProgress::new(&consumer);
         let mirror = settings.mirror_offsets.then(kafka::MirroredOffsets::default);
         let (consumer, queues) =
             kafka::start_mirrored(&consumer, settings.writers, events, store.seat(), mirror.clone())
@@ -95,6 +97,9 @@ impl<S: Store> Supervisor<S> {
             store: Arc::clone(store),
             monitor: checked.monitor.clone(),
             group: Arc::clone(&settings.group),
+            live: Arc::clone(live),
+            protocol: settings.protocol,
+            call_max: settings.call_max(),
             client: properties.get("client.id").cloned().unwrap_or_else(|| kafka::CLIENT_ID.to_owned()),
             subscription: subscription.clone(),
             watch_list: watch_list.clone(),
@@ -102,6 +107,9 @@ impl<S: Store> Supervisor<S> {
         };
         let mut watchers =
             vec![tokio::spawn(watcher).abort_handle(), tokio::spawn(foreign_members.watch()).abort_handle()];
+        let ages =
+            transaction_ages::watch(checked.monitor.clone(), Arc::clone(&settings.group), Arc::clone(live));
+        watchers.push(tokio::spawn(ages).abort_handle());
         let completeness = Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone());
         watchers.push(tokio::spawn(completeness).abort_handle());
         watchers.push(tokio::spawn(TableConflictWatcher::new(settings, store).watch()).abort_handle());
@@ -164,7 +172,7 @@ impl<S: Store> Supervisor<S> {
             revoke: None,
             search: None,
             rebalance_stalls: RebalanceStallTimer::default(),
-            fetch_stalls: FetchStallDetector::from_properties(&settings.kafka),
+            progress,
             joined: no_topic_yet,
             was_evicted: false,
             stopping: None,
@@ -175,6 +183,7 @@ impl<S: Store> Supervisor<S> {
             ends: checked.ends.clone(),
             left_out: checked.left_out.keys().cloned().collect(),
             confirmed: HashMap::new(),
+            obstacles: until_end::Obstacles::default(),
             reading_ends: false,
             noting: None,
             dirty: false,

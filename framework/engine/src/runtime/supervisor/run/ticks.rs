@@ -11,7 +11,7 @@ impl<S: Store> Supervisor<S> {
         self.update_watch_list();
         self.live.log_lasting_stalls();
         self.note();
-        self.watchdog();
+        self.watch_threads();
         self.status_logger.tick();
         if self.settings.until_end && !self.reading_ends && self.stopping.is_none() {
             self.read_ends();
@@ -26,7 +26,7 @@ impl<S: Store> Supervisor<S> {
         }
     }
 
-    fn watchdog(&mut self) {
+    fn watch_threads(&mut self) {
         let slowest =
             self.writers.iter().map(WriterHandle::idle_for).fold(self.consumer.last_tick(), Duration::max);
         self.live.beat(slowest);

@@ -5,7 +5,6 @@
 //! different moments.
 
 pub(crate) mod credentials;
-pub(crate) mod fetch_stalls;
 pub(crate) mod foreign_key_wait;
 pub(crate) mod open_transactions;
 pub(crate) mod outside_changes;

@@ -13,7 +13,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             match queue.poll() {
                 None => {
                     self.backlog.drained();
-                    self.last_empty.tick();
+                    if !queue.was_full(now) {
+                        self.last_empty.tick();
+                    }
                     return false;
                 }
                 Some(QueueItem::Record(record)) => self.record(&record, now),
