@@ -6,7 +6,9 @@
 mod arena;
 mod backlog;
 mod bad;
+mod memory;
 mod message;
+mod metadata;
 mod partitions;
 mod requests;
 mod restart;
@@ -34,6 +36,10 @@ struct Arguments {
 enum Name {
     /// Memory under a backlog.
     Backlog,
+    /// Memory with 12 sinks, and with a compressed topic.
+    Memory,
+    /// The recovery from Metadata responses without brokers.
+    Metadata,
     /// Memory and commits with 1,000 partitions.
     Partitions,
     /// The largest record, and one that is larger.
@@ -110,6 +116,8 @@ async fn run(arguments: &Arguments) -> ExitCode {
         let arena = Arena::open().await;
         let bounds = match name {
             Name::Backlog => backlog::measure(&arena, arguments.rows).await,
+            Name::Memory => memory::measure(&arena).await,
+            Name::Metadata => metadata::measure(&arena).await,
             Name::Partitions => partitions::measure(&arena).await,
             Name::Message => message::measure(&arena).await,
             Name::Bad => bad::measure(&arena).await,

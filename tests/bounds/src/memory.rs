@@ -1,0 +1,89 @@
+//! The peak memory of a process with many sinks, and of a sink with a highly compressed topic. Both use three
+//! brokers, because a consumer holds a response from each.
+
+use oncesink_test_support::kafka::{KafkaCluster, KafkaOptions};
+use oncesink_test_support::process::{Launch, program};
+
+use crate::Bound;
+use crate::arena::{Arena, PATIENCE};
+
+const LIMIT_MIB: f64 = 256.0;
+const SINKS: usize = 12;
+const PLAIN_RECORDS: u64 = 100_000;
+const COMPRESSED_RECORDS: u64 = 300_000;
+const OPTIONAL_FIELDS: usize = 39;
+
+pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
+    let kafka = KafkaCluster::start(KafkaOptions::three()).await;
+    let plain = kafka.topic("plain", 6).await;
+    kafka
+        .fill_as(&[], &plain, 6, PLAIN_RECORDS, |id| (None, format!(r#"{{"id":{id},"note":"{id:0748}"}}"#)))
+        .await;
+    let many = peak_mib(arena, &kafka, &plain, 6, SINKS, PLAIN_RECORDS).await;
+
+    let compressed = kafka.topic("compressed", 24).await;
+    let producer = [("compression.type", "zstd"), ("linger.ms", "100"), ("batch.size", "200000")];
+    kafka.fill_as(&producer, &compressed, 24, COMPRESSED_RECORDS, connect_json()).await;
+    let one = peak_mib(arena, &kafka, &compressed, 24, 1, COMPRESSED_RECORDS).await;
+    vec![
+        Bound::at_most(LIMIT_MIB, "MiB", many, format!("memory: {SINKS} sinks with backlogs")),
+        Bound::at_most(LIMIT_MIB, "MiB", one, "memory: one sink with a compressed backlog"),
+    ]
+}
+
+fn for_optional_fields(text: impl Fn(String) -> String) -> String {
+    (0..OPTIONAL_FIELDS).map(|number| text(format!("field_{number}"))).collect()
+}
+
+/// Returns a generator of records that each carry their schema, and in which most fields are null.
+fn connect_json() -> impl Fn(u64) -> (Option<String>, String) {
+    let optional =
+        for_optional_fields(|name| format!(r#",{{"type":"string","optional":true,"field":"{name}"}}"#));
+    let required = r#"{"type":"int64","field":"id"},{"type":"string","field":"note"}"#;
+    let schema = format!(r#"{{"type":"struct","fields":[{required}{optional}]}}"#);
+    let nulls = for_optional_fields(|name| format!(r#","{name}":null"#));
+    move |id| {
+        let note = id.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        (None, format!(r#"{{"schema":{schema},"payload":{{"id":{id},"note":"{note:x}"{nulls}}}}}"#))
+    }
+}
+
+/// Runs a process in which each sink copies the whole topic into its own table.
+async fn peak_mib(
+    arena: &Arena,
+    kafka: &KafkaCluster,
+    topic: &str,
+    partitions: i32,
+    sinks: usize,
+    records: u64,
+) -> f64 {
+    // The producer is not idempotent, so a retry can leave a record in the log twice.
+    let mut in_log = 0;
+    for partition in 0..partitions {
+        in_log += kafka.high_watermark(topic, partition).await;
+    }
+    eprintln!("memory: {records} records were sent, and {topic} has {in_log}");
+    let schema = arena.postgres.schema("memory").await;
+    let columns = for_optional_fields(|name| format!(", {name} text"));
+    let mut config = format!("kafka.brokers = '{}'\nhttp.listen = '127.0.0.1:0'\n", kafka.bootstrap());
+    for number in 0..sinks {
+        schema.execute(&format!("CREATE TABLE t{number} (id bigint, note text{columns})")).await;
+        config += &format!(
+            "[sinks.s{number}]\ntopics = ['{topic}']\ngroup = '{topic}-{number}'\ntable.table = 't{number}'\n\
+             target = {{ kind = 'postgres', url = '{}' }}\n",
+            schema.url()
+        );
+    }
+    let command = || Launch::new(program()).file("oncesink.toml", &config);
+    let (code, lines) = command().arg("migrate").run(PATIENCE).await;
+    assert_eq!(code, 0, "{lines:#?}");
+    let process = command().arg("run").start();
+    for number in 0..sinks {
+        let caught_up = format!("s{number}: caught up");
+        process.wait_for_line(move |line| line.text.contains(&caught_up), PATIENCE).await;
+        let rows = schema.count(&format!("t{number}")).await;
+        let ids: i64 = schema.value(&format!("SELECT count(DISTINCT id) FROM t{number}")).await;
+        assert_eq!((rows, ids as u64), (in_log, records), "the rows and ids of sink {number}");
+    }
+    process.peak_mb().expect("a running process")
+}
