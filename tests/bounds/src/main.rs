@@ -116,7 +116,7 @@ async fn run(arguments: &Arguments) -> ExitCode {
         let arena = Arena::open().await;
         let bounds = match name {
             Name::Backlog => backlog::measure(&arena, arguments.rows).await,
-            Name::Memory => memory::measure(&arena).await,
+            Name::Memory => memory::measure(&arena, arguments.rows).await,
             Name::Metadata => metadata::measure(&arena).await,
             Name::Partitions => partitions::measure(&arena).await,
             Name::Message => message::measure(&arena).await,

@@ -9,22 +9,23 @@ use crate::arena::{Arena, PATIENCE};
 
 const LIMIT_MIB: f64 = 256.0;
 const SINKS: usize = 12;
-const PLAIN_RECORDS: u64 = 100_000;
-const COMPRESSED_RECORDS: u64 = 300_000;
 const OPTIONAL_FIELDS: usize = 39;
 
-pub(crate) async fn measure(arena: &Arena) -> Vec<Bound> {
+/// With the default of `--rows`, the backlogs have 100,000 and 300,000 records.
+pub(crate) async fn measure(arena: &Arena, rows: u64) -> Vec<Bound> {
+    let plain_records = rows / 100;
+    let compressed_records = 3 * plain_records;
     let kafka = KafkaCluster::start(KafkaOptions::three()).await;
     let plain = kafka.topic("plain", 6).await;
     kafka
-        .fill_as(&[], &plain, 6, PLAIN_RECORDS, |id| (None, format!(r#"{{"id":{id},"note":"{id:0748}"}}"#)))
+        .fill_as(&[], &plain, 6, plain_records, |id| (None, format!(r#"{{"id":{id},"note":"{id:0748}"}}"#)))
         .await;
-    let many = peak_mib(arena, &kafka, &plain, 6, SINKS, PLAIN_RECORDS).await;
+    let many = peak_mib(arena, &kafka, &plain, 6, SINKS, plain_records).await;
 
     let compressed = kafka.topic("compressed", 24).await;
     let producer = [("compression.type", "zstd"), ("linger.ms", "100"), ("batch.size", "200000")];
-    kafka.fill_as(&producer, &compressed, 24, COMPRESSED_RECORDS, connect_json()).await;
-    let one = peak_mib(arena, &kafka, &compressed, 24, 1, COMPRESSED_RECORDS).await;
+    kafka.fill_as(&producer, &compressed, 24, compressed_records, connect_json()).await;
+    let one = peak_mib(arena, &kafka, &compressed, 24, 1, compressed_records).await;
     vec![
         Bound::at_most(LIMIT_MIB, "MiB", many, format!("memory: {SINKS} sinks with backlogs")),
         Bound::at_most(LIMIT_MIB, "MiB", one, "memory: one sink with a compressed backlog"),

@@ -49,7 +49,7 @@ async fn an_uncompressed_backlog_is_read_with_large_fetches() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files() {
-    const SINKS: usize = 8;
+    const SINKS: usize = 4;
     let mut pipeline = TestPipeline::new("memory_shared", 1).await;
     fill(&mut pipeline, 300, 10_000, &[]).await;
     let TestPipeline { topic, url, brokers, .. } = &pipeline;
@@ -68,7 +68,7 @@ async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files(
     for number in 0..=SINKS {
         pipeline.rows_reach_in(&format!("t{number}"), 300).await;
         let query = format!("SELECT count(*) FROM t{number} GROUP BY xmin::text ORDER BY 1 DESC LIMIT 1");
-        // An eighth of the budget allows batches of 1 MiB. The last sink has its own memory.
+        // A quarter of the budget allows batches of 1 MiB. The last sink has its own memory.
         let largest_batch = pipeline.schema.number(&query).await;
         assert_eq!(largest_batch <= 105, number < SINKS, "sink {number}: {largest_batch} rows");
     }

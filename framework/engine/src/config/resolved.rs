@@ -17,7 +17,7 @@ use super::{
     Config, Environment, REFERENCE, RELAY_REFERENCE, SinkKind, SinkSection, SupportedKindsAndProperties,
     kafka, section,
 };
-use crate::model::settings::defaults::{MEMORY, PROCESS_MEMORY};
+use crate::model::settings::defaults::MEMORY;
 use crate::util::secret::Secret;
 use crate::util::units::{show_bytes, show_duration};
 
@@ -141,14 +141,13 @@ impl ResolvedConfig {
 
 /// Says where the default of `memory` is only an upper limit. A file that sets it would lift the budget.
 fn note_shared_memory(keys: &mut [ResolvedOption], config: &Config) {
-    let sinks = config.sinks.iter().filter(|sink| sink.shares_memory()).count() as u64;
-    if sinks * MEMORY <= PROCESS_MEMORY {
+    let sinks = config.sinks.iter().filter(|sink| sink.shares_memory()).count();
+    if sinks <= 1 {
         return;
     }
     for key in keys.iter_mut().filter(|key| key.from == DEFAULT) {
         if matches!(key.path.as_slice(), [_, _, name] if name == "memory") {
-            key.remark =
-                format!("{DEFAULT}; without this line, {sinks} sinks share {}", show_bytes(PROCESS_MEMORY));
+            key.remark = format!("{DEFAULT}; without this line, {sinks} sinks share {}", show_bytes(MEMORY));
         }
     }
 }

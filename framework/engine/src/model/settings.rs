@@ -37,7 +37,7 @@ pub struct SinkSettings {
     /// The limits on the size of a batch.
     pub batch: BatchLimits,
     /// The memory limit in bytes for the records of all partitions that are read but not yet committed.
-    /// The sinks of a process that keep the default of 64 MiB share 128 MiB.
+    /// The sinks of a process that keep the default of 64 MiB share that amount.
     pub memory: u64,
     /// How long a graceful stop waits for the transactions in flight.
     pub drain: Duration,

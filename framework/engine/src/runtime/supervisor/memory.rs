@@ -6,7 +6,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::config::SinkConfig;
-use crate::model::settings::defaults::{BATCH_BYTES, MEMORY, PROCESS_MEMORY, WRITERS};
+use crate::model::settings::defaults::{BATCH_BYTES, MEMORY, WRITERS};
 
 /// A smaller share would save nothing, because a single record batch can be this large.
 const WRITER_MEMORY_MIN: u64 = 1 << 20;
@@ -40,7 +40,7 @@ pub(super) fn within_budget(settings: &SinkConfig) -> SinkConfig {
 
 fn with_share(mut settings: SinkConfig, sinks: u64) -> SinkConfig {
     let writers = settings.writers.max(1) as u64;
-    let share = (PROCESS_MEMORY / sinks.max(1)).max(writers * WRITER_MEMORY_MIN);
+    let share = (MEMORY / sinks.max(1)).max(writers * WRITER_MEMORY_MIN);
     if settings.shares_memory && share < settings.memory {
         settings.base.memory = share;
         if !settings.sets_batch_bytes {
@@ -64,12 +64,12 @@ mod tests {
         };
         let mut settings = SinkSettings::of("s", "127.0.0.1:1", &["t"]);
         assert_eq!(limits(&settings, 1), (64 << 20, 4 << 20));
-        assert_eq!(limits(&settings, 2), (64 << 20, 4 << 20));
-        assert_eq!(limits(&settings, 8), (16 << 20, 1 << 20));
+        assert_eq!(limits(&settings, 2), (32 << 20, 2 << 20));
+        assert_eq!(limits(&settings, 4), (16 << 20, 1 << 20));
         assert_eq!(limits(&settings, 1000), (2 << 20, 128 << 10));
         settings.batch.bytes = 2 << 20;
-        assert_eq!(limits(&settings, 8), (16 << 20, 2 << 20));
+        assert_eq!(limits(&settings, 4), (16 << 20, 2 << 20));
         settings.memory = 32 << 20;
-        assert_eq!(limits(&settings, 8), (32 << 20, 2 << 20));
+        assert_eq!(limits(&settings, 4), (32 << 20, 2 << 20));
     }
 }
