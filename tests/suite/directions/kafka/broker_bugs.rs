@@ -31,8 +31,11 @@ async fn split(
 ) -> Process {
     let (broker, client) = (&cluster.brokers()[0], pipe.input.clone());
     let mut process = pipe.run(&client);
-    pipe.produce(10).await;
-    pipe.all_once().await;
+    // A slow first transaction would make the writer divide the next batch, so a second one follows it.
+    for records in [1, 9] {
+        pipe.produce(records).await;
+        pipe.all_once().await;
+    }
 
     let first = cluster.network().hold(&client, ApiKey::Produce);
     produce(pipe).await;
