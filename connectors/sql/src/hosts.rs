@@ -6,16 +6,18 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use oncesink_engine::config::address::UrlParts;
 use oncesink_engine::{Class, Failure};
 
 /// Splits a URL with several hosts into one URL for each host, in order.
 pub fn split_url(url: &str) -> Vec<String> {
-    let Some(begin) = url.find("://").map(|at| at + 3) else { return vec![url.to_owned()] };
-    let end = url[begin..].find(['/', '?', '#']).map_or(url.len(), |at| begin + at);
-    // Skip the credentials, because a comma in a password does not separate hosts.
-    let begin = url[begin..end].rfind('@').map_or(begin, |at| begin + at + 1);
-    let (before, after) = (&url[..begin], &url[end..]);
-    url[begin..end].split(',').map(|host| format!("{before}{host}{after}")).collect()
+    let Some(mut parts) = UrlParts::split(url) else { return vec![url.to_owned()] };
+    let mut urls = Vec::new();
+    for host in parts.hosts.split(',') {
+        parts.hosts = host;
+        urls.push(parts.join());
+    }
+    urls
 }
 
 /// The index of the server that was last found to accept writes. It starts at the first server.

@@ -2,19 +2,13 @@
 
 use std::time::Duration;
 
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use oncesink_engine::config::address::parameters;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// Splits a URL into its address and its parameters, which are decoded as the drivers decode them.
 pub fn split(url: &str) -> (&str, Vec<(String, String)>) {
     let (address, query) = url.split_once('?').unwrap_or((url, ""));
-    let query = query.split_once('#').map_or(query, |(query, _)| query);
-    let decode = |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
-    // Like the drivers, ignore the line break that ends a file.
-    let parameters = query.trim_end().split('&').filter(|pair| !pair.is_empty()).map(|pair| {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        (decode(name), decode(value))
-    });
-    (address, parameters.collect())
+    (address, parameters(query))
 }
 
 /// Builds a URL from an address and parameters.

@@ -4,6 +4,7 @@
 //! The value of a variable that may hold a secret must never be shown.
 
 use oncesink_engine::config::Environment;
+use oncesink_engine::config::address::UrlParts;
 
 /// Each setting, with the URL parameters that set it and its environment variables in order of precedence.
 const PARTS: [(&str, &[&str], &[&str]); 9] = [
@@ -23,27 +24,20 @@ const PARTS: [(&str, &[&str], &[&str]); 9] = [
 /// it is not a Postgres URL.
 #[doc(hidden)]
 pub fn left_open(url: &str, environment: &Environment) -> Option<String> {
-    let (scheme, rest) = url.split_once("://")?;
-    if !["postgres", "postgresql"].contains(&scheme) {
-        return None;
-    }
-    let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
-    let (authority, database) = place.split_once('/').unwrap_or((place, ""));
-    let (user, host) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let url = UrlParts::split(url).filter(|url| ["postgres", "postgresql"].contains(&url.scheme))?;
     // A colon inside brackets belongs to an IPv6 address.
-    let (host, port) = match host.rsplit_once(':') {
+    let (host, port) = match url.hosts.rsplit_once(':') {
         Some((host, port)) if !port.contains(']') => (host, port),
-        _ => (host, ""),
+        _ => (url.hosts, ""),
     };
     let is_in_url = |part: &str| match part {
         "host" => !host.is_empty(),
         "port" => !port.is_empty(),
-        "database" => !database.is_empty(),
-        "user" => !user.is_empty(),
+        "database" => url.path.len() > 1,
+        "user" => url.user.is_some_and(|user| !user.is_empty()),
         _ => false,
     };
-    let given =
-        |names: &[&str]| query.split('&').any(|pair| names.contains(&pair.split('=').next().unwrap_or(pair)));
+    let given = |names: &[&str]| names.iter().any(|name| url.parameter(name).is_some());
     let mut defaults = Vec::new();
     for (part, parameters, variables) in PARTS {
         if is_in_url(part) || given(parameters) {

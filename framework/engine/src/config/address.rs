@@ -1,11 +1,83 @@
-//! Handles server URLs whose password contains unescaped characters that would end that part of the URL.
+//! Splits server URLs into their parts, and recognizes a password with unescaped characters that would end its
+//! part too early.
 //!
 //! Invariant: whatever the URL looks like, no part of a password is shown or mistaken for a host, a database
 //! or a parameter.
 
+use percent_encoding::percent_decode_str;
+
 /// The fix for a URL that cannot be parsed.
 pub const ESCAPING_FIX: &str = "in a user name or password, write ? as %3F, # as %23, / as %2F, % as %25 and @ as %40; or put the \
      password into the option \"password\", which needs no escaping";
+
+/// The parts of `scheme://login@host,host/path?query`, none of which is decoded. The type implements neither
+/// `Debug` nor `Display`, because it may hold a password.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct UrlParts<'u> {
+    pub scheme: &'u str,
+    pub user: Option<&'u str>,
+    /// The password that follows the user name.
+    pub password: Option<&'u str>,
+    /// The hosts with their ports, separated by commas.
+    pub hosts: &'u str,
+    /// The text between the hosts and the query, including its slash.
+    pub path: &'u str,
+    pub query: Option<&'u str>,
+}
+
+impl<'u> UrlParts<'u> {
+    /// Splits a URL as the drivers do. Returns `None` if it has no `://`.
+    pub fn split(url: &'u str) -> Option<Self> {
+        let (scheme, rest) = url.split_once("://")?;
+        let (address, query) = split_off(rest, '?');
+        let (authority, path) = address.split_at(address.find(['/', '#']).unwrap_or(address.len()));
+        let Some((login, hosts)) = authority.rsplit_once('@') else {
+            return Some(Self { scheme, user: None, password: None, hosts: authority, path, query });
+        };
+        let (user, password) = split_off(login, ':');
+        Some(Self { scheme, user: Some(user), password, hosts, path, query })
+    }
+
+    /// Puts the URL together again, including its password.
+    pub fn join(&self) -> String {
+        let login = match (self.user, self.password) {
+            (Some(user), Some(password)) => format!("{user}:{password}@"),
+            (Some(user), None) => format!("{user}@"),
+            (None, _) => String::new(),
+        };
+        let query = self.query.map(|query| format!("?{query}")).unwrap_or_default();
+        format!("{}://{login}{}{}{query}", self.scheme, self.hosts, self.path)
+    }
+
+    /// Returns the decoded value of the last parameter with this name.
+    pub fn parameter(&self, name: &str) -> Option<String> {
+        parameters(self.query?).into_iter().rev().find_map(|(other, value)| (other == name).then_some(value))
+    }
+
+    /// Returns the decoded password that a driver would use. A parameter takes precedence.
+    pub(crate) fn effective_password(&self) -> Option<String> {
+        self.parameter("password").or_else(|| self.password.map(decode))
+    }
+}
+
+fn split_off(text: &str, delimiter: char) -> (&str, Option<&str>) {
+    text.split_once(delimiter).map_or((text, None), |(before, after)| (before, Some(after)))
+}
+
+fn decode(text: &str) -> String {
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
+}
+
+/// Returns the names and values in the query of a URL, decoded as the drivers decode them.
+#[doc(hidden)]
+pub fn parameters(query: &str) -> Vec<(String, String)> {
+    // Like the drivers, ignore the fragment and the line break that ends a file.
+    let query = split_off(query, '#').0.trim_end().replace('+', " ");
+    let pairs = query.split('&').filter(|pair| !pair.is_empty()).map(|pair| split_off(pair, '='));
+    pairs.map(|(name, value)| (decode(name), decode(value.unwrap_or_default()))).collect()
+}
 
 /// Returns the part of a URL after the user and host, such as the database and the parameters.
 fn tail(url: &str) -> &str {
@@ -50,6 +122,20 @@ pub(crate) fn without_user(url: &str, is_scheme: impl Fn(&str) -> bool) -> Optio
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_url_is_joined_as_it_was_split_and_its_password_is_found_in_either_place() {
+        for (url, hosts, password) in [
+            ("postgres://u:a,b:c@d%2B+@h1,[::1]:5433/d?sslmode=require", "h1,[::1]:5433", Some("a,b:c@d++")),
+            ("postgres://u@h/d?user=a@b&pass%77ord=a+b", "h", Some("a b")),
+            ("postgres://h:5432?", "h:5432", None),
+            ("postgres:///d#x", "", None),
+        ] {
+            let parts = UrlParts::split(url).unwrap();
+            assert_eq!(parts.join(), url);
+            assert_eq!((parts.hosts, parts.effective_password().as_deref()), (hosts, password));
+        }
+    }
 
     #[test]
     fn what_ends_a_password_too_early_is_seen() {

@@ -49,7 +49,7 @@ fn shown(key: &str, text: &str, kinds: &[SinkKind]) -> String {
     {
         return shown(key, &format!("{scheme}://{place}"), kinds).replacen("://", &format!("://{STARS}@"), 1);
     }
-    let Some((scheme, rest)) = text.split_once("://") else {
+    let Some(url) = address::UrlParts::split(text) else {
         let is_file =
             text.split_once(':').is_some_and(|(scheme, _)| kinds.iter().any(|kind| kind.is_file(scheme)));
         return match text.rsplit_once('@') {
@@ -57,35 +57,16 @@ fn shown(key: &str, text: &str, kinds: &[SinkKind]) -> String {
             _ => text.to_owned(),
         };
     };
-    let (place, query) = match rest.split_once('?') {
-        Some((place, query)) => (place, Some(query)),
-        None => (rest, None),
-    };
-    let (authority, path) =
-        place.split_once('/').map_or((place, None), |(authority, path)| (authority, Some(path)));
-    let authority = match authority.rsplit_once('@') {
-        Some((user, host)) => match user.split_once(':') {
-            Some((user, _)) => format!("{user}:{STARS}@{host}"),
-            None => authority.to_owned(),
-        },
-        None => authority.to_owned(),
-    };
-    let mut shown = format!("{scheme}://{authority}");
-    if let Some(path) = path {
-        shown.push('/');
-        shown.push_str(path);
-    }
-    if let Some(query) = query {
-        let pairs: Vec<String> = query.split('&').map(parameter).collect();
-        shown.push('?');
-        shown.push_str(&pairs.join("&"));
-    }
-    shown
+    let query = url.query.map(|query| Vec::from_iter(query.split('&').map(parameter)).join("&"));
+    address::UrlParts { password: url.password.map(|_| STARS), query: query.as_deref(), ..url }.join()
 }
 
 fn parameter(pair: &str) -> String {
+    let is_secret = |(name, _): &(String, String)| {
+        SECRET_WORDS.iter().any(|word| name.to_ascii_lowercase().contains(word))
+    };
     match pair.split_once('=') {
-        Some((name, _)) if SECRET_WORDS.iter().any(|word| name.to_ascii_lowercase().contains(word)) => {
+        Some((name, _)) if address::parameters(&name.replace('#', "")).iter().any(is_secret) => {
             format!("{name}={STARS}")
         }
         _ => pair.to_owned(),

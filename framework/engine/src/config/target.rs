@@ -174,12 +174,14 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         }
         Ok(url.clone())
     });
-    let has_password = url.as_ref().is_some_and(|url| password_in(url.expose()));
+    let password_in_url =
+        url.as_ref().and_then(|url| address::UrlParts::split(url.expose())?.effective_password());
     let password = section.optional("password", |node| {
-        if has_password {
+        let password = section::secret(node)?;
+        if password_in_url.as_deref().is_some_and(|other| other != password.expose()) {
             return Err("url also contains a password; remove one of them".to_owned());
         }
-        section::secret(node).cloned()
+        Ok(password.clone())
     });
     let offsets = section.optional("offsets", |node| table_name(section::non_empty(node)?));
     let durability = section.optional("durability", |node| match section::word(node, &Durability::WORDS)? {
@@ -280,12 +282,6 @@ fn check_url(url: &str, kind: &SinkKind, kinds: &[SinkKind]) -> Result<(), Strin
         }
         _ => Err(format!("this is not a valid URL; write for instance {example:?}")),
     }
-}
-
-fn password_in(url: &str) -> bool {
-    url.split_once("://")
-        .and_then(|(_, rest)| rest.split(['/', '?']).next()?.rsplit_once('@'))
-        .is_some_and(|(user, _)| user.contains(':'))
 }
 
 pub(super) fn table_name(text: &str) -> Result<String, String> {

@@ -82,11 +82,10 @@ impl MysqlTarget {
 
 /// Returns the URL with its database replaced.
 fn with_database(url: &str, database: &str) -> String {
-    let (place, parameters) = url.split_once('?').map_or((url, None), |(place, rest)| (place, Some(rest)));
-    let begin = place.find("://").map_or(0, |at| at + 3);
-    let end = place[begin..].find('/').map_or(place.len(), |at| begin + at);
-    let join = if parameters.is_some() { "?" } else { "" };
-    format!("{}/{database}{join}{}", &place[..end], parameters.unwrap_or_default())
+    let path = format!("/{database}");
+    let Some(mut parts) = crate::config::address::UrlParts::split(url) else { return url.to_owned() };
+    parts.path = &path;
+    parts.join()
 }
 
 #[async_trait]
