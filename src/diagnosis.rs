@@ -444,7 +444,7 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             Some(duration) => {
                 let reason = format!(
                     "records are waiting, but none was committed for {} s. Its process is slow or hangs, \
-                     or it was killed and its session has not timed out yet",
+                     it writes to another database, or it was killed and its session has not timed out yet",
                     duration.as_secs()
                 );
                 diagnosis.set(PartitionState::Stalled, Some(&reason), None);

@@ -185,7 +185,10 @@ impl Command {
         let (text, name) = read_config(self.config_text, &path, &command)?;
         let config = Config::parse_with(&text, &name, &environment, &known, !command.needs_connector())?;
         self.registry.check(&config)?;
-        oncesink::command_hints::name_implied_sinks(partition_selector::implied_sinks(&config));
+        oncesink::command_hints::name_implied_sinks(
+            partition_selector::implied_sinks(&config),
+            config.sinks.len() == 1,
+        );
         if let CliCommand::Config { .. } = command {
             let mut resolved = ResolvedConfig::parse(&text, &name, &environment, &known)?;
             for sink in &config.sinks {

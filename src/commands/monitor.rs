@@ -121,7 +121,10 @@ pub(crate) fn run(
 ) -> Result<Exit, CliError> {
     let has_sinks = monitor.target.is_none();
     if has_sinks {
-        oncesink::command_hints::name_implied_sinks(partition_selector::implied_sinks(&config));
+        oncesink::command_hints::name_implied_sinks(
+            partition_selector::implied_sinks(&config),
+            config.sinks.len() == 1,
+        );
     }
     // Options that can never work are reported now, and not as an outage.
     super::cluster::monitor(&config.kafka)?;

@@ -3,13 +3,11 @@
 //!
 //! A running sink reports the same problems at `/readyz`, but it may be running elsewhere or not at all.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::kafka::{Monitor, TopicState};
-use oncesink::store::operator_rules::StatusRow;
-use oncesink::{SinkError, TopicPartition, Topics};
+use oncesink::{SinkError, Topics};
 
 use super::{CommandContext, cluster, group_conflict, operator_name};
 use crate::exit::CliError;
@@ -34,32 +32,6 @@ pub(crate) async fn find(
         found.extend(store.preflight().await.map(|found| found.problems).unwrap_or_default());
     }
     found
-}
-
-/// Returns the partitions whose rows were deleted from the offsets table.
-pub(crate) async fn without_rows(
-    context: &CommandContext,
-    sink: &SinkSection,
-    rows: &[StatusRow],
-) -> Option<BTreeSet<TopicPartition>> {
-    // A sink that writes to Kafka does not record how many partitions it has claimed.
-    let store = context.store(sink).ok().filter(|_| sink.target.cluster().is_none())?;
-    let mut topics = Topics::parse(&sink.topics).ok()?.names().to_vec();
-    topics.extend(rows.iter().map(|row| Arc::clone(&row.place.topic)));
-    let topics = Vec::from_iter(BTreeSet::from_iter(topics));
-    let counts = topics.iter().zip(store.recorded(&topics).await.ok()?);
-    let mut places: BTreeSet<TopicPartition> =
-        counts.flat_map(|(topic, count)| cluster::partitions(topic, count.unwrap_or(0))).collect();
-    for row in rows {
-        places.remove(&row.place);
-    }
-    if !places.is_empty() {
-        // A sink may have claimed a partition for the first time after `rows` was read.
-        for row in store.status(&sink.group).await.ok()? {
-            places.remove(&row.place);
-        }
-    }
-    Some(places)
 }
 
 async fn in_kafka(

@@ -2,7 +2,6 @@
 
 mod remote;
 mod report;
-mod stalls;
 mod text;
 
 use std::io::{IsTerminal, Write};

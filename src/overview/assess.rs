@@ -21,9 +21,25 @@ use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionFacts, PartitionState, diagnose, is_transaction_overdue};
 use crate::start_positions::PredictedStart;
 
-/// A partition is stalled if readable records have waited this long, plus the sink's linger, for a commit.
-const STALLED_AFTER: Duration = Duration::from_secs(60);
 const EVENTS_SHOWN: usize = 10;
+
+/// Who shows a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SnapshotUse {
+    Page,
+    /// The command `status`. It shows every stored row with its last owner, but no lag in seconds.
+    Command,
+}
+
+impl SnapshotUse {
+    /// A partition is stalled if readable records have waited this long, plus the sink's linger, for a commit.
+    pub(super) fn stalled_after(self) -> Duration {
+        match self {
+            Self::Page => Duration::from_secs(60),
+            Self::Command => Duration::from_secs(3),
+        }
+    }
+}
 
 /// The reasons that this process gives for not making progress, each with its partition if it has one.
 pub(super) type ProcessStalls = Vec<(Option<TopicPartition>, String)>;
@@ -47,6 +63,7 @@ type UnchangedOffsets = HashMap<(String, TopicPartition), (i64, i64)>;
 
 /// Remembers what is needed from earlier observations.
 pub(super) struct SnapshotBuilder {
+    used_by: SnapshotUse,
     served_by: &'static str,
     process: String,
     interval: Duration,
@@ -60,6 +77,7 @@ impl SnapshotBuilder {
         let host = oncesink::host_name().unwrap_or_else(|| "host".to_owned());
         let process = format!("{host}/{}", std::process::id());
         Self {
+            used_by: SnapshotUse::Page,
             served_by,
             process,
             interval,
@@ -67,6 +85,15 @@ impl SnapshotBuilder {
             history: LagHistory::default(),
             waiting: UnchangedOffsets::new(),
         }
+    }
+
+    pub(super) fn for_command() -> Self {
+        Self { used_by: SnapshotUse::Command, ..Self::new("status", Duration::ZERO, Duration::ZERO) }
+    }
+
+    /// Forgets for how long a partition has not moved.
+    pub(super) fn restart_stall_timer(&mut self, row: &StatusRow) {
+        self.waiting.remove(&(row.group.clone(), row.place.clone()));
     }
 
     pub(super) fn add_local_readings(&mut self, at_ms: i64, readings: HashMap<String, LagReading>) {
@@ -80,7 +107,7 @@ impl SnapshotBuilder {
         let earlier = std::mem::take(&mut self.waiting);
         let mut clock = StallTimer { now_ms: seen.at_ms, earlier: &earlier, waiting: &mut self.waiting };
         let mut sinks: Vec<SinkStatus> =
-            seen.groups.iter().map(|stored| sink(stored, cluster, &mut clock)).collect();
+            seen.groups.iter().map(|stored| sink(stored, cluster, &mut clock, self.used_by)).collect();
         distinguish_names(&mut sinks);
         self.history.add(seen.at_ms, sinks.iter().map(|sink| (sink.group.clone(), reading(sink))).collect());
 
@@ -171,7 +198,12 @@ pub(super) fn positions<'s>(
     all.into_iter().map(|(place, (row, offset))| (place, row, offset)).collect()
 }
 
-fn sink(stored: &StoredGroupState, cluster: &ClusterView, clock: &mut StallTimer<'_>) -> SinkStatus {
+fn sink(
+    stored: &StoredGroupState,
+    cluster: &ClusterView,
+    clock: &mut StallTimer<'_>,
+    used_by: SnapshotUse,
+) -> SinkStatus {
     let positions = positions(stored, cluster).into_iter();
     let name = stored.name.as_deref();
     let pauses = TopicOrSinkPause::all(
@@ -188,7 +220,7 @@ fn sink(stored: &StoredGroupState, cluster: &ClusterView, clock: &mut StallTimer
             configured: topics.as_ref(),
             ..PartitionFacts::new(&place)
         };
-        partition(stored, cluster, clock, &facts)
+        partition(stored, cluster, clock, &facts, used_by)
     };
     let mut partitions: Vec<PartitionStatus> = positions.filter_map(assess).collect();
     partitions.sort_by_key(|partition| Reverse(partition.level));
@@ -251,13 +283,14 @@ fn oldest(lags: impl Iterator<Item = (Option<i64>, Option<f64>)> + Clone) -> Opt
     lags.filter_map(|(_, seconds)| seconds).reduce(f64::max).filter(|seconds| *seconds > 0.0 || !has_undated)
 }
 
-/// Completes the facts of a partition and diagnoses it. Returns `None` for the remaining offset of a topic
-/// that the sink is not expected to read any more.
+/// Completes the facts of a partition and diagnoses it. Returns `None` if it is not shown, because the sink
+/// is not expected to read its topic any more.
 fn partition(
     stored: &StoredGroupState,
     cluster: &ClusterView,
     clock: &mut StallTimer<'_>,
     facts: &PartitionFacts<'_>,
+    used_by: SnapshotUse,
 ) -> Option<PartitionStatus> {
     let (place, row, offset) = (facts.place, facts.row, facts.start);
     let ends = cluster.ends_of(place);
@@ -265,13 +298,14 @@ fn partition(
     let next = unread.as_ref().and_then(|position| cluster.next_records.get(position)).copied();
     let has_records = match next {
         Some(next) => next != NextRecord::Nothing,
+        None if used_by == SnapshotUse::Command => unread.is_some(),
         // A single offset may be a transaction marker, which other consumers do not count.
         None => unread.as_ref().zip(ends).is_some_and(|((_, offset), ends)| ends.last_stable - offset > 1),
     };
     let members = cluster.members.get(&stored.group).and_then(|members| members.as_ref().ok());
     let has_owner = stored.is_unnamed || members.is_some_and(|members| members.owner(place).is_some());
-    let limit =
-        STALLED_AFTER + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
+    let limit = used_by.stalled_after()
+        + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
     let running =
         row.filter(|row| has_records && has_owner && row.stored_state() == Some(StoredState::Running));
     let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
@@ -286,22 +320,24 @@ fn partition(
     let uncommitted_age =
         age(uncommitted.as_ref().and_then(|position| cluster.next_records.get(position)).copied());
     let waiting = row.filter(|_| uncommitted.is_some());
+    let is_row_deleted =
+        row.is_none() && stored.recorded.get(&*place.topic).is_some_and(|count| place.partition < *count);
     let mut found = diagnose(&PartitionFacts {
         waits_for_transaction: waiting
             .is_some_and(|row| is_transaction_overdue(clock.waited(row), uncommitted_age)),
         sink: stored.name.as_deref(),
-        is_row_deleted: row.is_none()
-            && stored.recorded.get(&*place.topic).is_some_and(|count| place.partition < *count),
+        is_row_deleted,
         pauses: Some(&stored.pauses),
         topic: cluster.topics.get(&place.topic),
         ends,
         group: members,
         stalled_for,
         can_dead_letter: stored.kind == GroupKind::Sink
+            && !stored.lacks_controls
             && stored.section.as_ref().is_none_or(|section| section.target.cluster().is_none()),
         ..*facts
     });
-    if !found.is_wanted {
+    if !found.is_wanted && (used_by == SnapshotUse::Page || row.is_none()) {
         return None;
     }
     let mut level = Severity::of(found.state);
@@ -340,7 +376,11 @@ fn partition(
     let owner = match stored.kind {
         GroupKind::Consumer => member.map(|member| format!("{} at {}", member.client_id, member.host)),
         // The row keeps the name of a process that is gone.
-        _ if members.is_some_and(|members| member.is_none() && !members.is_rebalancing) => None,
+        _ if used_by == SnapshotUse::Page
+            && members.is_some_and(|members| member.is_none() && !members.is_rebalancing) =>
+        {
+            None
+        }
         _ => row.and_then(|row| row.owner.clone()),
     };
     Some(PartitionStatus {
@@ -361,7 +401,9 @@ fn partition(
         is_behind: found.lag.is_some_and(|lag| history::is_behind(lag, lag_seconds)),
         owner,
         owner_epoch: row.map(|row| row.epoch),
-        updated_at_ms: row.map(|row| row.updated_at).filter(|at| *at > 0),
+        updated_at_ms: row.map(|row| row.updated_at).filter(|at| *at > 0 || used_by == SnapshotUse::Command),
+        is_retired: !found.is_wanted,
+        is_row_deleted,
         new_dead_letters: row.map_or(0, |row| row.new_dead_letters),
     })
 }

@@ -11,8 +11,9 @@ use oncesink::kafka::{
     GroupMembers, Monitor, MonitorError, NextRecord, PartitionBounds, RecordTimeReader, TopicState,
 };
 
+use super::assess::{RawObservation, SnapshotUse, positions};
 use super::databases::StoredGroupState;
-use super::snapshot::GroupKind;
+use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind};
 use crate::commands::cluster;
 use crate::start_positions::{self, PredictedStart};
 
@@ -103,8 +104,35 @@ impl BrokerClients {
         }
     }
 
-    /// Call this after the offsets were read, so that no stored offset is beyond the end of its partition.
-    pub(super) async fn read(
+    /// Adds the answers of the brokers to an observation. Call this after the offsets were read, so that no
+    /// stored offset is beyond the end of its partition.
+    pub(super) async fn complete(
+        &mut self,
+        kafka: &KafkaSection,
+        seen: &mut RawObservation,
+        used_by: SnapshotUse,
+    ) {
+        let answer = self.read(kafka, &seen.groups).await;
+        let error = answer.as_ref().err().cloned();
+        if error.is_some() {
+            seen.connections.retain(|connection| connection.side != ConnectionKind::Kafka);
+        }
+        let target = kafka.brokers().to_owned();
+        seen.connections
+            .insert(0, ConnectionStatus { side: ConnectionKind::Kafka, target, up: error.is_none(), error });
+        let Ok(mut cluster) = answer else { return };
+        let mut wanted = BTreeSet::new();
+        for (place, _, offset) in seen.groups.iter().flat_map(|stored| positions(stored, &cluster)) {
+            let Some(offset) = offset else { continue };
+            wanted.extend(cluster.unread(&place, offset).filter(|_| used_by == SnapshotUse::Page));
+            wanted.extend(cluster.uncommitted(&place, offset));
+        }
+        let group = seen.groups.first().map_or("", |stored| stored.group.as_str());
+        self.read_next_records(&mut cluster, group, wanted).await;
+        seen.cluster = Some(cluster);
+    }
+
+    async fn read(
         &mut self,
         kafka: &KafkaSection,
         groups: &[StoredGroupState],
@@ -129,7 +157,7 @@ impl BrokerClients {
     }
 
     /// Looks up the records at these positions. `group` is shown to the brokers, and is not joined.
-    pub(super) async fn read_next_records(
+    async fn read_next_records(
         &mut self,
         cluster: &mut ClusterView,
         group: &str,

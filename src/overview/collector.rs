@@ -1,6 +1,6 @@
 //! The background task that builds a snapshot at a fixed interval.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use oncesink::metrics::{LiveMetricsSource, PartitionMetrics};
 use oncesink::store::operator_rules::OffsetMeaning;
 use tokio::time::Instant;
 
-use super::assess::{RawObservation, SnapshotBuilder, positions};
+use super::assess::{RawObservation, SnapshotBuilder, SnapshotUse};
 use super::brokers::BrokerClients;
-use super::databases::{OffsetsSource, StoredGroupState};
+use super::databases::OffsetsSource;
 use super::history::LagReading;
 use super::latest_snapshot::LatestSnapshot;
 use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind, StatusSnapshot};
@@ -159,27 +159,7 @@ impl SnapshotCollector {
             }
         }
 
-        let kafka = &self.context.config.kafka;
-        let answer = self.brokers.read(kafka, &seen.groups).await;
-        let (target, error) = (kafka.brokers().to_owned(), answer.as_ref().err().cloned());
-        if error.is_some() {
-            seen.connections.retain(|connection| connection.side != ConnectionKind::Kafka);
-        }
-        seen.connections
-            .insert(0, ConnectionStatus { side: ConnectionKind::Kafka, target, up: error.is_none(), error });
-        if let Ok(mut cluster) = answer {
-            let unread = |stored: &StoredGroupState| {
-                let positions = positions(stored, &cluster).into_iter();
-                let next = positions.filter_map(|(place, _, offset)| {
-                    Some([cluster.unread(&place, offset?), cluster.uncommitted(&place, offset?)])
-                });
-                Vec::from_iter(next.flatten().flatten())
-            };
-            let wanted: BTreeSet<_> = seen.groups.iter().flat_map(unread).collect();
-            let group = seen.groups.first().map_or("", |stored| stored.group.as_str());
-            self.brokers.read_next_records(&mut cluster, group, wanted).await;
-            seen.cluster = Some(cluster);
-        }
+        self.brokers.complete(&self.context.config.kafka, &mut seen, SnapshotUse::Page).await;
         seen.stalls =
             self.scope.live_sinks().iter().map(|(group, sink)| (group.clone(), sink.stalls())).collect();
         self.log_changes(&seen);

@@ -39,6 +39,8 @@ pub(super) struct StoredGroupState {
     pub(super) is_only_sink: bool,
     /// Whether this process has a configuration file with sinks, but none of them has this group.
     pub(super) is_of_other_file: bool,
+    /// Whether the store is known not to support pauses and `resume --dead-letter`.
+    pub(super) lacks_controls: bool,
     /// Why the rows of a plain table do not show the offsets of this group.
     pub(super) ambiguity: Option<String>,
     pub(super) outbox: Option<Result<Backlog, String>>,

@@ -17,7 +17,6 @@ use crate::output::{counted, grouped};
 
 /// How many partitions are listed one by one before a shorter form is used.
 const LISTED: usize = 3;
-const PLACES_IN_A_COMMAND: usize = 12;
 
 pub(super) fn of_connections(connections: &[ConnectionStatus]) -> Vec<StatusProblem> {
     let problem = |connection: &ConnectionStatus| StatusProblem {
@@ -128,12 +127,14 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
     let problem =
         |((state, reason), affected): ((PartitionState, Option<&String>), Vec<&PartitionStatus>)| {
             let partitions: Vec<String> = affected.iter().map(|partition| partition.name()).collect();
+            let shared = shared_fixes(sink, &affected);
             StatusProblem {
                 level: Severity::of(state),
                 sink: None,
                 title: sentence(&subject(&partitions), partitions.len(), state),
                 reason: reason.cloned(),
-                fixes: fixes(sink, &affected),
+                fixes_apply_to_all: shared.is_some(),
+                fixes: shared.unwrap_or_else(|| separate_fixes(&affected)),
                 is_obstacle: false,
                 partitions,
             }
@@ -141,23 +142,24 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
     similar.into_iter().map(problem).collect()
 }
 
-/// Returns the commands for partitions that have the same problem, without listing one for each of many.
-fn fixes(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Vec<SuggestedCommand> {
-    let Some(first) = affected.first() else { return Vec::new() };
+/// Returns the commands that help all of these partitions at once, if there are such commands.
+fn shared_fixes(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Option<Vec<SuggestedCommand>> {
+    let first = affected.first()?;
     if affected.iter().all(|partition| partition.advice == first.advice) {
-        return first.advice.iter().chain(&first.alternatives).cloned().collect();
+        return Some(first.advice.iter().chain(&first.alternatives).cloned().collect());
     }
     let places = places(sink, affected);
     let shared = |partition: &PartitionStatus| {
         let all = partition.advice.iter().chain(&partition.alternatives);
         Vec::from_iter(all.filter_map(|advice| advice.for_places(&places)))
     };
-    if places.len() <= PLACES_IN_A_COMMAND {
-        let together = shared(first);
-        if !together.is_empty() && affected.iter().all(|partition| shared(partition) == together) {
-            return together;
-        }
-    }
+    let together = shared(first);
+    (!together.is_empty() && affected.iter().all(|partition| shared(partition) == together))
+        .then_some(together)
+}
+
+/// Returns the command of each partition, without listing one for each of many.
+fn separate_fixes(affected: &[&PartitionStatus]) -> Vec<SuggestedCommand> {
     let mut fixes: Vec<SuggestedCommand> =
         affected.iter().filter_map(|partition| partition.advice.clone()).collect();
     fixes.dedup();

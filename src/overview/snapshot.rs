@@ -102,6 +102,9 @@ pub(crate) struct StatusProblem {
     /// The affected partitions, as `TOPIC/PARTITION`.
     pub(crate) partitions: Vec<String>,
     pub(crate) fixes: Vec<SuggestedCommand>,
+    /// Whether each of the fixes is one command for all affected partitions.
+    #[serde(default)]
+    pub(crate) fixes_apply_to_all: bool,
     /// Whether it keeps a sink from working although the state of no partition shows it.
     pub(crate) is_obstacle: bool,
 }
@@ -202,6 +205,11 @@ pub(crate) struct PartitionStatus {
     pub(crate) owner_epoch: Option<i64>,
     pub(crate) updated_at_ms: Option<i64>,
     pub(crate) new_dead_letters: i64,
+    /// Whether the sink is not expected to read the topic any more. The page leaves out such a partition.
+    #[serde(skip)]
+    pub(crate) is_retired: bool,
+    #[serde(skip)]
+    pub(crate) is_row_deleted: bool,
 }
 
 impl PartitionStatus {

@@ -8,10 +8,10 @@ use ureq::http::Uri;
 use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
 use ureq::{Agent, Proxy};
 
-use super::report::{PartitionStatusLine, SinkProblem, StatusReport};
+use super::report::{SinkProblem, StatusReport};
 use crate::commands::relay::OutboxBacklog;
 use crate::exit::{CliError, Exit};
-use crate::overview::snapshot::{ConnectionKind, PartitionStatus, SinkStatus, StatusSnapshot};
+use crate::overview::snapshot::{ConnectionKind, StatusSnapshot};
 use crate::terminal::escaped;
 
 /// The server itself waits up to nine seconds for a snapshot.
@@ -105,9 +105,8 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
             }
         }
     }
-    for sink in &mut snapshot.sinks {
-        sink.partitions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
-        report.lines.extend(sink.partitions.iter().map(|partition| line(sink, partition)));
+    for sink in &snapshot.sinks {
+        report.add_sink(sink, &snapshot.problems);
         let problems = snapshot.problems.iter().filter(|problem| problem.sink.as_ref() == Some(&sink.name));
         report.obstacles.extend(problems.filter(|problem| problem.is_obstacle).map(|problem| {
             let reason = format!("{}: {}", problem.title, problem.reason.as_deref().unwrap_or_default());
@@ -120,39 +119,8 @@ fn report(mut snapshot: StatusSnapshot) -> Result<StatusReport, String> {
             oldest_event_seconds: outbox.oldest_event_seconds.filter(|_| outbox.waiting_events > 0),
             dead_events: outbox.dead_events,
         }));
-        report.pauses.extend(sink.pauses.iter().map(|pause| (sink.name.clone(), pause.clone())));
-        // The partitions of another program have no advice, because `run` does not start it.
-        if sink.members == Some(0) && sink.partitions.iter().any(|partition| partition.advice.is_some()) {
-            report.without_process.push(sink.name.clone());
-        }
     }
     Ok(report)
-}
-
-fn line(sink: &SinkStatus, partition: &PartitionStatus) -> PartitionStatusLine {
-    let partition = partition.clone();
-    PartitionStatusLine {
-        sink: sink.name.clone(),
-        group: sink.group.clone(),
-        topic: partition.topic,
-        partition: partition.partition,
-        stored_offset: partition.stored_offset,
-        topic_now: partition.topic_now,
-        high_watermark_offset: partition.high_watermark_offset,
-        lag_records: partition.lag_records,
-        state: partition.stored_state,
-        state_reason: partition.stored_state_reason,
-        owner: partition.owner,
-        owner_epoch: partition.owner_epoch,
-        updated_at_ms: partition.updated_at_ms,
-        new_dead_letters: partition.new_dead_letters,
-        effective_state: partition.state,
-        effective_reason: partition.state_reason,
-        flowing: partition.state.is_flowing(),
-        advice: partition.advice,
-        alternatives: partition.alternatives,
-        is_wanted: true,
-    }
 }
 
 #[cfg(test)]

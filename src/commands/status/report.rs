@@ -1,28 +1,21 @@
-//! Collects the status of every sink from its store and from Kafka. Nothing is joined or written.
+//! Turns a snapshot into the report of `status`, and adds what only the configuration can reveal.
 //!
 //! If Kafka does not answer, the stored offsets are still shown. If one store does not answer, the other
 //! sinks are still shown.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
-
+use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
-use oncesink::kafka::{GroupMembers, Monitor, MonitorError, PartitionBounds, TopicState};
 use oncesink::store::StoredState;
-use oncesink::store::operator_rules::StatusRow;
-use oncesink::store::pauses::Pauses;
-use oncesink::{TopicPartition, Topics};
 use serde::Serialize;
 
-use super::stalls::{find_open_transactions, find_stalls};
-use crate::commands::cluster::{self, StoredTopicStatus};
-use crate::commands::{CommandContext, obstacles, relay, sink_error, store_result};
+use crate::commands::cluster::StoredTopicStatus;
+use crate::commands::{CommandContext, obstacles, relay};
 use crate::diagnosis::pauses::TopicOrSinkPause;
-use crate::diagnosis::{PartitionFacts, PartitionState, SuggestedCommand, diagnose};
+use crate::diagnosis::{PartitionState, SuggestedCommand};
 use crate::exit::{CliError, Exit};
-use crate::output::{counted, now_ms};
-use crate::registry::AnyStore;
-use crate::start_positions::{self, PredictedStart};
+use crate::output::counted;
+use crate::overview::once::{SingleSnapshot, take_snapshot};
+use crate::overview::snapshot::{GroupKind, PartitionStatus, SinkStatus, StatusProblem};
 
 /// One partition. The members that come from its row are null before its first run.
 #[derive(Debug, Serialize)]
@@ -53,29 +46,29 @@ pub(super) struct PartitionStatusLine {
 }
 
 impl PartitionStatusLine {
-    pub(super) fn new(group: &str, facts: &PartitionFacts<'_>) -> Self {
-        let (diagnosis, row) = (diagnose(facts), facts.row);
+    fn new(sink: &SinkStatus, partition: &PartitionStatus) -> Self {
+        let partition = partition.clone();
         Self {
-            sink: facts.sink.unwrap_or_default().to_owned(),
-            group: group.to_owned(),
-            topic: facts.place.topic.to_string(),
-            partition: facts.place.partition,
-            stored_offset: row.map(|row| row.offset),
-            topic_now: diagnosis.topic_now,
-            high_watermark_offset: diagnosis.high_watermark,
-            lag_records: diagnosis.lag,
-            state: row.and_then(|row| row.state.clone()),
-            state_reason: row.and_then(|row| row.state_reason.clone()),
-            owner: row.and_then(|row| row.owner.clone()),
-            owner_epoch: row.map(|row| row.epoch),
-            updated_at_ms: row.map(|row| row.updated_at),
-            new_dead_letters: row.map_or(0, |row| row.new_dead_letters),
-            effective_state: diagnosis.state,
-            effective_reason: diagnosis.reason,
-            flowing: diagnosis.state.is_flowing(),
-            advice: diagnosis.advice,
-            alternatives: diagnosis.alternatives,
-            is_wanted: diagnosis.is_wanted,
+            sink: sink.name.clone(),
+            group: sink.group.clone(),
+            topic: partition.topic,
+            partition: partition.partition,
+            stored_offset: partition.stored_offset,
+            topic_now: partition.topic_now,
+            high_watermark_offset: partition.high_watermark_offset,
+            lag_records: partition.lag_records,
+            state: partition.stored_state,
+            state_reason: partition.stored_state_reason,
+            owner: partition.owner,
+            owner_epoch: partition.owner_epoch,
+            updated_at_ms: partition.updated_at_ms,
+            new_dead_letters: partition.new_dead_letters,
+            effective_state: partition.state,
+            effective_reason: partition.state_reason,
+            flowing: partition.state.is_flowing(),
+            advice: partition.advice,
+            alternatives: partition.alternatives,
+            is_wanted: !partition.is_retired,
         }
     }
 
@@ -115,21 +108,15 @@ impl SinkProblem {
         Self::new(&sink.name, &sink.group, state_reason)
     }
 
-    fn without_row(sink: &SinkSection, place: &TopicPartition) -> Self {
-        let found = diagnose(&PartitionFacts {
-            sink: Some(&sink.name),
-            is_row_deleted: true,
-            ..PartitionFacts::new(place)
-        });
-        let advice = found.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
-        let reason = found.reason.unwrap_or_default() + &advice;
-        let (topic, partition) = (Some(place.topic.to_string()), Some(place.partition));
+    fn without_row(sink: &SinkStatus, partition: &PartitionStatus) -> Self {
+        let advice = partition.advice.as_ref().map(|advice| format!(". {advice}")).unwrap_or_default();
+        let reason = partition.state_reason.clone().unwrap_or_default() + &advice;
         Self {
-            topic,
-            partition,
+            topic: Some(partition.topic.clone()),
+            partition: Some(partition.partition),
             state: StoredState::Stuck.as_str(),
-            effective_state: found.state,
-            ..Self::of(sink, reason)
+            effective_state: partition.state,
+            ..Self::new(&sink.name, &sink.group, reason)
         }
     }
 }
@@ -150,6 +137,8 @@ pub(super) struct StatusReport {
     pub(super) at_ms: i64,
     pub(super) lines: Vec<PartitionStatusLine>,
     pub(super) obstacles: Vec<SinkProblem>,
+    /// The causes that the status page shows, each with its partitions and its commands.
+    pub(super) problems: Vec<StatusProblem>,
     pub(super) outboxes: Vec<relay::OutboxBacklog>,
     /// Each pause comes with the name of its sink.
     pub(super) pauses: Vec<(String, TopicOrSinkPause)>,
@@ -166,6 +155,7 @@ impl StatusReport {
             at_ms: 0,
             lines: Vec::new(),
             obstacles: Vec::new(),
+            problems: Vec::new(),
             outboxes: Vec::new(),
             pauses: Vec::new(),
             without_process: Vec::new(),
@@ -176,9 +166,22 @@ impl StatusReport {
 
     /// Fails only if no store returns a status.
     pub(super) async fn collect(context: &CommandContext) -> Result<Self, CliError> {
-        let (mut report, mut first_failure) = (Self::new(), None);
+        let SingleSnapshot { snapshot, unread } = take_snapshot(context).await;
+        let mut report = Self { at_ms: snapshot.collected_at_ms, ..Self::new() };
+        let kafka_error = snapshot.connections.iter().find_map(|connection| {
+            Some(format!("{} {}: {}", connection.side.name(), connection.target, connection.error.as_ref()?))
+        });
         for sink in &context.config.sinks {
-            let Err(failed) = report.add_sink(context, sink).await else { continue };
+            let Some(status) = snapshot.sinks.iter().find(|status| status.group == sink.group) else {
+                continue;
+            };
+            report.add_sink(status, &snapshot.problems);
+            let found = obstacles::find(context, sink, kafka_error.clone()).await;
+            report.obstacles.extend(found.into_iter().map(|reason| SinkProblem::of(sink, reason)));
+            report.outboxes.extend(relay::waiting(context, sink).await);
+        }
+        let mut first_failure = None;
+        for (sink, failed) in unread {
             // A store is refused only if it does not support the command.
             if failed.exit != Exit::Refused {
                 report.obstacles.push(SinkProblem::of(sink, failed.message.clone()));
@@ -192,7 +195,6 @@ impl StatusReport {
             Some(failed) => report.exit = failed.exit,
             None => {}
         }
-        report.at_ms = now_ms();
         Ok(report)
     }
 
@@ -219,140 +221,25 @@ impl StatusReport {
         }
     }
 
-    async fn add_sink(&mut self, context: &CommandContext, sink: &SinkSection) -> Result<(), CliError> {
-        let store = context.store(sink)?;
-        // The stored offsets are read before the ends, so that a lag is never negative.
-        let rows = store_result(sink, store.status(&sink.group).await)?;
-        let controls = store.controls();
-        let pauses = match &controls {
-            Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
-            None => Pauses::default(),
-        };
-        let deleted = obstacles::without_rows(context, sink, &rows).await.unwrap_or_default();
-        let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
-        let mut places: BTreeMap<TopicPartition, Option<&StatusRow>> =
-            rows.iter().map(|row| (row.place.clone(), Some(row))).collect();
-        let mut kafka = SinkKafkaState::default();
-        let mut unanswered = None;
-        // A client that cannot be created is reported among the obstacles.
-        let monitor = cluster::monitor(&context.config.kafka).ok();
-        if let Some(monitor) = &monitor {
-            let asked = kafka.ask(monitor, sink, &topics, &*store, &mut places).await;
-            unanswered = asked.err().map(|error| cluster::kafka_error(&context.config.kafka, &error).message);
+    /// Adds the partitions and the pauses of a sink, and its part of the snapshot's problems.
+    pub(super) fn add_sink(&mut self, sink: &SinkStatus, problems: &[StatusProblem]) {
+        let mut partitions = Vec::from_iter(&sink.partitions);
+        partitions.sort_by_key(|partition| (&partition.topic, partition.partition));
+        for partition in partitions {
+            if partition.is_row_deleted {
+                self.obstacles.push(SinkProblem::without_row(sink, partition));
+            } else {
+                self.lines.push(PartitionStatusLine::new(sink, partition));
+            }
         }
-        places.retain(|place, _| !deleted.contains(place));
-        let wide_pauses = TopicOrSinkPause::all(&pauses, &sink.name, context.config.sinks.len() == 1);
-        let can_dead_letter = controls.is_some() && sink.relay().is_none();
-        let mut facts =
-            Vec::from_iter(
-                places.iter().map(|(place, row)| PartitionFacts {
-                    sink: Some(&sink.name),
-                    row: *row,
-                    start: kafka
-                        .starts
-                        .get(place)
-                        .zip(kafka.ends.get(place))
-                        .map(|(start, ends)| start.offset(ends)),
-                    pauses: Some(&pauses),
-                    wide_pauses: &wide_pauses,
-                    configured: Some(&topics),
-                    topic: kafka.topics.get(&place.topic),
-                    ends: kafka.ends.get(place),
-                    group: kafka.group.as_ref(),
-                    can_dead_letter,
-                    ..PartitionFacts::new(place)
-                }),
-            );
-        find_stalls(&*store, sink, &mut facts).await;
-        if let Some(monitor) = &monitor
-            && let Err(error) = find_open_transactions(monitor, sink, &mut facts).await
-        {
-            tracing::warn!("the age of an open transaction is unknown: {error}");
-        }
-        self.lines.extend(facts.iter().map(|facts| PartitionStatusLine::new(&sink.group, facts)));
-
-        let found = obstacles::find(context, sink, unanswered).await;
-        self.obstacles.extend(found.into_iter().map(|reason| SinkProblem::of(sink, reason)));
-        self.obstacles.extend(deleted.iter().map(|place| SinkProblem::without_row(sink, place)));
-        self.outboxes.extend(relay::waiting(context, sink).await);
-        self.pauses.extend(wide_pauses.iter().map(|pause| (sink.name.clone(), pause.clone())));
-        if kafka.group.as_ref().is_some_and(|group| group.members.is_empty()) {
+        self.problems
+            .extend(problems.iter().filter(|problem| problem.sink.as_ref() == Some(&sink.name)).cloned());
+        self.pauses.extend(sink.pauses.iter().map(|pause| (sink.name.clone(), pause.clone())));
+        // The partitions of another program or file have no advice, because `run` does not start them.
+        let is_ours = sink.partitions.iter().any(|partition| partition.advice.is_some())
+            || (sink.partitions.is_empty() && sink.kind != GroupKind::Consumer);
+        if sink.members == Some(0) && is_ours {
             self.without_process.push(sink.name.clone());
         }
-        Ok(())
-    }
-}
-
-/// What Kafka says about the topics and the consumer group of a sink.
-#[derive(Default)]
-struct SinkKafkaState {
-    topics: HashMap<Arc<str>, TopicState>,
-    ends: HashMap<TopicPartition, PartitionBounds>,
-    /// Where the partitions without a stored offset are going to start.
-    starts: BTreeMap<TopicPartition, PredictedStart>,
-    group: Option<GroupMembers>,
-}
-
-impl SinkKafkaState {
-    /// Also adds the partitions that have no row to `places`. What was learned before an error is kept.
-    async fn ask(
-        &mut self,
-        monitor: &Monitor,
-        sink: &SinkSection,
-        topics: &Topics,
-        store: &dyn AnyStore,
-        places: &mut BTreeMap<TopicPartition, Option<&StatusRow>>,
-    ) -> Result<(), MonitorError> {
-        let mut names = BTreeSet::from_iter(cluster::topics(monitor, sink).await?);
-        names.extend(places.keys().map(|place| Arc::clone(&place.topic)));
-        for facts in monitor.topics(&Vec::from_iter(names)).await? {
-            if let (TopicState::Exists { partitions, .. }, true) = (&facts.state, topics.select(&facts.name))
-            {
-                for place in cluster::partitions(&facts.name, *partitions) {
-                    places.entry(place).or_default();
-                }
-            }
-            self.topics.insert(facts.name, facts.state);
-        }
-        let exists = |place: &&TopicPartition| {
-            matches!(self.topics.get(&place.topic), Some(TopicState::Exists { .. }))
-        };
-        let existing = Vec::from_iter(places.keys().filter(exists).cloned());
-        let (ends, group) = tokio::join!(monitor.ends(&existing), monitor.group_members(&sink.group));
-        let group = group.inspect_err(|error| tracing::warn!("the group's members are unknown: {error}"));
-        self.group = group.ok();
-        for (place, ends) in existing.into_iter().zip(ends?) {
-            match ends {
-                Ok(ends) => drop(self.ends.insert(place, ends)),
-                Err(reason) => tracing::warn!("the lag of {place} is unknown: {reason}"),
-            }
-        }
-        let new =
-            Vec::from_iter(places.iter().filter(|(_, row)| row.is_none()).map(|(place, _)| place.clone()));
-        if let Err(reason) = self.find_starts(monitor, sink, topics, store, new).await {
-            tracing::warn!("the lag before the first run is unknown: {reason}");
-        }
-        Ok(())
-    }
-
-    async fn find_starts(
-        &mut self,
-        monitor: &Monitor,
-        sink: &SinkSection,
-        topics: &Topics,
-        store: &dyn AnyStore,
-        new: Vec<TopicPartition>,
-    ) -> Result<(), Box<dyn std::error::Error>> {
-        if new.is_empty() {
-            return Ok(());
-        }
-        let mut names = Vec::from_iter(BTreeSet::from_iter(new.iter().map(|place| Arc::clone(&place.topic))));
-        names.extend(topics.patterns().iter().map(|pattern| Arc::clone(pattern.text())));
-        let counts = store.recorded(&names).await?;
-        let recorded = BTreeSet::from_iter(
-            names.iter().zip(counts).filter_map(|(name, count)| count.map(|_| name.to_string())),
-        );
-        self.starts = start_positions::predict(monitor, sink, &recorded, new).await?;
-        Ok(())
     }
 }

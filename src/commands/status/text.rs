@@ -1,13 +1,13 @@
 //! Lays out a status report as a table, followed by the commands that help.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use oncesink::command_hints;
 
 use super::report::{PartitionStatusLine, SinkProblem, StatusReport};
 use crate::commands::with_sink;
-use crate::diagnosis::PartitionState;
 use crate::diagnosis::pauses::TopicOrSinkPause;
+use crate::diagnosis::{PartitionState, SuggestedCommand};
 use crate::output::counted;
 use crate::overview::snapshot::Severity;
 use crate::terminal::{Colour, Terminal, escaped};
@@ -16,10 +16,18 @@ const HEADINGS: [&str; 8] = ["SINK", "PARTITION", "STORED", "LAG", "STATE", "MOV
 
 pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     let mut rows = vec![HEADINGS.map(ToOwned::to_owned).to_vec()];
-    rows.extend(report.lines.iter().map(|line| partition_row(line, report.at_ms, terminal)));
+    let mut first_with_reason = HashMap::new();
+    for line in &report.lines {
+        let reason = line.effective_reason.as_deref().unwrap_or_default();
+        let first = *first_with_reason.entry((&line.sink, reason)).or_insert(line);
+        let is_repeated = !reason.is_empty() && !std::ptr::eq(first, line);
+        let reason = if is_repeated { &format!("same as {}", first.place()) } else { reason };
+        rows.push(partition_row(line, reason, report.at_ms, terminal));
+    }
     rows.extend(report.obstacles.iter().map(|obstacle| obstacle_row(obstacle, terminal)));
     let table = if rows.len() > 1 { terminal.table(&rows) } else { "no offset is stored yet\n".to_owned() };
     let mut notes = advice(report);
+    notes.extend(further_causes(report));
     notes.extend(report.pauses.iter().map(|pause| wide_pause(pause, &report.lines)));
     if !report.without_process.is_empty() {
         let (sinks, run) = (report.without_process.join(", "), command_hints::command("run"));
@@ -33,7 +41,7 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
 }
 
-fn partition_row(line: &PartitionStatusLine, now: i64, terminal: Terminal) -> Vec<String> {
+fn partition_row(line: &PartitionStatusLine, reason: &str, now: i64, terminal: Terminal) -> Vec<String> {
     let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     vec![
         escaped(&line.sink),
@@ -43,7 +51,7 @@ fn partition_row(line: &PartitionStatusLine, now: i64, terminal: Terminal) -> Ve
         state(line.effective_state, terminal),
         or_dash(line.updated_at_ms.map(|then| age(then, now))),
         or_dash(line.owner.as_deref().map(escaped)),
-        escaped(line.effective_reason.as_deref().unwrap_or_default()),
+        escaped(reason),
     ]
 }
 
@@ -65,31 +73,55 @@ fn state(state: PartitionState, terminal: Terminal) -> String {
     terminal.paint(colour, state.word())
 }
 
-/// Returns a note for each command that helps. Partitions that need the same command share a note.
+/// Returns the causes that the table does not show, such as why a lag is unknown.
+fn further_causes(report: &StatusReport) -> impl Iterator<Item = String> {
+    let shown = HashSet::<&String>::from_iter(report.lines.iter().flat_map(|line| &line.effective_reason));
+    let problems = report.problems.iter().filter(|problem| problem.fixes.is_empty() && !problem.is_obstacle);
+    problems.filter_map(move |problem| {
+        let reason = problem.reason.as_ref().filter(|reason| !shown.contains(reason))?;
+        Some(format!("{}: {}: {reason}", problem.sink.as_ref()?, problem.title))
+    })
+}
+
+/// Partitions that need the same commands.
+struct AdviceGroup<'r> {
+    first: &'r PartitionStatusLine,
+    others: usize,
+    commands: Vec<&'r SuggestedCommand>,
+}
+
+/// Returns a note for each command that helps. Partitions with one cause share their commands where possible.
 fn advice(report: &StatusReport) -> Vec<String> {
-    let (mut groups, mut index) = (Vec::<(&PartitionStatusLine, usize)>::new(), HashMap::new());
+    let mut shared_fixes = HashMap::new();
+    for problem in report.problems.iter().filter(|problem| problem.fixes_apply_to_all) {
+        let names = problem.partitions.iter().map(|name| (problem.sink.as_ref(), name.clone()));
+        shared_fixes.extend(names.map(|name| (name, &problem.fixes)));
+    }
+    let mut groups = Vec::<AdviceGroup<'_>>::new();
+    let mut index = HashMap::new();
     for line in &report.lines {
         let has_other_note = line.effective_state == PartitionState::NoProcess
             && report.without_process.contains(&line.sink)
             || report.pauses.iter().any(|pause| is_paused_by(line, pause));
-        let Some(advice) = line.advice.as_ref().filter(|_| !has_other_note) else { continue };
+        let commands = match shared_fixes.get(&(Some(&line.sink), line.place().to_string())) {
+            Some(fixes) => Vec::from_iter(*fixes),
+            None => Vec::from_iter(line.advice.iter().chain(&line.alternatives)),
+        };
+        let Some(advice) = commands.first().copied().filter(|_| !has_other_note) else { continue };
         let position = *index.entry((&line.sink, &advice.command)).or_insert(groups.len());
         match groups.get_mut(position) {
-            Some((_, others)) => *others += 1,
-            None => groups.push((line, 0)),
+            Some(group) => group.others += 1,
+            None => groups.push(AdviceGroup { first: line, others: 0, commands }),
         }
     }
-    let note = |(line, others): (&PartitionStatusLine, usize)| {
+    let note = |AdviceGroup { first: line, others, commands }: AdviceGroup<'_>| {
         let has = matches!(line.effective_state, PartitionState::NoProcess | PartitionState::NoTopic);
         let subject = match others {
             0 => format!("{} {}", line.place(), if has { "has" } else { "is" }),
             _ => format!("{} and {others} more {}", line.place(), if has { "have" } else { "are" }),
         };
         let heading = with_sink(&line.sink, &line.topic, &format!("{subject} {}.", line.effective_state));
-        line.advice
-            .iter()
-            .chain(&line.alternatives)
-            .fold(heading, |text, advice| format!("{text}\n  {advice}"))
+        commands.iter().fold(heading, |text, advice| format!("{text}\n  {advice}"))
     };
     groups.into_iter().map(note).collect()
 }
@@ -157,7 +189,7 @@ mod tests {
     use oncesink::store::operator_rules::StatusRow;
 
     use super::*;
-    use crate::diagnosis::PartitionFacts;
+    use crate::overview::assess::tests::snapshot_of_row;
 
     /// A partition that stopped at offset 7. If the topic's id is given, its partitions end at offset 5.
     fn line(partition: i32, topic_id: Option<&str>) -> PartitionStatusLine {
@@ -183,17 +215,9 @@ mod tests {
             last_stable: 5,
             leader_epoch: None,
         });
-        let (topic, ends) = (topic.as_ref(), ends.as_ref());
-        PartitionStatusLine::new(
-            "g",
-            &PartitionFacts {
-                sink: Some("s"),
-                row: Some(&row),
-                topic,
-                ends,
-                ..PartitionFacts::new(&row.place)
-            },
-        )
+        let mut report = StatusReport::new();
+        report.add_sink(&snapshot_of_row(row, topic, ends).sinks[0], &[]);
+        report.lines.remove(0)
     }
 
     fn rendered(lines: Vec<PartitionStatusLine>) -> String {

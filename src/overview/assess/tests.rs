@@ -83,6 +83,25 @@ pub(crate) fn troubled(text: &str) -> StatusSnapshot {
     assessor().assess(seen)
 }
 
+/// Returns what `status` sees of the sink `s`, which has one row in a store without pauses.
+pub(crate) fn snapshot_of_row(
+    row: StatusRow,
+    topic: Option<TopicState>,
+    ends: Option<PartitionBounds>,
+) -> StatusSnapshot {
+    let mut cluster = ClusterView::default();
+    cluster.topics.extend(topic.map(|topic| (row.place.topic.clone(), topic)));
+    cluster.ends.extend(ends.map(|ends| (row.place.clone(), Ok(ends))));
+    let stored = StoredGroupState {
+        name: Some("s".to_owned()),
+        rows: Some(vec![row]),
+        lacks_controls: true,
+        ..StoredGroupState::default()
+    };
+    let seen = RawObservation { groups: vec![stored], cluster: Some(cluster), ..RawObservation::default() };
+    SnapshotBuilder::for_command().assess(seen)
+}
+
 #[test]
 fn an_idle_sink_has_no_problem() {
     let snapshot = assessor().assess(observation("s", 2, 10, 0));

@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 
 static CONFIG: OnceLock<String> = OnceLock::new();
 static PROGRAM: OnceLock<String> = OnceLock::new();
-static IMPLIED_SINKS: OnceLock<Vec<String>> = OnceLock::new();
+static IMPLIED_SINKS: OnceLock<(Vec<String>, bool)> = OnceLock::new();
 
 /// The configuration file that is used if none is given.
 #[doc(hidden)]
@@ -35,10 +35,11 @@ pub fn name_program(path: &Path) {
     }
 }
 
-/// Remembers the sinks that a command line selects by the topic of the same name. Only the first call counts.
+/// Remembers the sinks that a command line selects by the topic of the same name, and whether the
+/// configuration has only one sink. Only the first call counts.
 #[doc(hidden)]
-pub fn name_implied_sinks(sinks: Vec<String>) {
-    let _ = IMPLIED_SINKS.set(sinks);
+pub fn name_implied_sinks(sinks: Vec<String>, has_one_sink: bool) {
+    let _ = IMPLIED_SINKS.set((sinks, has_one_sink));
 }
 
 /// Returns the name of the program in suggested commands.
@@ -50,19 +51,24 @@ pub fn program() -> &'static str {
 /// Returns a complete command line. For example, `migrate` becomes `oncesink migrate`, followed by `--config`
 /// if a file was given.
 pub fn command(words: impl Display) -> String {
-    let words = without_implied_sink(&words.to_string(), IMPLIED_SINKS.get().map_or(&[], Vec::as_slice));
+    let mut words = words.to_string();
+    if let Some((implied, has_one_sink)) = IMPLIED_SINKS.get() {
+        words = without_implied_sink(&words, implied, *has_one_sink);
+    }
     format!("{} {words}{}", program(), CONFIG.get().map_or("", String::as_str))
 }
 
-/// Shortens `resume orders orders/1` to `resume orders/1` if both mean the same.
-fn without_implied_sink(line: &str, implied: &[String]) -> String {
+/// Shortens `resume orders orders/1` to `resume orders/1` if both mean the same. Among several sinks,
+/// `resume orders` would mean the whole sink and not its topic.
+fn without_implied_sink(line: &str, implied: &[String], is_only_sink: bool) -> String {
     let mut words: Vec<&str> = line.split(' ').collect();
     if let [command, sink, argument, rest @ ..] = &words[..]
         && implied.iter().any(|name| name == sink)
         && rest.first().is_none_or(|next| next.starts_with("--"))
-        && argument
-            .split_once('/')
-            .map_or(*command == "reset" && argument == sink, |(topic, _)| topic == *sink)
+        && argument.split_once('/').map_or(
+            (*command == "reset" || (*command == "resume" && is_only_sink)) && argument == sink,
+            |(topic, _)| topic == *sink,
+        )
     {
         words.remove(1);
     }
@@ -87,7 +93,8 @@ mod tests {
 
     #[test]
     fn a_sink_is_omitted_only_if_the_meaning_stays_the_same() {
-        let shortened = |line| without_implied_sink(line, &["orders".to_owned()]);
+        let shortened = |line| without_implied_sink(line, &["orders".to_owned()], false);
+        assert_eq!(without_implied_sink("resume t t", &["t".to_owned()], true), "resume t");
         assert_eq!(shortened("resume orders orders/1"), "resume orders/1");
         assert_eq!(shortened("reset orders orders --to stored"), "reset orders --to stored");
         for line in [

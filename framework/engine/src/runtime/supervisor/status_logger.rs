@@ -22,6 +22,18 @@ const GROUP_SLOW: Duration = Duration::from_secs(2);
 /// After this long, the default session timeout of a killed member does not explain the wait.
 const JOIN_OVERDUE: Duration = Duration::from_secs(12);
 
+/// For this long, further partitions that stop for the same reason refer to the line that explained it.
+const EXPLANATION_KEPT: Duration = Duration::from_secs(60);
+
+/// A bad record whose reason and remedies have been logged in full.
+struct ExplainedStop {
+    reason: String,
+    first: TopicPartition,
+    /// The other partitions of the topic that have since stopped for this reason.
+    others: Vec<i32>,
+    at: Instant,
+}
+
 /// Logs a sink's changes of state, and collects what the next line has to summarize.
 pub(crate) struct StatusLogger {
     name: Arc<str>,
@@ -35,6 +47,7 @@ pub(crate) struct StatusLogger {
     live: Arc<LiveSink>,
     open_transactions: OpenTransactionTracker,
     catch_up: CatchUpTracker,
+    explained_stops: Vec<ExplainedStop>,
     /// The result that the sink returns once it has drained.
     pub(crate) ending: Option<SinkOutcome>,
 }
@@ -59,6 +72,7 @@ impl StatusLogger {
             live: Arc::clone(live),
             open_transactions: OpenTransactionTracker::default(),
             catch_up: CatchUpTracker::new(),
+            explained_stops: Vec::new(),
             ending: None,
         }
     }
@@ -205,6 +219,38 @@ impl StatusLogger {
         }
     }
 
+    /// Logs a short line if another partition has just stopped for this reason. Returns whether it did.
+    fn log_repeated_stop(&mut self, place: &TopicPartition, reason: &str, offset: i64) -> bool {
+        let topic = &*place.topic;
+        let partition = place.partition;
+        // A partition that stops again after `resume` gets a new explanation.
+        self.explained_stops.retain(|stop| {
+            let includes =
+                stop.first == *place || (&*stop.first.topic == topic && stop.others.contains(&partition));
+            stop.at.elapsed() < EXPLANATION_KEPT && !includes
+        });
+        let same =
+            self.explained_stops.iter_mut().find(|stop| stop.reason == reason && &*stop.first.topic == topic);
+        let Some(stop) = same else {
+            let stop = ExplainedStop {
+                reason: reason.to_owned(),
+                first: place.clone(),
+                others: Vec::new(),
+                at: Instant::now(),
+            };
+            self.explained_stops.push(stop);
+            return false;
+        };
+        let mut line = format!("{place}@{offset} stopped: the reason is the same as for {}", stop.first);
+        if stop.others.is_empty() {
+            let resume = command_hints::command(format_args!("resume {} {topic}", self.name));
+            line += &format!(".\n  To resume all stopped and paused partitions of the topic, run: {resume}");
+        }
+        stop.others.push(partition);
+        tracing::error!(topic, partition, offset, "{line}");
+        true
+    }
+
     /// Logs that a partition has halted: the reason, how many partitions continue, and the command that fixes
     /// it.
     pub(crate) fn halted(
@@ -215,6 +261,10 @@ impl StatusLogger {
         running: usize,
         can_dead_letter: bool,
     ) {
+        let is_bad_record = matches!(halt.state, HaltCategory::Stopped) && halt.bad_record;
+        if is_bad_record && self.log_repeated_stop(place, &halt.reason, stored.unwrap_or(0)) {
+            return;
+        }
         let name = &self.name;
         let at = stored.map(|offset| format!("@{offset}")).unwrap_or_default();
         let flow = match running {

@@ -1,0 +1,177 @@
+//! Takes a single snapshot of the configured sinks, for the command `status`.
+//!
+//! The command reads each sink through its store, because its exit code depends on how a store fails. It has no
+//! earlier snapshot to compare with, so it watches the partitions that may be stalled for a few seconds.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncesink::config::SinkSection;
+use oncesink::store::operator_rules::StatusRow;
+use oncesink::store::pauses::Pauses;
+use oncesink::{TopicPartition, Topics};
+use tokio::time::Instant;
+
+use super::assess::{RawObservation, SnapshotBuilder, SnapshotUse};
+use super::brokers::BrokerClients;
+use super::databases::StoredGroupState;
+use super::snapshot::{GroupKind, StatusSnapshot};
+use crate::commands::{CommandContext, sink_error, store_result};
+use crate::diagnosis::{PartitionState, TRANSACTION_WATCH, is_transaction_overdue};
+use crate::exit::CliError;
+use crate::output::now_ms;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A snapshot of the sinks whose stores have answered.
+pub(crate) struct SingleSnapshot<'c> {
+    pub(crate) snapshot: StatusSnapshot,
+    pub(crate) unread: Vec<(&'c SinkSection, CliError)>,
+}
+
+pub(crate) async fn take_snapshot(context: &CommandContext) -> SingleSnapshot<'_> {
+    let mut brokers = BrokerClients::default();
+    let mut builder = SnapshotBuilder::for_command();
+    let (seen, unread) = observe(context, &mut brokers).await;
+    let began = Instant::now();
+    let mut watches = Vec::from_iter(seen.groups.iter().filter_map(|stored| StallWatch::new(stored, &seen)));
+    let mut taken = SingleSnapshot { snapshot: builder.assess(seen), unread };
+    for watch in &mut watches {
+        watch.keep_running_partitions(&taken.snapshot);
+        watch.run(context, began, &mut builder).await;
+    }
+    if watches.iter().any(StallWatch::has_suspects) {
+        let (seen, unread) = observe(context, &mut brokers).await;
+        taken = SingleSnapshot { snapshot: builder.assess(seen), unread };
+    }
+    brokers.disconnect();
+    taken
+}
+
+async fn observe<'c>(
+    context: &'c CommandContext,
+    brokers: &mut BrokerClients,
+) -> (RawObservation, Vec<(&'c SinkSection, CliError)>) {
+    let mut seen = RawObservation::default();
+    let mut unread = Vec::new();
+    for sink in &context.config.sinks {
+        match read_store(context, sink).await {
+            Ok(stored) => seen.groups.push(stored),
+            Err(failed) => unread.push((sink, failed)),
+        }
+    }
+    seen.at_ms = now_ms();
+    if !seen.groups.is_empty() {
+        brokers.complete(&context.config.kafka, &mut seen, SnapshotUse::Command).await;
+    }
+    (seen, unread)
+}
+
+async fn read_store(context: &CommandContext, sink: &SinkSection) -> Result<StoredGroupState, CliError> {
+    let store = context.store(sink)?;
+    let mut rows = store_result(sink, store.status(&sink.group).await)?;
+    let controls = store.controls();
+    let pauses = match &controls {
+        Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
+        None => Pauses::default(),
+    };
+    let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
+    let mut names = BTreeSet::from_iter(rows.iter().map(|row| Arc::clone(&row.place.topic)));
+    names.extend(topics.names().iter().cloned());
+    names.extend(topics.patterns().iter().map(|pattern| Arc::clone(pattern.text())));
+    let names = Vec::from_iter(names);
+    // A sink that writes to Kafka does not record how many partitions it has claimed.
+    let counts = match sink.target.cluster() {
+        Some(_) => Vec::new(),
+        None => store.recorded(&names).await.unwrap_or_else(|failure| {
+            tracing::warn!("deleted offset rows cannot be detected: {failure}");
+            Vec::new()
+        }),
+    };
+    let recorded = names.iter().zip(counts).filter_map(|(name, count)| Some((name.to_string(), count?)));
+    let mut stored = StoredGroupState {
+        group: sink.group.clone(),
+        name: Some(sink.name.clone()),
+        kind: if sink.relay().is_some() { GroupKind::Relay } else { GroupKind::Sink },
+        section: Some(sink.clone()),
+        target: sink.target.shown(),
+        recorded: recorded.collect(),
+        pauses,
+        is_only_sink: context.config.sinks.len() == 1,
+        lacks_controls: controls.is_none(),
+        ..StoredGroupState::default()
+    };
+    // A first claim after the rows were read must not look like a deleted row.
+    if stored.recorded.values().map(|count| i64::from(*count)).sum::<i64>() > rows.len() as i64 {
+        rows = store_result(sink, store.status(&sink.group).await)?;
+    }
+    stored.rows = Some(rows);
+    Ok(stored)
+}
+
+/// The partitions of one sink that have a process, and may still not move. A process that was killed stays in its
+/// consumer group until its session times out, and a hanging one may stay for good.
+struct StallWatch {
+    sink: SinkSection,
+    rows: HashMap<TopicPartition, StatusRow>,
+    /// The partitions with readable records, whose process has not committed anything yet.
+    with_backlog: BTreeSet<TopicPartition>,
+    /// Whether a partition waits behind a producer's transaction that began long ago.
+    has_old_transaction: bool,
+}
+
+impl StallWatch {
+    fn new(stored: &StoredGroupState, seen: &RawObservation) -> Option<Self> {
+        let cluster = seen.cluster.as_ref()?;
+        let rows = stored.rows.as_ref()?;
+        let with_backlog = rows.iter().filter(|row| cluster.unread(&row.place, row.offset).is_some());
+        Some(Self {
+            sink: stored.section.clone()?,
+            rows: rows.iter().map(|row| (row.place.clone(), row.clone())).collect(),
+            with_backlog: with_backlog.map(|row| row.place.clone()).collect(),
+            has_old_transaction: false,
+        })
+    }
+
+    fn keep_running_partitions(&mut self, snapshot: &StatusSnapshot) {
+        let sinks = snapshot.sinks.iter().filter(|sink| sink.group == self.sink.group);
+        for partition in sinks.flat_map(|sink| &sink.partitions) {
+            if partition.state == PartitionState::Running {
+                // The command reads the times of records only within open transactions.
+                let age = partition.lag_seconds.map(Duration::from_secs_f64);
+                self.has_old_transaction |= is_transaction_overdue(TRANSACTION_WATCH, age);
+            } else {
+                self.with_backlog.remove(&TopicPartition::new(partition.topic.as_str(), partition.partition));
+            }
+        }
+    }
+
+    fn has_suspects(&self) -> bool {
+        self.has_old_transaction || !self.with_backlog.is_empty()
+    }
+
+    /// Waits until each process has committed something, or until a stall is long enough to be reported.
+    async fn run(&mut self, context: &CommandContext, began: Instant, builder: &mut SnapshotBuilder) {
+        let deadline =
+            began + TRANSACTION_WATCH.max(SnapshotUse::Command.stalled_after() + self.sink.batch.linger);
+        // The next snapshot reports a store that fails here.
+        let Some(Ok(store)) = self.has_suspects().then(|| context.store(&self.sink)) else { return };
+        loop {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            let now = store.status(&self.sink.group).await.unwrap_or_default();
+            let moved =
+                now.iter().filter_map(|row| self.rows.get(&row.place).filter(|old| old.offset != row.offset));
+            // A process works through its partitions in turn, so a commit in any of them shows that it is alive.
+            let alive = BTreeSet::from_iter(moved.map(|row| &row.owner));
+            for row in self.rows.values().filter(|row| alive.contains(&row.owner)) {
+                if self.with_backlog.remove(&row.place) {
+                    builder.restart_stall_timer(row);
+                }
+            }
+            if !self.has_suspects() || Instant::now() > deadline {
+                return;
+            }
+        }
+    }
+}
