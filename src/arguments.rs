@@ -84,7 +84,8 @@ pub(crate) enum CliCommand {
     /// Check the connections, permissions, tables and mappings
     ///
     /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
-    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3.
+    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. If the
+    /// waiting records need a table, a column or a wider type, the SQL for that follows the results.
     #[command(after_help = examples(&["check"]))]
     Check,
 

@@ -13,7 +13,8 @@ use oncesink::{DeliveryGuarantee, SinkError, TopicIdSupport, Topics, command_hin
 use serde::Serialize;
 
 use super::check_capacity::event_id_capacity;
-use super::check_records::{event_ids, ids_shared_by_topics, mapping};
+use super::check_ddl::{DdlCheck, NeededDdl};
+use super::check_records::{event_ids, ids_shared_by_topics, mapping, read_sample};
 use super::cluster::StoredTopicStatus;
 use super::{CommandContext, cluster, group_conflict, obstacles, operator_name};
 use crate::exit::{CliError, Exit};
@@ -64,6 +65,7 @@ impl CheckFinding {
 pub(crate) struct CheckReport {
     pub(super) checks: Vec<CheckFinding>,
     pub(super) promises: Vec<String>,
+    pub(super) ddl: Vec<NeededDdl>,
 }
 
 impl CheckReport {
@@ -84,7 +86,9 @@ impl CheckReport {
                 vec![finding.what.to_owned(), finding.place.clone(), verdict, finding.says.clone()]
             })
             .collect();
-        format!("{}{}", terminal.table(&rows), terminal.wrap(&self.promises.join("\n")))
+        // The SQL is not wrapped, so that it can be pasted.
+        let sql: String = self.ddl.iter().map(|needed| format!("\n{}", needed.sql)).collect();
+        format!("{}{}{sql}", terminal.table(&rows), terminal.wrap(&self.promises.join("\n")))
     }
 }
 
@@ -125,14 +129,16 @@ pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, C
         if promised.is_some() && sink.topics.iter().any(|topic| topic.starts_with('^')) {
             startup = Some(check_startup(context, sink).await?);
         }
+        let mut left_out = Vec::new();
         if let Some(Ok(checked)) = &startup {
+            left_out.extend(checked.left_out.keys().cloned());
             topics.retain(|topic| !checked.left_out.contains_key(topic));
             findings.checks.extend(checked.left_out.iter().map(|(topic, reason)| {
                 let says = format!("matches a pattern and is not read until this is fixed: {reason}");
                 CheckFinding::warning("target", format!("topic {topic}"), says)
             }));
         }
-        let promise = check_target(context, sink, &topics, promised, &mut findings).await?;
+        let promise = check_target(context, sink, &topics, &left_out, promised, &mut findings).await?;
         if findings.checks.iter().skip(before).all(|finding| finding.ok) {
             let startup = match startup {
                 Some(startup) => startup,
@@ -321,12 +327,45 @@ async fn find_renamed_target(
     })
 }
 
+/// Checks the mappings of the `writable` topics against their next records, and finds the DDL for all topics.
+async fn check_mappings(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+    writable: &[Arc<str>],
+    findings: &mut CheckReport,
+) {
+    let mut ddl = DdlCheck::begin(context, sink, topics).await;
+    for topic in if ddl.is_some() { topics } else { writable } {
+        let is_writable = writable.contains(topic);
+        match read_sample(context, sink, topic, true).await {
+            Ok(Some(sample)) => {
+                if is_writable {
+                    findings.checks.extend(mapping(context, sink, topic, &sample).await);
+                }
+                if let Some(ddl) = &mut ddl {
+                    ddl.add_topic(topic, &sample).await;
+                }
+            }
+            Err(failed) if is_writable => {
+                findings.checks.push(CheckFinding::new("mapping", &**topic, Err(failed.message)))
+            }
+            _ => {}
+        }
+    }
+    if let Some((finding, needed)) = ddl.and_then(DdlCheck::finish) {
+        findings.checks.push(finding);
+        findings.ddl.push(needed);
+    }
+}
+
 /// Checks the target and returns the guarantee that the sink can give. `promised` is what the brokers
 /// contribute to it, and is `None` if their check failed.
 async fn check_target(
     context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
+    left_out: &[Arc<str>],
     promised: Option<TopicIdSupport>,
     findings: &mut CheckReport,
 ) -> Result<Option<String>, CliError> {
@@ -375,9 +414,12 @@ async fn check_target(
             CheckFinding::warning("table", warning.table, warning.message)
         });
     }
+    if promised.is_some() {
+        let writable = if targets.is_ok() { topics } else { &[] };
+        check_mappings(context, sink, &[topics, left_out].concat(), writable, findings).await;
+    }
     if promised.is_some() && targets.is_ok() {
         for topic in topics {
-            findings.checks.extend(mapping(context, sink, topic).await);
             findings.checks.extend(event_ids(context, sink, topic).await);
         }
         findings.checks.extend(ids_shared_by_topics(context, sink, topics).await);
@@ -437,6 +479,7 @@ mod tests {
                 CheckFinding::new("offsets", "public.kafka_offsets", Err("no such table".into())),
             ],
             promises: vec!["orders: exactly once".into()],
+            ddl: Vec::new(),
         };
         assert!(!findings.ok());
         assert_eq!(

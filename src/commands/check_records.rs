@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::plan::FieldPathMatch;
-use oncesink::{BadRecord, Class, Record, SinkError, command_hints};
+use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
 
 use super::check::{CheckFinding, SAMPLED};
 use super::sample::{self, TopicSample};
@@ -13,7 +13,7 @@ use super::{CommandContext, cluster};
 use crate::exit::CliError;
 use crate::output::counted;
 
-async fn read_sample(
+pub(super) async fn read_sample(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
@@ -77,13 +77,10 @@ pub(super) async fn mapping(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
+    sample: &TopicSample,
 ) -> Option<CheckFinding> {
-    let sample = match read_sample(context, sink, topic, true).await {
-        Ok(sample) => sample?,
-        Err(failed) => return Some(CheckFinding::new("mapping", topic, Err(failed.message))),
-    };
     let records = sample.records(SAMPLED.max(sample.waiting_partitions()));
-    let (fields, previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
+    let (fields, mut previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
         Ok(previewed) => previewed,
         Err(SinkError::Failed(failure)) if matches!(failure.class, Class::Transient | Class::SickObject) => {
             return Some(CheckFinding::new("mapping", topic, Err(failure.to_string())));
@@ -96,6 +93,7 @@ pub(super) async fn mapping(
             Ok(statements) => statements,
             Err(why) => return Some(CheckFinding::new("mapping", topic, Err(why))),
         };
+    find_rare_paths(context, sink, topic, &mut previewed.account.places).await;
     let outlook = previewed.outlook?;
     let schemas = Vec::from_iter(schemas_used(sink, &records));
     let place = format!("{topic} -> {}", previewed.target);
@@ -141,7 +139,7 @@ pub(super) async fn mapping(
         let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
         format!("{place} cannot continue, because its next record is bad ({preview} shows it)")
     });
-    let at_the_end = describe_newest_bad_records(context, sink, topic, &sample).await;
+    let at_the_end = describe_newest_bad_records(context, sink, topic, sample).await;
     // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
     let takes_none =
         !previewed.account.unmet.is_empty() && previewed.becomes.iter().flatten().all(Vec::is_empty);
@@ -150,13 +148,40 @@ pub(super) async fn mapping(
         || bad.len() == sampled
         || previewed.account.places.iter().any(FieldPathMatch::is_missing);
     let is_doubtful = !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
-    let further = stops.into_iter().chain(at_the_end).collect();
+    let may_be_rare =
+        |path: &FieldPathMatch| path.is_missing() && !path.column.is_empty() && path.option.is_none();
+    let if_rare = previewed.account.places.iter().any(may_be_rare);
+    let if_rare = if_rare.then(|| "if a field is only rare, set optional = true for its column".to_owned());
+    let further = if_rare.into_iter().chain(stops).chain(at_the_end).collect();
     let said =
         [takeover, remarks, schemas, vec![said], further, statements, after_statements].concat().join("; ");
     Some(
         CheckFinding::new("mapping", place, if is_wrong { Err(said) } else { Ok(said) })
             .warning_if(is_doubtful || has_warnings),
     )
+}
+
+/// Looks in a larger sample for the field paths that the next records lack. A path that is found there is rare,
+/// and not misspelled. If that sample cannot be read, the paths are reported as missing.
+async fn find_rare_paths(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    paths: &mut [FieldPathMatch],
+) -> Option<()> {
+    paths.iter().find(|path| path.is_missing())?;
+    let kafka = &context.config.kafka;
+    let monitor = cluster::monitor(kafka).ok()?;
+    let parts =
+        sample::oldest_and_newest(&monitor, kafka, sink, topic, super::tables::SAMPLED).await.ok()??;
+    let records = parts.iter().flat_map(Part::records).collect();
+    let (_, larger) = sample::previewed(context, sink, topic, records).await.ok()?;
+    for (path, again) in paths.iter_mut().zip(larger.account.places) {
+        if path.is_missing() && again.column == path.column && again.found > 0 {
+            *path = again;
+        }
+    }
+    Some(())
 }
 
 fn stops_partition(sink: &SinkSection, bad: &BadRecord) -> bool {

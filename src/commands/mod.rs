@@ -5,6 +5,7 @@
 
 pub(crate) mod check;
 mod check_capacity;
+mod check_ddl;
 mod check_records;
 pub(crate) mod cluster;
 pub(crate) mod completions;
@@ -157,7 +158,7 @@ pub(crate) fn moved_line(moved: &OffsetMove) -> String {
 }
 
 /// Returns `user@host`, which identifies the operator in the events that commands record.
-fn operator_name() -> String {
+pub(crate) fn operator_name() -> String {
     let user = ["USER", "LOGNAME"].into_iter().find_map(|name| std::env::var(name).ok());
     // Containers and services often run without these variables.
     let user = user.or_else(|| Some(nix::unistd::User::from_uid(nix::unistd::geteuid()).ok()??.name));

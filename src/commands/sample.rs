@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
-use oncesink::kafka::{Monitor, PartitionBounds};
+use oncesink::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::position::StartPolicy;
 use oncesink::{Part, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;
@@ -19,11 +19,17 @@ use crate::registry::{SampledRecords, TopicPreview};
 /// The fewest offsets that are read before the end of a partition. Transaction markers take up some of them.
 const TAIL_MIN: usize = 20;
 
+/// Approximate limits for the waiting records of one topic that are read in addition to a sample.
+const BACKLOG_RECORDS_MAX: usize = 10_000;
+const BACKLOG_BYTES_MAX: usize = 32 << 20;
+
 /// The records that a sink will read next, and the newest records of the topic.
 #[derive(Default)]
 pub(crate) struct TopicSample {
     next: Vec<Part>,
     newest: Vec<Part>,
+    /// The offsets between the next and the newest records.
+    gaps: Vec<(TopicPartition, PartitionBounds)>,
     /// The partitions that have a stored offset.
     started: BTreeSet<TopicPartition>,
 }
@@ -57,6 +63,7 @@ impl TopicSample {
         let mut next = monitor.first_records(&sink.group, &waiting, limit).await.map_err(failed)?;
         next.retain(|part| part.records().next().is_some());
         let mut newest = Vec::new();
+        let mut gaps = Vec::new();
         if with_newest || next.is_empty() {
             let length = limit.max(TAIL_MIN);
             let tails = from(&|place, ends| {
@@ -64,8 +71,47 @@ impl TopicSample {
                 read.map_or(0, |part| part.interval().to).max(ends.last_stable - length as i64)
             });
             newest = monitor.first_records(&sink.group, &tails, length).await.map_err(failed)?;
+            for (place, tail) in tails {
+                let read = next.iter().find(|part| *part.topic_partition() == place);
+                if let Some(start) =
+                    read.map(|part| part.interval().to).filter(|start| *start < tail.log_start)
+                {
+                    gaps.push((
+                        place,
+                        PartitionBounds { log_start: start, last_stable: tail.log_start, ..tail },
+                    ));
+                }
+            }
         }
-        Ok(Some(Self { next, newest, started: stored.into_keys().collect() }))
+        Ok(Some(Self { next, newest, gaps, started: stored.into_keys().collect() }))
+    }
+
+    /// Returns the waiting records of the sample, or the newest ones if none are waiting.
+    pub(crate) fn pending_parts(&self) -> impl Iterator<Item = &Part> {
+        let is_pending = |part: &&Part| {
+            !self.has_waiting()
+                || self.next.iter().any(|next| next.topic_partition() == part.topic_partition())
+        };
+        self.next.iter().chain(self.newest.iter().filter(is_pending))
+    }
+
+    /// Returns whether further records may be waiting between the next and the newest ones.
+    pub(crate) fn has_gaps(&self) -> bool {
+        !self.gaps.is_empty()
+    }
+
+    /// Reads a limited number of those records, and also returns whether these are all of them.
+    pub(crate) async fn read_gaps(
+        &self,
+        monitor: &Monitor,
+        sink: &SinkSection,
+    ) -> Result<(Vec<Part>, bool), MonitorError> {
+        let records = self.pending_parts().flat_map(Part::records);
+        let sizes = Vec::from_iter(records.map(|record| record.value().map_or(0, <[u8]>::len)));
+        let usual_size = sizes.iter().sum::<usize>() / sizes.len().max(1);
+        let each = BACKLOG_RECORDS_MAX.min(BACKLOG_BYTES_MAX / usual_size.max(1)) / self.gaps.len().max(1);
+        let is_all = self.gaps.iter().all(|(_, gap)| gap.last_stable - gap.log_start <= each as i64);
+        Ok((monitor.first_records(&sink.group, &self.gaps, each).await?, is_all))
     }
 
     /// Returns whether the sink has records to read.

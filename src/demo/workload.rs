@@ -74,10 +74,9 @@ impl DemoWorkload {
         let records: Vec<Record<'_>> = part.records().collect();
         let request = ProposalRequest {
             topic: RECORDS.name,
-            taken: &[],
             ledger: Some(RECORDS.id),
-            snake_case: false,
-            offsets: false,
+            offsets: Some(false),
+            ..ProposalRequest::default()
         };
         let TableProposal { sql, keys, format, .. } = DRY.propose(&request, &records).map_err(wrong)?;
         let section = format!("\n[sinks.{}.table]\n{keys}", RECORDS.name);

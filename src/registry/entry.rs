@@ -11,6 +11,7 @@ use oncesink::{ConfigSource, OperableStore, Sink, TableSink};
 
 use super::connector::{AnyConnector, TypedConnector};
 use super::relay::{self, RelaySupport};
+use super::tables::{self, TableReader};
 use crate::commands::init::create::{SqlTableCreator, TableCreator};
 use crate::commands::reset_rows::{RowDeleter, TableRowDeleter};
 use crate::commands::verify::{self, Verifier};
@@ -25,6 +26,8 @@ pub(crate) struct RegistryEntry {
     pub(super) offline: Option<fn() -> &'static dyn OfflineConnector>,
     /// Runs the DDL of `init --create`.
     pub(super) table_creator: Option<Box<dyn TableCreator>>,
+    /// Reads the tables that exist, for `init` and for the DDL that `check` prints.
+    pub(super) table_reader: Option<TableReader>,
     pub(crate) verifier: Option<Verifier>,
     pub(super) row_deleter: Option<Box<dyn RowDeleter>>,
     pub(super) relay: Option<RelaySupport>,
@@ -39,6 +42,7 @@ impl RegistryEntry {
             connector: Box::new(TypedConnector::<S, K> { config: None }),
             offline: None,
             table_creator: None,
+            table_reader: None,
             verifier: None,
             row_deleter: None,
             relay: None,
@@ -60,6 +64,7 @@ impl RegistryEntry {
         Self {
             offline: Some(offline),
             table_creator: Some(Box::new(SqlTableCreator::<D::Store>(PhantomData))),
+            table_reader: Some(|sink, topics| Box::pin(tables::read_tables::<D>(sink, topics))),
             verifier: Some(|context, sink, arguments| {
                 Box::pin(verify::verify_tables::<D>(context, sink, arguments))
             }),
@@ -83,6 +88,7 @@ impl RegistryEntry {
     pub(crate) fn inherit(&mut self, bundled: Self) {
         let is_same_sink = self.connector.sink_type() == bundled.connector.sink_type();
         self.verifier = bundled.verifier.filter(|_| is_same_sink);
+        self.table_reader = bundled.table_reader.filter(|_| is_same_sink);
         self.offline = bundled.offline;
         self.table_creator = bundled.table_creator;
         self.has_columns = bundled.has_columns;

@@ -1,15 +1,42 @@
 //! Looks up the abilities that only the connectors with SQL tables have.
 
-use oncesink::Record;
+use std::sync::Arc;
+
+use futures_util::future::LocalBoxFuture;
 use oncesink::config::{SinkKind, SinkSection};
 use oncesink::plan::ConfiguredTableMappings;
-use oncesink::plan::dry::{DeclaredTable, DryRun, OfflineConnector};
+use oncesink::plan::dry::{DdlPlan, DeclaredTable, DryRun, OfflineConnector, read_ddl_plan};
+use oncesink::store::Store;
+use oncesink::verify::VerifiableDatabase;
+use oncesink::{Failure, OperableStore, Record, SinkError, Statements};
 
 use super::ConnectorRegistry;
 use crate::commands::init::create::TableCreator;
 use crate::exit::CliError;
 
+type PlanResult = Result<Box<dyn DdlPlan>, SinkError>;
+
+pub(super) type TableReader = for<'s> fn(&'s SinkSection, &'s [Arc<str>]) -> LocalBoxFuture<'s, PlanResult>;
+
+/// Reads the tables of some topics in a transaction that is rolled back.
+pub(super) async fn read_tables<D>(sink: &SinkSection, topics: &[Arc<str>]) -> PlanResult
+where
+    D: VerifiableDatabase<Store: OperableStore>,
+{
+    let config = sink.sink_config().map_err(|error| Failure::configuration(error.to_string()))?;
+    let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
+    let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+    let plan = read_ddl_plan::<D>(config, topics, &mut tx).await;
+    store.rollback(tx).await;
+    plan
+}
+
 impl ConnectorRegistry {
+    /// Reads the tables of some topics. Returns `None` unless the sink is a bundled sink for SQL tables.
+    pub(crate) async fn ddl_plan(&self, sink: &SinkSection, topics: &[Arc<str>]) -> Option<PlanResult> {
+        Some(self.sink_entry(sink)?.table_reader?(sink, topics).await)
+    }
+
     /// Returns the descriptions of the connectors that write to SQL tables.
     pub(crate) fn table_kinds(&self) -> impl Iterator<Item = SinkKind> {
         self.entries.iter().filter(|entry| entry.offline.is_some()).map(|entry| entry.connector.kind())
@@ -42,9 +69,7 @@ impl ConnectorRegistry {
             topic,
             records,
         );
-        trial.map_err(|why| {
-            CliError::configuration(oncesink::Failure::fatal(why).of_sink(&sink.name).to_string())
-        })
+        trial.map_err(|why| CliError::configuration(Failure::fatal(why).of_sink(&sink.name).to_string()))
     }
 }
 

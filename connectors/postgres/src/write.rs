@@ -183,18 +183,16 @@ fn mid_copy(error: SinkError) -> SinkError {
 /// fix.
 const NOT_READY: &str = "55000";
 
-/// Converts a database error, and adds the operation and the objects that the server names. The DETAIL field
-/// is left out, because it quotes values.
+/// Converts a database error, and adds the operation.
 pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkError {
     let answered = error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
-    let concerned = answered.map(|error| concerned(error.table(), error.column(), error.constraint()));
     let advice = answered.and_then(advice);
     // A parameter has a type that was dropped. The server does not translate this message.
     let lacks_type =
         answered.is_some_and(|error| error.message().starts_with("cache lookup failed for type"));
     match SinkError::from(error) {
         SinkError::Failed(failure) => {
-            let doing = format!("{doing} {}{}", table.display(), concerned.unwrap_or_default());
+            let doing = format!("{doing} {}", table.display());
             let mut failure = failure.context(&doing);
             if lacks_type || failure.sql_state.as_deref() == Some(NOT_READY) {
                 failure.class = Class::StaleCatalog;
@@ -211,14 +209,6 @@ fn advice(error: &PgDatabaseError) -> Option<String> {
     let of_table = ["55", "0A"].iter().any(|class| error.code().starts_with(class));
     let is_raised = error.routine() == Some("exec_stmt_raise");
     error.hint().filter(|_| of_table && !is_raised).map(|hint| format!(". {hint}"))
-}
-
-/// Lists the objects that an error names, in parentheses.
-fn concerned(table: Option<&str>, column: Option<&str>, constraint: Option<&str>) -> String {
-    let parts = [("table", table), ("column", column), ("constraint", constraint)];
-    let named: Vec<_> =
-        parts.iter().filter_map(|(what, name)| name.map(|name| format!("{what} {name}"))).collect();
-    if named.is_empty() { String::new() } else { format!(" ({})", named.join(", ")) }
 }
 
 /// Fails if any table has a different fingerprint now. We hold locks that block ALTER by this point, so these

@@ -13,11 +13,16 @@ use crate::exit::CliError;
 pub(super) fn must_be_new(paths: &[&Path]) -> Result<(), CliError> {
     match paths.iter().find(|path| path.symlink_metadata().is_ok()) {
         Some(path) => Err(CliError::refused(format!(
-            "{} already exists. Move it, or specify another file with --config",
-            path.display()
+            "{} already exists. Move it, or specify another file with --config. {}",
+            path.display(),
+            how_to_add_a_topic()
         ))),
         None => Ok(()),
     }
+}
+
+fn how_to_add_a_topic() -> String {
+    format!("To add a topic, list it in topics, and {} prints its CREATE TABLE statement", command("check"))
 }
 
 /// The files that an earlier run wrote for the user to review.
@@ -31,24 +36,37 @@ impl ExistingInitFiles {
         self.config.contains("session_time_zone")
     }
 
+    /// Returns the consumer group of a sink in the file.
+    pub(super) fn group(&self, sink: &str) -> Option<String> {
+        let file: toml::Table = self.config.parse().ok()?;
+        Some(file.get("sinks")?.get(sink)?.get("group")?.as_str()?.to_owned())
+    }
+
     /// Returns `None` unless both files can be read.
     pub(super) fn read(config: &Path, sql: &Path) -> Option<Self> {
         Some(Self { config: read_to_string(config).ok()?, sql: read_to_string(sql).ok()? })
     }
 
     /// Refuses a configuration that this run would not write, because its tables may belong in another
-    /// database. Lines of comments are ignored, since their notes change with the sample.
-    pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), CliError> {
-        let is_option = |line: &&str| !line.is_empty() && !line.starts_with('#');
-        if self.config.lines().filter(is_option).eq(config.lines().filter(is_option)) {
+    /// database. Lines of comments are ignored, since their notes change with the sample. With `only_sink`, so
+    /// are the table mappings.
+    pub(super) fn must_match(&self, path: &Path, config: &str, only_sink: bool) -> Result<(), CliError> {
+        let options = |text: &str| {
+            let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+            let compared =
+                lines.take_while(|line| !(only_sink && line.starts_with('[') && line.contains(".tables.")));
+            Vec::from_iter(compared.map(str::to_owned))
+        };
+        if options(&self.config) == options(config) {
             return Ok(());
         }
         Err(CliError::refused(format!(
             "{} already exists, and differs from what this command would write. To keep it, run {} in the \
-             database and then {}. To start again, remove both files",
+             database and then {}. To start again, remove both files. {}",
             path.display(),
             super::tables_beside(path).display(),
-            command("migrate")
+            command("migrate"),
+            how_to_add_a_topic()
         )))
     }
 }

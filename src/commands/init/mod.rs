@@ -5,6 +5,7 @@
 
 pub(crate) mod create;
 mod files;
+mod group;
 mod replica;
 pub(crate) mod target;
 mod topics;
@@ -52,9 +53,19 @@ pub(crate) struct InitArgs {
     #[arg(long)]
     snake_case: bool,
 
-    /// Add the columns kafka_partition and kafka_offset, which trace each row to its record
+    /// Add the columns kafka_partition and kafka_offset, which trace each row to its record, even to the copy of
+    /// a source table. Other new tables get them by default
     #[arg(long)]
     offsets: bool,
+
+    /// Leave out the columns kafka_partition and kafka_offset
+    #[arg(long, conflicts_with = "offsets")]
+    no_offsets: bool,
+
+    /// The names of the values in a line of CSV, separated by commas. The default is the names in a header line,
+    /// or column_1, column_2 and so on
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    csv_fields: Vec<String>,
 
     /// Also create the target tables and the offsets table. Without this flag, init changes nothing in
     /// the database, and works even if it is unreachable. To review the SQL first, run `init` without this flag,
@@ -91,11 +102,33 @@ pub(crate) fn run(
         .filter(|(name, _)| !name.starts_with("ONCESINK_SINKS__") && !name.starts_with("ONCESINK_RELAYS__"))
         .collect();
     let read = |topics: &[SampledTopic]| {
-        Config::parse(&configuration(init, &target.given, topics), "the new file", &environment, known)
+        Config::parse(
+            &configuration(init, &target.given, "oncesink-init", topics),
+            "the new file",
+            &environment,
+            known,
+        )
     };
 
     let (mut topics, mut lines) =
         runtime.block_on(topics::sample_and_propose(registry, &read(&[])?, init))?;
+    let first_draft = read(&topics)?;
+    let sink = &first_draft.sinks[0];
+    let names = Vec::from_iter(topics.iter().map(|topic| topic.name.clone()));
+    let tables = runtime.block_on(registry.ddl_plan(sink, &names));
+    let existing_tables = match &tables {
+        Some(Ok(tables)) => {
+            topics::fit_to_existing_tables(&mut topics, &**tables, registry.offline(sink)?, init)?
+        }
+        _ => 0,
+    };
+    let (group, group_hint) = match earlier.as_ref().and_then(|earlier| earlier.group(&sink.name)) {
+        Some(group) => (group, None),
+        None => {
+            let is_new = init.create || (existing_tables == 0 && matches!(tables, Some(Ok(_))));
+            runtime.block_on(group::choose(registry, sink, is_new))
+        }
+    };
     let config = read(&topics)?;
     topics.iter_mut().try_for_each(|topic| note_bad_records(registry, &config.sinks[0], topic))?;
     let existing = runtime.block_on(ExistingCopies::read(registry, &config.sinks[0], &topics))?;
@@ -116,11 +149,12 @@ pub(crate) fn run(
     if init.create && earlier.as_ref().is_none_or(|earlier| earlier.sql == offline_sql) {
         added_keys = runtime.block_on(create::add_required_keys(registry, &config.sinks[0], &mut topics))?;
     }
-    let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &topics));
+    let text = format!("{}{}", schema::DIRECTIVE, configuration(init, &target.written, &group, &topics));
     let mut files = NewFilesGuard::default();
     let mut scripts: Vec<DdlScript<'_>> = topics.iter().map(DdlScript::from_topic).collect();
     if let Some(earlier) = &earlier {
-        earlier.must_match(path, &text)?;
+        // A file with the default group may come from an older version, which proposed other mappings.
+        earlier.must_match(path, &text, group == group::default_name(sink))?;
         if earlier.sql != offline_sql {
             scripts = vec![DdlScript::from_file(&sql_path, &earlier.sql)];
         }
@@ -138,7 +172,9 @@ pub(crate) fn run(
     // With --create, the tables that could not be inspected have just been created.
     hints.extend(existing.hints.into_iter().filter(|_| !init.create || existing.needs_replica_mode));
     hints.extend(zone_hint);
-    let next = next_steps(init, &target, (existing.count < topics.len()).then_some(&sql_path));
+    hints.extend(group_hint);
+    let next =
+        next_steps(init, &target, (existing_tables.max(existing.count) < topics.len()).then_some(&sql_path));
     let (path, sql_path) = (path.display().to_string(), sql_path.display().to_string());
     let summaries: Vec<_> = topics.iter().map(SampledTopic::json).collect();
     let result = json!({ "config": path, "tables": sql_path, "topics": summaries, "left_out": lines, "created": created, "hints": hints, "source_settings": source_settings, "next": next });
@@ -155,13 +191,9 @@ pub(crate) fn run(
 
 /// Suggests the flags that would have changed the proposal.
 fn hints(init: &InitArgs, topics: &[SampledTopic]) -> Vec<String> {
-    let mut proposals = topics.iter().map(|topic| &topic.proposal);
-    let camel_case = proposals.clone().find_map(|proposal| proposal.camel_case.as_deref());
+    let camel_case = topics.iter().find_map(|topic| topic.proposal.camel_case.as_deref());
     let snake_case = camel_case.filter(|_| !init.snake_case).map(|name| {
         format!("columns such as {} keep their capital letters; --snake-case avoids that", toml_string(name))
-    });
-    let offsets = (!init.offsets && proposals.any(|proposal| proposal.appends)).then(|| {
-        "--offsets stores the partition and offset of each record, which reset --delete-rows needs".to_owned()
     });
     let pattern = init.topics.iter().find(|topic| topic.starts_with('^')).map(|pattern| {
         format!(
@@ -170,7 +202,7 @@ fn hints(init: &InitArgs, topics: &[SampledTopic]) -> Vec<String> {
             toml_string(pattern)
         )
     });
-    snake_case.into_iter().chain(offsets).chain(pattern).collect()
+    snake_case.into_iter().chain(pattern).collect()
 }
 
 /// `sql` is the file with the table definitions, unless all tables exist.
@@ -219,10 +251,11 @@ const SQL_HEAD: &str = "\
 
 /// Returns the text of the configuration file. Without topics, it is only good for connecting to Kafka and
 /// the database.
-fn configuration(init: &InitArgs, target: &str, topics: &[SampledTopic]) -> String {
+fn configuration(init: &InitArgs, target: &str, group: &str, topics: &[SampledTopic]) -> String {
     let name = topics.first().map_or("init", |topic| &topic.proposal.table);
     let listed: Vec<String> = topics.iter().map(|topic| toml_string(&topic.name)).collect();
     let listed = if listed.is_empty() { "\"^.*\"".to_owned() } else { listed.join(", ") };
+    let group = toml_string(group);
     let brokers = toml_string(&init.brokers);
     let registry: String = init
         .registry
@@ -238,7 +271,7 @@ brokers = {brokers}
 topics = [{listed}]
 target = {target}
 # Every database that reads these topics needs its own consumer group.
-group = \"oncesink-{name}\"
+group = {group}
 start = \"earliest\"          # used until an offset is stored; or \"latest\", or a timestamp
 on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the record and continues
 "

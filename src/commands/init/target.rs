@@ -77,7 +77,7 @@ impl TargetOption {
 
 /// Removes the password from a URL, where it can follow the user name or be a query parameter. A `${env:...}`
 /// or `${file:...}` reference is kept.
-fn without_password(url: &str) -> String {
+pub(super) fn without_password(url: &str) -> String {
     let is_secret = |text: &str| {
         !((text.starts_with("${env:") || text.starts_with("${file:"))
             && text.find('}') == Some(text.len() - 1))

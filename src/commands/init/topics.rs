@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use oncesink::config::{Config, KafkaSection};
 use oncesink::kafka::Monitor;
-use oncesink::plan::dry::{ProposalRequest, TableProposal};
+use oncesink::plan::dry::{DdlPlan, OfflineConnector, ProposalRequest, TableProposal};
 use oncesink::{Part, Record, Topics};
 use serde_json::{Value, json};
 
@@ -58,7 +58,7 @@ pub(super) async fn sample_and_propose(
     config: &Config,
     init: &InitArgs,
 ) -> Result<(Vec<SampledTopic>, Vec<String>), CliError> {
-    let InitArgs { topics: ref asked, snake_case, offsets, .. } = *init;
+    let asked = &init.topics;
     let (kafka, sink) = (&config.kafka, &config.sinks[0]);
     let (monitor, dry) = (cluster::monitor(kafka)?, registry.offline(sink)?);
     let (mut topics, mut left_out, mut taken) = (Vec::new(), Vec::new(), Vec::new());
@@ -80,8 +80,7 @@ pub(super) async fn sample_and_propose(
                 Err("its records refer to schemas in a schema registry; add --registry URL".to_owned())
             }
             _ => {
-                let request =
-                    ProposalRequest { topic: &name, taken: &taken, ledger: None, snake_case, offsets };
+                let request = request(init, &name, &taken);
                 let propose = || dry.propose(&request, &records);
                 sink.schemas
                     .answer(&records, propose)
@@ -101,10 +100,41 @@ pub(super) async fn sample_and_propose(
         }
     }
     if topics.is_empty() {
-        left_out.insert(0, format!("kafka {}: found no topic with JSON objects", kafka.brokers()));
+        left_out.insert(0, format!("kafka {}: found no topic with JSON objects or CSV", kafka.brokers()));
         return Err(CliError::preflight(left_out.join("\n")));
     }
     Ok((topics, left_out))
+}
+
+fn request<'r>(init: &'r InitArgs, topic: &'r str, taken: &'r [String]) -> ProposalRequest<'r> {
+    ProposalRequest {
+        topic,
+        taken,
+        snake_case: init.snake_case,
+        offsets: (init.offsets || init.no_offsets).then_some(init.offsets),
+        csv_fields: &init.csv_fields,
+        ..ProposalRequest::default()
+    }
+}
+
+/// Proposes the mappings again for the tables that exist, so that they need no column that `init` only adds as a
+/// convenience. Returns the number of these tables.
+pub(super) fn fit_to_existing_tables(
+    topics: &mut [SampledTopic],
+    tables: &dyn DdlPlan,
+    connector: &dyn OfflineConnector,
+    init: &InitArgs,
+) -> Result<usize, CliError> {
+    let names = Vec::from_iter(topics.iter().map(|topic| topic.proposal.table.clone()));
+    let mut count = 0;
+    for (nth, topic) in topics.iter_mut().enumerate() {
+        let Some(columns) = tables.columns(&names[nth]) else { continue };
+        let request =
+            ProposalRequest { existing_columns: Some(&columns), ..request(init, &topic.name, &names[..nth]) };
+        topic.proposal = connector.propose(&request, &topic.records()).map_err(CliError::preflight)?;
+        count += 1;
+    }
+    Ok(count)
 }
 
 async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Result<Vec<Arc<str>>, CliError> {

@@ -31,7 +31,7 @@ async fn landed(home: &impl TestDatabase, records: impl IntoIterator<Item = Reco
             "oncesink run",
         )
         .await;
-    assert!(!kafka.has_group(&format!("oncesink-{topic}")).await);
+    assert!(!kafka.has_group(&super::next_day::group(&folder)).await);
     let checked = folder.says("oncesink check", 0, "sampled").await;
     assert!(!checked.contains("WARN"), "{checked}");
     folder.says("oncesink run --until-end", 0, "").await;
@@ -48,8 +48,11 @@ async fn odd_names_and_values_arrive_whole<H: TestDatabase>() {
         ("at", "\"2026-11-30T12:00:00.123456789Z\"", "at", "2026-11-30T12:00:00.123456789Z"),
         ("a\\\"`); --", "\"é😀\"", "a\"\"`); --", "é😀"),
         ("two\\nlines", "1", "two_lines", "1"),
-        ("c", "{\"${env:HOME}\":2,\"a.b\":{\"id\":3}}", "c_env_HOME", "2"),
-        ("c_a_b_id", "4", "c_a_b_id_2", "3"),
+        ("${env:HOME}\\t", "2", "env_HOME", "2"),
+        ("c", "{\"${env:HOME}\":2}", "c_${env:HOME}", "2"),
+        // An object stays whole if one of its fields would get the name of another field.
+        ("d", "{\"a\":{\"id\":3}}", "d_a", "{\"id\":3}"),
+        ("d_a_id", "4", "d_a_id", "4"),
         ("l.ist", "[13.404954000000043]", "l.ist", "[13.404954000000043]"),
         ("mixed", "\"1\"", "mixed", "\"1\""),
         (&long, "5", &long[..58], "5"),

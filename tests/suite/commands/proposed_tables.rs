@@ -47,7 +47,7 @@ async fn a_schema_gives_the_same_table_everywhere<H: TestDatabase>() {
     folder.says(&format!("{init} --offsets"), 0, "wrote").await;
     let proposed = statements(&folder.read("oncesink.sql"));
     if H::KIND == "postgres" {
-        let columns = r#""id" uuid,"amount" numeric(12,2),"tags" text[],"absent" integer,"weight" real,"#;
+        let columns = r#""id" uuid,"amount" numeric(12,2),"tags" text[],"absent" integer,"buyer_age" smallint,"weight" real,"#;
         assert!(proposed[0].contains(columns), "{proposed:?}");
     }
     assert_eq!(statements(&folder.says("oncesink preview --ddl", 0, "").await), proposed);
@@ -72,7 +72,7 @@ async fn snake_case_and_offsets_are_offered<H: TestDatabase>() {
     let home = H::make("same").await;
     let (topic, init) = topic_with(&home, &[value]).await;
     let said = Folder::new().says(&init, 0, "--snake-case").await;
-    assert!(said.contains("--offsets") && said.contains("as = \"epoch-ms\""), "{said}");
+    assert!(said.contains("as = \"epoch-ms\""), "{said}");
 
     let (folder, init) = (Folder::with_password_of(home.url()), format!("{init} --snake-case --offsets"));
     let said = folder.says(&init, 0, "wrote").await;
@@ -85,7 +85,7 @@ async fn snake_case_and_offsets_are_offered<H: TestDatabase>() {
 
     // With --create, the same command runs the reviewed file, and another command is refused.
     folder.write("oncesink.sql", folder.read("oncesink.sql") + "CREATE TABLE reviewed (n integer);\n");
-    folder.says(&format!("{} --create", init.replace(" --offsets", "")), 1, "differs from").await;
+    folder.says(&format!("{} --create", init.replace("--offsets", "--no-offsets")), 1, "differs from").await;
     folder.says(&format!("{init} --create"), 0, "ran oncesink.sql").await;
     assert_eq!(home.count("reviewed").await, 0);
     folder.says("oncesink run --until-end", 0, "").await;

@@ -20,7 +20,8 @@ async fn an_unknown_field_is_an_error_by_default() {
              or set names = \"ignore-case\")"
         )
     );
-    assert_eq!(bad[1].message, format!(r#"field "no\"pe" has no column in {schema}.t"#));
+    let expected = format!(r#"field "no\"pe" has no column in {schema}.t (oncesink check prints "#);
+    assert!(bad[1].message.starts_with(&expected), "{}", bad[1]);
     assert_eq!(bad[0].reason, Reason::UnknownField);
     assert_eq!(bad[2].reason, Reason::InvalidJson);
     assert!(!bad[2].message.contains("1234"), "a text without a value is no name: {}", bad[2].message);

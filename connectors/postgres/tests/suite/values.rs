@@ -64,7 +64,8 @@ async fn what_would_be_altered_is_bad() {
     assert_eq!(
         bad[9].message,
         format!(
-            "field \"amount\": a string that is not a number does not fit column {schema}.t.amount numeric(12,2)"
+            "field \"amount\": a string that is not a number does not fit column {schema}.t.amount numeric(12,2). \
+             To widen the column: ALTER TABLE \"{schema}\".\"t\" ALTER COLUMN \"amount\" TYPE text"
         )
     );
     assert_eq!(fixture.schema.count("t").await, 0);
@@ -102,11 +103,8 @@ async fn what_only_the_server_can_refuse_is_its_error_with_the_names() {
     {
         let failure = crate::fixture::failure(fixture.put("{}", &values).await.unwrap_err());
         assert_eq!(failure.sql_state.as_deref(), Some(state));
-        assert!(
-            failure.message.contains(&format!("INSERT INTO {}.t (table t", fixture.schema.name())),
-            "{failure}"
-        );
-        assert!(failure.message.contains(&format!("constraint {name}")), "{failure}");
+        assert!(failure.message.contains(&format!("INSERT INTO {}.t: ", fixture.schema.name())), "{failure}");
+        assert_eq!(failure.message.matches(&format!("constraint {name}")).count(), 1, "{failure}");
         assert!(failure.session_alive);
     }
     let many = vec![r#"{"n":1}"#; 300];

@@ -60,6 +60,7 @@ impl ColumnOptions {
             ValueInterpretation::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
         self.conversion = match name {
             "big-endian" => Some(ValueConversion::BigEndian),
+            "json" => Some(ValueConversion::Json),
             "number" => Some(ValueConversion::Number),
             "time" => Some(ValueConversion::Time),
             "time-array" => Some(ValueConversion::TimeArray),
@@ -81,6 +82,7 @@ impl ColumnOptions {
             "time-array",
             "date",
             "unsigned",
+            "json",
         ]);
         let names: Vec<String> = names.map(|name| format!("{name:?}")).collect();
         Err(format!("unknown as = {name:?}; expected one of: {}", names.join(", ")))

@@ -16,6 +16,7 @@ use crate::config::template::{PlaceholderValues, TableName};
 use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::text::TextFormat;
 use crate::table::mode::Mode;
+use crate::value::{ValueInterpretation, Zone};
 
 /// One table mapping, which says where some records of a topic go and how they are written. It has the
 /// options of [`TableConfig`] and those that only a configuration file can set.
@@ -49,6 +50,8 @@ pub struct TableMappingSection {
     pub(crate) convert_like: Option<JdbcSink>,
     /// Whether a null becomes the default that the record's schema gives its field.
     pub(crate) schema_defaults: bool,
+    /// `connector_zone`: the zone in which the sink of `convert_like` sent its times.
+    pub(crate) connector_zone: Option<Zone>,
     pub(crate) newer: Option<Located<String>>,
     pub(crate) sql: Option<Located<String>>,
     /// Whether a custom `UPDATE` statement is allowed to match no row.
@@ -122,6 +125,20 @@ impl TableMappingSection {
         let renamed = &RegexRouter::rename(&self.routers, topic);
         let topic = PlaceholderValues { original: topic, renamed, pattern: self.pattern.as_ref() };
         topic.expand(self.config.table.as_deref().unwrap_or("${topic}"))
+    }
+
+    /// Returns the column in `unknown_fields = "column:..."`.
+    pub(crate) fn column_for_unknown_fields(&self) -> Option<&String> {
+        match &self.config.unknown_fields {
+            UnknownFields::Column(name) => Some(name),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a column has the option `as = "json-text"`.
+    pub(crate) fn stores_json_text(&self, column: &str) -> bool {
+        let reading = self.columns.get(column).and_then(|options| options.value.reading);
+        reading == Some(ValueInterpretation::JsonText)
     }
 
     /// Replaces each column name that the options mention.

@@ -53,6 +53,8 @@ pub(crate) struct ColumnConverter {
     pub(crate) rounds: bool,
     /// The writer that `convert_like` names. The option `as` takes precedence over it.
     pub(crate) jdbc: Option<JdbcWriter>,
+    /// The zone in which that writer sends its times, if the configuration names one.
+    pub(crate) connector_zone: Option<Zone>,
     pub(crate) timestamp_converter: Option<Box<TimestampConverter>>,
     /// The suffix of an instant that is written as text.
     utc_suffix: &'static str,
@@ -163,6 +165,7 @@ impl ColumnConverter {
             nulls_non_finite,
             rounds: false,
             jdbc: None,
+            connector_zone: None,
             timestamp_converter: None,
             utc_suffix: "Z",
             session_zone: None,
@@ -374,6 +377,9 @@ impl ColumnConverter {
         match (self.conversion, schema.map_or(&Encoding::Plain, |schema| &schema.encoding)) {
             (Some(ValueConversion::Decimal(scale)), Encoding::Plain | Encoding::Bytes) => {
                 self.decode(value, &Encoding::Decimal(scale), arena)
+            }
+            (Some(ValueConversion::Json), Encoding::Plain) if value.is_string() => {
+                self.decode(value, &Encoding::Json, arena)
             }
             (Some(ValueConversion::Number), Encoding::Plain) => number_from_text(arena.json(value), arena),
             (Some(ValueConversion::Unsigned), Encoding::Plain) => match value.as_i64() {

@@ -10,6 +10,8 @@ pub(crate) enum ValueConversion {
     BigEndian,
     /// Reads a string as the base64 of an unscaled decimal with this scale.
     Decimal(i32),
+    /// Reads a string as a JSON document.
+    Json,
     /// Reads a string as a number.
     Number,
     /// Reads a string as a time. This is for statement parameters whose type the database does not report.

@@ -26,7 +26,7 @@ impl<T: Table> TableFactory<T> {
         table: Arc<T>,
     ) -> Result<TableRoute<T>, String> {
         let mut mapping = Mapping::of(section, table)?;
-        mapping.table_factory = mapping.section.manages().then_some(self);
+        mapping.table_factory = Some(self);
         Ok(TableRoute::Write(Box::new(mapping)))
     }
 

@@ -11,13 +11,13 @@ use oncesink_engine::names;
 use super::sql::{NewColumn, TableLayout};
 use crate::config::TableMappingSection;
 use crate::config::naming::FieldNaming;
-use crate::config::table_config::UnknownFields;
 use crate::config::{ColumnOptions, FieldPath, WriteMode};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::dialect::types::ColumnType;
+use crate::map::flatten::RowFlattener;
 use crate::map::projection::Projection;
 use crate::table::column::Column;
 use crate::table::mode::Mode;
@@ -29,6 +29,12 @@ use oncesink_engine::path::Path;
 const COLUMNS_MAX: usize = 2000;
 /// The maximum length in bytes of a field name for which a column is created. No real name is this long.
 const NAME_MAX: usize = 1000;
+
+/// Returns whether the fields of a sampled object should get columns. The depth of a top-level field is 1. In a
+/// deep or wide object, the names are probably data.
+pub(crate) fn is_worth_flattening(depth: usize, fields: usize) -> bool {
+    depth < 3 && (1..=20).contains(&fields)
+}
 
 /// Chooses the type for sampled values. The flag says that they are a column's values in change events.
 pub(super) type TypeInference<'s> = &'s dyn Fn(&[JsonNode<'_>], bool) -> TypeAndIsArray;
@@ -44,6 +50,8 @@ pub(super) struct ColumnTypeEvidence<'s> {
     pub(super) keys: Vec<JsonNode<'s>>,
     /// The fields of a row that go to a column with another name, or to another table.
     pub(super) elsewhere: Projection,
+    /// Knows the objects that are already flattened into an existing table.
+    pub(super) flattener: Option<&'s RowFlattener>,
     pub(super) by_value: Option<TypeInference<'s>>,
 }
 
@@ -56,14 +64,15 @@ impl<'s> ColumnTypeEvidence<'s> {
         let (key, own) = (self.key()?, self.field_columns(&|_| false)?);
         let by_name = own.iter().filter(|_| config.by_name != Some(false)).map(|column| &column.name);
         let soft = section.soft.as_ref().map(|name| &name.value);
-        let rest = if let UnknownFields::Column(name) = &config.unknown_fields { Some(name) } else { None };
+        let rest = section.column_for_unknown_fields();
+        let configured = section.columns.keys().filter(|name| rest != Some(*name));
         let mut layout = TableLayout {
             columns: Vec::new(),
             key: key.len(),
             is_shared: section.write_mode == WriteMode::Replace,
         };
         let mut placed = HashSet::new();
-        for name in key.iter().chain(by_name).chain(section.columns.keys()).chain(soft).chain(rest) {
+        for name in key.iter().chain(by_name).chain(configured).chain(soft).chain(rest) {
             if !placed.insert(name) {
                 continue;
             }
@@ -77,7 +86,7 @@ impl<'s> ColumnTypeEvidence<'s> {
                     Some((ColumnType::Text, false))
                 }
                 _ if soft == Some(name) => Some((ColumnType::Boolean, false)),
-                _ if rest == Some(name) => Some((ColumnType::Json, false)),
+                _ if rest == Some(name) && !section.stores_json_text(name) => Some((ColumnType::Json, false)),
                 Some(keys) => self.configured_type(&keys.value, field),
                 None => field,
             };
@@ -111,11 +120,11 @@ impl<'s> ColumnTypeEvidence<'s> {
         let mut waiting: Vec<_> = top
             .into_iter()
             .rev()
-            .map(|(name, nodes)| (below(Some(&self.elsewhere), &name), name, nodes))
+            .map(|(name, nodes)| (below(Some(&self.elsewhere), &name), name, nodes, 1))
             .collect();
         let mut columns = Vec::new();
         for _ in 0..=COLUMNS_MAX {
-            let Some((used, name, nodes)) = waiting.pop() else { return Ok(columns) };
+            let Some((used, name, nodes, depth)) = waiting.pop() else { return Ok(columns) };
             let is_excluded = self.section.excluded.contains(&name);
             if !is_name(&name) || is_excluded || there(&name) || self.covers(used, &nodes) {
                 continue;
@@ -123,18 +132,19 @@ impl<'s> ColumnTypeEvidence<'s> {
             let (inner, naming) = (self.fields(&nodes), self.section.naming);
             let column_name = naming.column_name(&name);
             let is_its_column = |column: &String| naming.column_name(column) == column_name;
+            let is_open = self.flattener.is_some_and(|flattener| flattener.opens(&name));
+            let may_open = nodes.iter().all(|node| node.schema.is_some())
+                || (nodes.iter().all(|node| node.raw == "null" || node.raw.starts_with('{'))
+                    && (is_open || is_worth_flattening(depth, inner.len())));
             match self
                 .section
                 .flatten
                 .as_ref()
-                .filter(|_| !inner.is_empty() && !self.section.columns.keys().any(is_its_column))
+                .filter(|_| may_open && !inner.is_empty() && !self.section.columns.keys().any(is_its_column))
             {
-                Some(joint) => waiting.extend(
-                    inner
-                        .into_iter()
-                        .rev()
-                        .map(|(inner, nodes)| (below(used, &inner), format!("{name}{joint}{inner}"), nodes)),
-                ),
+                Some(joint) => waiting.extend(inner.into_iter().rev().map(|(inner, nodes)| {
+                    (below(used, &inner), format!("{name}{joint}{inner}"), nodes, depth + 1)
+                })),
                 // Two fields with the same flattened name get one column, and their record is rejected when
                 // it is written.
                 None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}
@@ -256,6 +266,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             ) => ColumnType::Bytes,
             (_, Some(ValueConversion::BigEndian), _) => ColumnType::Integer,
             (_, Some(ValueConversion::Decimal(scale)), _) => ColumnType::Scaled(None, scale),
+            (_, Some(ValueConversion::Json), _) => ColumnType::Json,
             (_, Some(ValueConversion::Unsigned), _) => ColumnType::Uint64,
             (_, Some(ValueConversion::Number), _) => ColumnType::AnyDecimal,
             // A sum needs a wider type than its amounts.

@@ -44,6 +44,17 @@ pub(super) fn refusal(
     Some(why + "; list other key columns with key = [\"...\"], or create the table yourself")
 }
 
+/// Returns the [`refusal`] as a line of SQL comment, or an empty text.
+pub(super) fn refusal_comment(
+    layout: &TableLayout,
+    table: Option<&TableName>,
+    existing: &[&str],
+    dialect: &SqlDialect,
+) -> String {
+    let refusal = refusal(layout, table, existing, dialect);
+    refusal.map(|why| format!("-- This statement will not work: {why}.\n")).unwrap_or_default()
+}
+
 /// Checks the rules for all names.
 fn name_error(name: &str, dialect: &SqlDialect) -> Option<String> {
     let why = (dialect.names.error)(name)?;

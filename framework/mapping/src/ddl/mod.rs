@@ -5,9 +5,10 @@
 //! module must not change or drop an existing column, or use a database.
 
 mod absent;
-mod columns;
+pub(crate) mod columns;
 pub(crate) mod generated_key;
 pub(crate) mod limits;
+pub(crate) mod needed;
 mod sample;
 pub(crate) mod sql;
 mod types;
@@ -82,7 +83,7 @@ impl<T: Table> TopicMappings<T> {
         refusal: &mut Option<Failure>,
     ) -> Option<(usize, TableAlteration, Self)> {
         let topic = self.topic(records.first()?.topic()).ok()?;
-        let table_factory = topic.mappings().find_map(|mapping| mapping.table_factory)?;
+        let table_factory = topic.mappings().find(|mapping| mapping.section.manages())?.table_factory?;
         let arena = RecordArena::default();
         let (mut router, mut seen) = (RecordRouter::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
@@ -239,6 +240,7 @@ fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnTypeEvidence<'_> {
         values: Vec::new(),
         keys: Vec::new(),
         elsewhere,
+        flattener: mapping.flatten.as_ref(),
         by_value: None,
     }
 }

@@ -3,13 +3,14 @@
 
 use oncesink_engine::Record;
 
+use super::sql::TableLayout;
 use super::{column_inputs, limits};
 use crate::batch::encode::TopicMappings;
-use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableSinkConfig, WriteMode};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
+use crate::decode::text::TextFormat;
 use crate::map::mapping::Mapping;
 use crate::route::step::RowAction;
 use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
@@ -17,6 +18,12 @@ use crate::table::column::Table;
 
 const SAMPLED: &str =
     "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
+
+/// The table that a sample suggests for a mapping.
+pub(super) struct SampledLayout {
+    pub(super) layout: TableLayout,
+    lacks_schema: bool,
+}
 
 impl<T: Table> TableFactory<T> {
     /// See [`OfflineConnector::ddl`](crate::offline::OfflineConnector::ddl).
@@ -26,6 +33,27 @@ impl<T: Table> TableFactory<T> {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<Vec<(String, String)>, String> {
+        let mappings = self.without_tables(keys, topic)?;
+        let topic = mappings.topic(topic).map_err(|failure| failure.message)?;
+        let mut tables = Vec::new();
+        for mapping in topic.mappings().filter(|mapping| !mapping.is_statement()) {
+            let Some(name) = &mapping.absent else { continue };
+            let sampled = self.sampled_layout(topic, mapping, records);
+            let sampled = sampled.map_err(|why| format!("table {}: {why}", name.display()))?;
+            let Some(SampledLayout { layout, lacks_schema }) = sampled else { continue };
+            let mut text = limits::refusal_comment(&layout, Some(name), &[], self.dialect);
+            text.extend(lacks_schema.then_some(SAMPLED));
+            tables.push((name.display(), text + &layout.create(name, self.dialect)));
+        }
+        Ok(tables)
+    }
+
+    /// Compiles the table mappings of a topic as if none of their tables existed.
+    pub(super) fn without_tables(
+        self,
+        keys: &ConfiguredTableMappings,
+        topic: &str,
+    ) -> Result<TopicMappings<T>, String> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
             let taker = match section.write_mode {
@@ -36,26 +64,16 @@ impl<T: Table> TableFactory<T> {
         }
         let mut mappings = TopicMappings::default();
         mappings.add_sections(topic, takers);
-        let topic = mappings.topic(topic).map_err(|failure| failure.message)?;
-        let tables = topic.mappings().filter(|mapping| !mapping.is_statement()).filter_map(|mapping| {
-            let name = mapping.absent.as_ref()?;
-            let sql = self.create(topic, mapping, name, records).transpose()?;
-            Some(
-                sql.map(|sql| (name.display(), sql))
-                    .map_err(|why| format!("table {}: {why}", name.display())),
-            )
-        });
-        tables.collect()
+        Ok(mappings)
     }
 
-    /// Returns the `CREATE TABLE` statement for one mapping, or `None` if no record has a row for it.
-    fn create(
+    /// Returns the table for one mapping, or `None` if no record has a row for it.
+    pub(super) fn sampled_layout(
         self,
         topic: &TopicRoutes<T>,
         mapping: &Mapping<T>,
-        name: &TableName,
         records: &[Record<'_>],
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<SampledLayout>, String> {
         let arena = RecordArena::default();
         let by_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium);
         let (mut router, mut inputs, mut bad) =
@@ -82,11 +100,11 @@ impl<T: Table> TableFactory<T> {
                 "no record gives the type of the expression in columns.{column}; create the table yourself"
             ));
         }
-        let layout = inputs.table()?;
-        let refusal = limits::refusal(&layout, Some(name), &[], self.dialect);
-        let mut text: String =
-            refusal.iter().map(|why| format!("-- This statement will not work: {why}.\n")).collect();
-        text.extend(inputs.rows.iter().any(|row| row.schema.is_none()).then_some(SAMPLED));
-        Ok(Some(text + &layout.create(name, self.dialect)))
+        if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
+            csv.add_types(&mut inputs.rows, records, &arena);
+            inputs.values.clone_from(&inputs.rows);
+        }
+        let lacks_schema = inputs.rows.iter().any(|row| row.schema.is_none());
+        Ok(Some(SampledLayout { layout: inputs.table()?, lacks_schema }))
     }
 }

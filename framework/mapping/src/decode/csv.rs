@@ -3,6 +3,8 @@
 //! Invariant: an empty unquoted value is null, and `""` is an empty text. CSV libraries do not distinguish
 //! the two, and they silently repair wrong quotes.
 
+mod sample;
+
 use std::borrow::Cow;
 
 use serde::Deserialize;
@@ -31,8 +33,8 @@ pub(crate) enum CsvHeaderPolicy {
 /// The options of `format = "csv"`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct CsvFormat {
-    fields: Vec<String>,
-    delimiter: char,
+    pub(crate) fields: Vec<String>,
+    pub(crate) delimiter: char,
     pub(crate) header: CsvHeaderPolicy,
     /// An additional text that stands for NULL.
     pub(crate) null: Option<String>,

@@ -1,5 +1,8 @@
 //! The forms and limits of the statements that create and alter tables.
 
+/// The caveat for SQL that replaces the definition of a column.
+pub(super) const LOSES_ATTRIBUTES: &str = "add its default and other attributes, or they are lost";
+
 /// How a database creates and alters tables.
 #[derive(Debug)]
 #[non_exhaustive]
@@ -18,8 +21,13 @@ pub struct DdlForms {
     pub adds_several_columns: bool,
     /// Returns the text after the type of an added column, with a leading space.
     pub added_column_options: fn(type_name: &str) -> &'static str,
-    /// Returns the sentence that tells the user how to widen a column, without a full stop.
-    pub widening_advice: fn(&ColumnChange<'_>) -> String,
+    /// Returns the SQL that widens a column, without its last semicolon. If there is none, the error tells the
+    /// user what to do, without a full stop.
+    pub widening_statement: fn(&ColumnChange<'_>) -> Result<String, String>,
+    /// What the user has to add to that SQL.
+    pub widening_caveat: Option<&'static str>,
+    /// Whether that SQL can also convert the values of a column to JSON, in one transaction.
+    pub widens_to_json: bool,
     /// The maximum number of columns in a table.
     pub columns_max: usize,
     /// The maximum number of columns in a key.
@@ -35,9 +43,11 @@ impl DdlForms {
         generated_key: "bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY",
         adds_several_columns: false,
         added_column_options: |_| "",
-        widening_advice: |ColumnChange { table, column, new_type, .. }| {
-            format!("To widen the column: ALTER TABLE {table} ALTER COLUMN {column} SET DATA TYPE {new_type}")
+        widening_statement: |ColumnChange { table, column, new_type, .. }| {
+            Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} SET DATA TYPE {new_type}"))
         },
+        widening_caveat: None,
+        widens_to_json: false,
         columns_max: usize::MAX,
         key_columns_max: usize::MAX,
     };
@@ -69,4 +79,6 @@ pub struct ColumnChange<'c> {
     pub new_type: &'c str,
     /// Whether the column is NOT NULL.
     pub not_null: bool,
+    /// Whether the existing values have to be converted to JSON.
+    pub becomes_json: bool,
 }

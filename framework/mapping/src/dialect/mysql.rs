@@ -46,7 +46,8 @@ pub static MYSQL: SqlDialect = SqlDialect {
         adds_several_columns: true,
         // The table's default character set may not cover all of Unicode.
         added_column_options: |of| if of == "longtext" { " CHARACTER SET utf8mb4" } else { "" },
-        widening_advice,
+        widening_statement,
+        widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
         columns_max: 1017,
         key_columns_max: 16,
         ..DdlForms::STANDARD
@@ -85,13 +86,11 @@ fn name_error(name: &str) -> Option<&'static str> {
     }
 }
 
-fn widening_advice(change: &ColumnChange<'_>) -> String {
+fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, new_type, .. } = change;
     let null = if change.not_null { " NOT NULL" } else { "" };
-    format!(
-        "To widen the column (add its default and other attributes, or they are lost): ALTER TABLE {table} \
-         MODIFY COLUMN {column} {new_type}{null}"
-    )
+    let options = (MYSQL.ddl.added_column_options)(new_type);
+    Ok(format!("ALTER TABLE {table} MODIFY COLUMN {column} {new_type}{options}{null}"))
 }
 
 /// MySQL's usual collations treat `a`, `A` and `a ` as the same key. The collation that does not has another

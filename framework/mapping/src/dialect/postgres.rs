@@ -34,7 +34,8 @@ pub static POSTGRES: SqlDialect = SqlDialect {
     ddl: DdlForms {
         plain_index: PlainIndex::Unnamed,
         adds_several_columns: true,
-        widening_advice,
+        widening_statement,
+        widens_to_json: true,
         columns_max: 1600,
         key_columns_max: 32,
         ..DdlForms::STANDARD
@@ -63,9 +64,10 @@ pub const POSTGRES_TEXT_FUNCTIONS: TextFunctions = TextFunctions {
     first_group: "CHR(92), '1'",
 };
 
-fn widening_advice(change: &ColumnChange<'_>) -> String {
+fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, new_type, .. } = change;
-    format!("To widen the column: ALTER TABLE {table} ALTER COLUMN {column} TYPE {new_type}")
+    let using = if change.becomes_json { format!(" USING to_jsonb({column})") } else { String::new() };
+    Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} TYPE {new_type}{using}"))
 }
 
 fn type_name(of: ColumnType) -> String {

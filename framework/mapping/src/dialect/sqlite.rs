@@ -34,7 +34,9 @@ pub static SQLITE: SqlDialect = SqlDialect {
     ddl: DdlForms {
         has_schemas: false,
         generated_key: "INTEGER PRIMARY KEY",
-        widening_advice,
+        widening_statement,
+        widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
+        widens_to_json: true,
         columns_max: 2000,
         ..DdlForms::STANDARD
     },
@@ -48,18 +50,23 @@ pub static SQLITE: SqlDialect = SqlDialect {
     ..SqlDialect::new("sqlite", "SQLite", type_name)
 };
 
-fn widening_advice(change: &ColumnChange<'_>) -> String {
+fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     let ColumnChange { table, column, old_column: old, new_type, .. } = change;
     if change.not_null {
-        return format!(
-            "SQLite cannot change a column's type; copy the table into one with {column} {new_type}"
-        );
+        return Err(format!(
+            "SQLite cannot change a column's type; copy {table} into a table with {column} {new_type}"
+        ));
     }
     let alter = format!("ALTER TABLE {table}");
-    format!(
-        "To widen the column: BEGIN; {alter} RENAME COLUMN {column} TO {old}; {alter} ADD COLUMN {column} \
-         {new_type}; UPDATE {table} SET {column} = {old}; {alter} DROP COLUMN {old}; COMMIT"
-    )
+    let copy = if change.becomes_json {
+        format!("json_quote({old}) WHERE {old} IS NOT NULL")
+    } else {
+        (*old).to_owned()
+    };
+    Ok(format!(
+        "BEGIN; {alter} RENAME COLUMN {column} TO {old}; {alter} ADD COLUMN {column} {new_type}; \
+         UPDATE {table} SET {column} = {copy}; {alter} DROP COLUMN {old}; COMMIT"
+    ))
 }
 
 fn type_name(of: ColumnType) -> String {

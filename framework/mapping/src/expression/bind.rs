@@ -69,6 +69,7 @@ impl<T: Table> TableFactory<T> {
 
         let mut mapping = Mapping::of(section, Arc::new(extended))?;
         mapping.merge.expressions = compiled;
+        mapping.table_factory = Some(self);
         if let Some(newer) = &written.newer
             && mapping.merge.version.is_some_and(|version| mapping.merge.is_parameter(version))
         {

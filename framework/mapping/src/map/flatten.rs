@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use oncesink_engine::{Reason, names};
 
-use super::mapping::Mapping;
+use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::matcher::NameMatcher;
 use super::projection::{Projection, UnmappedFieldPart};
 use super::row_fields::RowFields;
@@ -33,6 +33,8 @@ pub(crate) struct RowFlattener {
     projections: Vec<(String, Projection)>,
     /// The slots that are only compared with the record's key.
     key_slots: Vec<usize>,
+    /// Whether a column stores the unmapped fields, so that a field whose slot is filled is not lost.
+    keeps_unmapped: bool,
 }
 
 impl RowFlattener {
@@ -46,6 +48,7 @@ impl RowFlattener {
             matcher: mapping.matcher.clone(),
             projections: mapping.projections.iter().map(named).collect(),
             key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
+            keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
     }
 
@@ -184,6 +187,9 @@ impl<'b> FlatteningPass<'_, 'b> {
         let Some(slot) = slot else {
             return Ok(self.open(name, node, projection)?.filter(|_| !(self.is_taken)(name)));
         };
+        if self.flattener.keeps_unmapped && self.fields.values[slot].is_some() {
+            return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
+        }
         let schema = node.schema.or_else(|| self.schema?.field(name));
         if self.fields.values[slot].replace(JsonNode { schema, ..node }.into()).is_some() {
             let message = format!(

@@ -75,7 +75,7 @@ pub struct Mapping<T> {
     pub(crate) constrained: Vec<usize>,
     /// The name of the table, if that has not been created yet.
     pub(crate) absent: Option<crate::config::template::TableName>,
-    /// This is present if the mapping may create or extend its table.
+    /// This is present if DDL can be generated for the table.
     pub(crate) table_factory: Option<crate::declared::TableFactory<T>>,
     /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
     pub(crate) binding: Option<crate::expression::ExpressionBinding<T>>,
@@ -144,7 +144,7 @@ impl<T: Table> Mapping<T> {
         let unknown = match &config.unknown_fields {
             UnknownFields::Error => UnknownFieldPolicy::Error,
             UnknownFields::Ignore => UnknownFieldPolicy::Ignore,
-            UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name)?),
+            UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name, &section)?),
         };
         let zone = config.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
@@ -296,11 +296,7 @@ impl<T: Table> Mapping<T> {
     ) -> Box<BadRecord> {
         let Column { name, type_name, .. } = &self.table.columns()[index];
         let (field, table) = (names::field(name), self.table.display());
-        let converter = &self.converters[index];
-        let may_round = fault.reason == Reason::Inexact && converter.can_round() && !converter.rounds;
-        let fix = if may_round { " (set round = true to round it)" } else { "" };
-        let message =
-            format!("field {field}: {}{fix} does not fit column {table}.{name} {type_name}", fault.what);
+        let message = format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
         Box::new(self.bad_record(record, fault.reason, message, Some(index)))
     }
 
@@ -435,7 +431,7 @@ pub(crate) fn column_of<T: Table>(table: &T, what: &str, name: &str) -> Result<u
     })
 }
 
-fn extra_column<T: Table>(target: &T, name: &str) -> Result<usize, String> {
+fn extra_column<T: Table>(target: &T, name: &str, section: &TableMappingSection) -> Result<usize, String> {
     let found = target.columns().iter().enumerate().find(|(_, column)| column.name == name);
     let Some((index, column)) = found else {
         let (table, names) = (target.display(), column_names(target));
@@ -443,7 +439,7 @@ fn extra_column<T: Table>(target: &T, name: &str) -> Result<usize, String> {
             "unknown_fields = \"column:{name}\": table {table} has no such column (it has {names})"
         ));
     };
-    if column.takes != AcceptedValueKind::Json {
+    if column.takes != AcceptedValueKind::Json && !section.stores_json_text(name) {
         let (table, type_name) = (target.display(), &column.type_name);
         return Err(format!(
             "unknown_fields = \"column:{name}\": column {table}.{name} is {type_name}; it must be {}",

@@ -2,7 +2,7 @@
 //!
 //! A message names fields, but never quotes a value.
 
-use oncesink_engine::names;
+use oncesink_engine::{command_hints, names};
 
 use super::mapping::Mapping;
 use super::projection::{UnmappedFields, paths};
@@ -21,7 +21,15 @@ pub(crate) fn without_column<T: Table>(left: &UnmappedFields<'_>, mapping: &Mapp
     if is_change_event(left) {
         return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
     }
-    message + &alike(&places, mapping)
+    let explanation = alike(&places, mapping);
+    if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {
+        return message + &explanation;
+    }
+    let first = match mapping.section.config.by_name {
+        Some(false) => "map it in columns".to_owned(),
+        _ => format!("{} prints the ALTER TABLE statement", command_hints::command("check")),
+    };
+    format!("{message} ({first}; the option unknown_fields can also keep or ignore such fields)")
 }
 
 /// Describes a field that is not ignored because it differs from an unfilled column only by case.
@@ -76,6 +84,9 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     let entry = format!("columns.{column} = \"{root}.{place}\"");
     match filled_by {
         Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),
+        None if section.flatten.is_none() && place != column && place.replace('.', "_") == column => {
+            format!(" (it has {columns}; to fill such columns from nested fields, set flatten = \"_\")")
+        }
         // No field path can be suggested, because a dot may be part of a name or separate two names.
         None if place.contains(['.', '"']) => format!(" (it has {columns})"),
         None if section.config.by_name == Some(false) => {

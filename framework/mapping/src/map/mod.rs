@@ -9,7 +9,7 @@ mod flattened;
 mod key_fields;
 pub(crate) mod mapping;
 pub(crate) mod matcher;
-mod messages;
+pub(crate) mod messages;
 mod null_characters;
 mod obstacles;
 pub(crate) mod projection;

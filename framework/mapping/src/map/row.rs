@@ -7,6 +7,8 @@
 mod check;
 mod find;
 
+use std::borrow::Cow;
+
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::declared_fields;
@@ -80,6 +82,12 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     pub(crate) fn carries(&self, column: usize) -> bool {
         self.cells.get(column).is_some_and(Option::is_some)
+    }
+
+    /// Returns the fields of the current row that have no column, without those of the surrounding value.
+    pub(crate) fn unmapped_in_row(&self) -> &[(Cow<'b, str>, UnmappedFieldPart<'b>)] {
+        let unmapped = &self.fields.unmapped;
+        &unmapped[..unmapped.len().saturating_sub(self.outer_unmapped.len())]
     }
 
     /// Fills the cells for a step, and checks everything that can be checked before they are encoded.

@@ -245,6 +245,7 @@ impl<T: Table> Mapping<T> {
                 return unsuited("time-array");
             }
             (_, Some(ValueConversion::Date)) if converter.class != Class::Date => return unsuited("date"),
+            (_, Some(ValueConversion::Json)) if converter.class != Class::Json => return unsuited("json"),
             (_, Some(ValueConversion::Unsigned)) if !takes_numbers => return unsuited("unsigned"),
             (_, Some(ValueConversion::Number)) if !takes_numbers => return unsuited("number"),
             (_, Some(ValueConversion::Decimal(scale))) if !takes_numbers => {

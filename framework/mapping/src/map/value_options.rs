@@ -20,6 +20,7 @@ impl<T: Table> Mapping<T> {
         for (index, column) in self.table.columns().iter().enumerate() {
             let (converter, name) = (&mut self.converters[index], &column.name);
             (converter.jdbc, converter.rounds) = (jdbc, self.section.rounds && converter.can_round());
+            converter.connector_zone.clone_from(&self.section.connector_zone);
             let Some(entry) = self.section.columns.get(name) else { continue };
             let options = &entry.value;
             if options.round == Some(true) && !converter.can_round() {
@@ -30,6 +31,10 @@ impl<T: Table> Mapping<T> {
                 )));
             }
             converter.rounds = options.round.unwrap_or(converter.rounds);
+            // The connector sends the fields of its timestamp.fields.list in its zone too.
+            if converter.form.unit().is_some() && converter.connector_zone.is_some() {
+                converter.form.zone.clone_from(&converter.connector_zone);
+            }
             // The parameter of an expression stands for the input of a transform, which is the field itself.
             if options.reading.is_some()
                 || options.conversion.is_some_and(|how| how != ValueConversion::BigEndian)

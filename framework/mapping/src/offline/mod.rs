@@ -21,6 +21,7 @@ use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfi
 #[doc(hidden)]
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
+pub use crate::ddl::needed::{DdlPlan, read_ddl_plan};
 pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
 use crate::dialect::SqlDialect;
@@ -134,6 +135,9 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
     }
 }
 
+/// Returns the table of a mapping, or `None` if it does not exist yet.
+type TableLookup<'l, T> = &'l dyn Fn(&TableName, &TableMappingSection) -> Result<Option<Arc<T>>, String>;
+
 impl<T: Table> TableFactory<T> {
     /// Builds a table with one column of the given type, to test which values the type accepts.
     pub(crate) fn table_with_column(&self, of: &str) -> T {
@@ -150,6 +154,21 @@ impl<T: Table> TableFactory<T> {
         tables: &[DeclaredTable],
         topic: &str,
     ) -> Result<TopicMappings<T>, String> {
+        self.compile_with(keys, topic, &|name, section| {
+            if section.creates && !tables.iter().any(|table| table.is(name)) {
+                return Ok(None);
+            }
+            Ok(Some(Arc::new((self.table)(table_of(name, tables)?))))
+        })
+    }
+
+    /// Compiles the table mappings of a topic against the tables that a function supplies.
+    pub(crate) fn compile_with(
+        &self,
+        keys: &ConfiguredTableMappings,
+        topic: &str,
+        tables: TableLookup<'_, T>,
+    ) -> Result<TopicMappings<T>, String> {
         let mut takers = Vec::new();
         for (name, section) in keys.sections(topic) {
             takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
@@ -162,26 +181,26 @@ impl<T: Table> TableFactory<T> {
     fn taker(
         &self,
         section: TableMappingSection,
-        tables: &[DeclaredTable],
+        tables: TableLookup<'_, T>,
         topic: &str,
     ) -> Result<TableRoute<T>, String> {
         if section.write_mode == WriteMode::Skip {
             return Ok(TableRoute::Skip(section.when));
         }
-        let declared = match &section.sql {
+        let table = match &section.sql {
             Some(sql) => {
                 let statement = Statement::of(&sql.value, &section, self.dialect)
                     .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
-                &DeclaredTable::from_statement(&statement, &section, self.dialect)
+                Arc::new((self.table)(&DeclaredTable::from_statement(&statement, &section, self.dialect)))
             }
-            None => match section.table(topic)? {
-                name if section.creates && !tables.iter().any(|table| table.is(&name)) => {
+            None => {
+                let name = section.table(topic)?;
+                let Some(table) = tables(&name, &section)? else {
                     return self.map_absent_table(section, name);
-                }
-                name => table_of(&name, tables)?,
-            },
+                };
+                table
+            }
         };
-        let table = Arc::new((self.table)(declared));
         let with_parameters = |expression: ParsedExpression| {
             let declared =
                 DeclaredTable::from_statement(&expression.probe, &expression.probe_section, self.dialect);

@@ -73,7 +73,7 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
     }
 }
 
-/// Adds to an error the other errors of its row, the position of the row, and how to widen the column.
+/// Adds to an error the other errors of its row, the position of the row, and what would make a value fit.
 #[cold]
 fn complete_error<'b, T: Table>(
     step: &RowStep<'_, 'b, T>,
@@ -82,7 +82,7 @@ fn complete_error<'b, T: Table>(
 ) -> Box<BadRecord> {
     let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
-    step.with_widening_hint(row, bad)
+    step.with_advice(row, bad)
 }
 
 /// Returns the total size of a record's value and the values of its headers.

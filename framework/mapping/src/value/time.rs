@@ -183,10 +183,7 @@ pub fn date(raw: &str, form: &ColumnReadOptions) -> Result<i64, ConversionError>
     };
     let wall = wall(raw, 6, form)?;
     if wall.rem_euclid(DAY) != 0 {
-        return Err(ConversionError::new(
-            reason,
-            "a time other than midnight (set as = \"date\" to keep only its day)",
-        ));
+        return Err(ConversionError::new(reason, "a time other than midnight"));
     }
     Ok(wall.div_euclid(DAY))
 }

@@ -19,6 +19,7 @@ use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
 use crate::table::mode::Mode;
+use crate::value::Zone;
 use oncesink_engine::path::Path;
 
 /// The values of `null_characters`.
@@ -132,6 +133,7 @@ pub(super) struct RawSection {
     #[serde(default)]
     round: bool,
     convert_like: Option<JdbcSink>,
+    connector_zone: Option<String>,
     #[serde(default)]
     schema_defaults: bool,
     newer: Option<Located<String>>,
@@ -198,6 +200,13 @@ impl TryFrom<RawSection> for TableMappingSection {
         if written.schema_defaults && written.convert_like.is_none() {
             return Err("schema_defaults requires convert_like; set that, or remove this option".to_owned());
         }
+        if written.connector_zone.is_some() && written.convert_like != Some(JdbcSink::Confluent) {
+            return Err(
+                "connector_zone requires convert_like = \"confluent-jdbc\"; use zone instead".to_owned()
+            );
+        }
+        let connector_zone = written.connector_zone.as_deref().map(Zone::find).transpose();
+        let connector_zone = connector_zone.map_err(|why| format!("connector_zone: {why}"))?;
         let mode = match write_mode {
             WriteMode::Upsert => Mode::Upsert,
             WriteMode::Update => Mode::Update,
@@ -274,6 +283,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             removes_null_characters: written.null_characters == Some(NullCharacterOption::Remove),
             rounds: written.round,
             convert_like: written.convert_like,
+            connector_zone,
             schema_defaults: written.schema_defaults,
             newer,
             sql,

@@ -76,6 +76,27 @@ impl ColumnConverter {
         })
     }
 
+    fn zone_difference(&self, jdbc: JdbcWriter, time: SentTime) -> Option<&'static str> {
+        if jdbc.sink != JdbcSink::Confluent || jdbc.rules.stores_as_sent {
+            return None;
+        }
+        if time.parts == TimeParts::Date {
+            let shift = time.shift_in(self.connector_zone.as_ref())?;
+            let shows_offset = jdbc.rules.sends_offsets && (self.is_text() || self.class == Class::Instant);
+            return (shift < 0 || (shift > 0 && shows_offset)).then_some(
+                "unless it has date.timezone=UTC, the connector moves a date to its time zone, which gives the \
+                 previous day west of Greenwich, but oncesink keeps the date",
+            );
+        }
+        let ignores_zone = self.connector_zone.is_none()
+            && self.class == Class::WallTime
+            && time.shift_in(self.form.zone.as_ref())? != 0;
+        ignores_zone.then_some(
+            "the time is stored in UTC, because zone does not convert it under convert_like. Set connector_zone \
+             to the connector's db.timezone, which is \"UTC\" by default",
+        )
+    }
+
     fn time_difference<'b>(
         &self,
         jdbc: JdbcWriter,
@@ -92,7 +113,7 @@ impl ColumnConverter {
                     "the connector puts the current date before a time of day, but oncesink writes only the time",
                 )
             }
-            Some(_) => None,
+            Some(time) => self.zone_difference(jdbc, time),
             None => {
                 let text = value::text(arena.json(value)).ok()?;
                 SentTime::parse(text.trim_ascii(), jdbc.rules.parsed_micros)?.offset?;

@@ -58,6 +58,7 @@ impl ColumnConverter {
         };
         if let Some(time) = SentTime::of_field(jdbc, value, schema, arena) {
             let is_ordinary = self.special_time(value, Some(schema), context).is_none();
+            let time = time.in_zone(jdbc, self.connector_zone.as_ref())?;
             return is_ordinary.then(|| self.jdbc_time(jdbc, time, arena))?.map(Ok);
         }
         let is_known = jdbc.reads_debezium_type(schema);

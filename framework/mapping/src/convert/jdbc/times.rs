@@ -8,7 +8,7 @@ use crate::decode::markers::{YEAR_1, YEAR_10000};
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::capability::Class;
 use crate::value::wall_time::{self, ParsedTimestamp};
-use crate::value::{self, DAY, EpochUnit, TimeKind, Value, iso};
+use crate::value::{self, DAY, EpochUnit, TimeKind, Value, Zone, iso};
 
 const SECOND: i64 = 1_000_000;
 
@@ -71,6 +71,24 @@ impl SentTime {
         };
         Self { parts, micros, offset: (has_offset && jdbc.rules.sends_offsets).then_some(0) }
             .within_calendar()
+    }
+
+    /// Converts a time in UTC as a driver does that is given a calendar of this zone. A time of day counts as a
+    /// time of 1970-01-01. A date is left alone, although the driver would move it too.
+    pub(super) fn in_zone(self, jdbc: JdbcWriter, zone: Option<&Zone>) -> Option<Self> {
+        let zone = zone.filter(|_| self.parts != TimeParts::Date && !jdbc.rules.stores_as_sent);
+        let shift = self.shift_in(zone)?;
+        let micros = match self.parts {
+            TimeParts::TimeOfDay if shift != 0 => (self.micros + shift).rem_euclid(DAY),
+            _ => self.micros + shift,
+        };
+        let seconds = i32::try_from(shift / SECOND).ok()?;
+        Some(Self { micros, offset: self.offset.map(|offset| offset + seconds), ..self })
+    }
+
+    /// Returns by how many microseconds the clocks of a zone are ahead of UTC at this time.
+    pub(super) fn shift_in(self, zone: Option<&Zone>) -> Option<i64> {
+        zone.map_or(Some(0), |zone| Some(zone.wall(self.micros).ok()? - self.micros))
     }
 
     /// Parses ISO 8601. `to_micros` rounds the fraction of a second, which it receives in nanoseconds.

@@ -160,6 +160,11 @@ impl<'b> RowBuilder<'b> {
         Ok(())
     }
 
+    /// Returns whether the cells and the unmapped fields belong to the row that has caused this error.
+    pub(crate) fn is_readable_after(bad: &BadRecord) -> bool {
+        concerns_one_field(bad.reason)
+    }
+
     /// Adds the errors in all other fields of the current row to one that was found, so that the user can fix
     /// them together.
     #[cold]

@@ -5,6 +5,7 @@
 
 mod hints;
 mod names;
+mod nested;
 mod sample;
 mod types;
 
@@ -14,28 +15,25 @@ use self::names::NameAllocator;
 pub use self::names::toml_string;
 use self::sample::{RecordSample, SampledField, fields};
 use self::types::ProposedType;
-use crate::config::naming::snake_case;
+use crate::config::naming::FieldNaming;
 use crate::config::template::TableName;
 use crate::convert::ValueProducerKind;
 use crate::ddl::sql::{NewColumn, TableLayout};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
+use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
-use crate::decode::schema::Encoding;
 use crate::dialect::types::ColumnType;
 use crate::replica::source;
 use crate::table::column::Table;
 
-/// An object with more fields than this, or nested deeper than `DEPTH_MAX`, stays one JSON column, because
-/// its field names are probably data.
-const FIELDS_MAX: usize = 20;
-const DEPTH_MAX: usize = 3;
 /// The number of text columns that fit into a row on every database.
 const COLUMNS_MAX: usize = 180;
+const OTHER_FIELDS: &str = "other_fields";
 
 /// The options for a proposed table.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct ProposalRequest<'w> {
     /// The topic, from which the table's name is derived.
     pub topic: &'w str,
@@ -45,8 +43,19 @@ pub struct ProposalRequest<'w> {
     pub ledger: Option<&'w str>,
     /// Whether the columns are named in snake case.
     pub snake_case: bool,
-    /// Whether to add columns for the partition and the offset of each record.
-    pub offsets: bool,
+    /// Whether to add columns for the partition and the offset of each record. By default, a table gets them
+    /// unless it is a copy of a source table.
+    pub offsets: Option<bool>,
+    /// The names of the values in a line of CSV, if the user has given them.
+    pub csv_fields: &'w [String],
+    /// The columns of the table, if it exists. The mapping then does without the optional columns that it lacks.
+    pub existing_columns: Option<&'w [String]>,
+}
+
+impl ProposalRequest<'_> {
+    fn allows(&self, column: &str) -> bool {
+        self.existing_columns.is_none_or(|columns| columns.iter().any(|name| name == column))
+    }
 }
 
 /// A proposed table with its table mapping.
@@ -64,8 +73,6 @@ pub struct TableProposal {
     pub notes: Vec<String>,
     /// The first column whose name is in camel case.
     pub camel_case: Option<String>,
-    /// Whether each record adds rows, instead of changing the row of its key.
-    pub appends: bool,
     /// The settings to check at the source. The list is empty unless the table is a copy of a source table.
     pub source_settings: Vec<&'static str>,
 }
@@ -85,7 +92,9 @@ struct ProposalBuilder<'d, 'b, T> {
     table_factory: &'d TableFactory<T>,
     sample: &'d RecordSample<'b>,
     names: NameAllocator,
-    is_snake_case: bool,
+    naming: FieldNaming,
+    /// Whether the table may get a column for the fields that appear later.
+    keeps_new_fields: bool,
     columns: Vec<ProposedColumn>,
     primary: Vec<String>,
     /// The JSON column for the fields that have no column of their own.
@@ -100,8 +109,8 @@ pub(super) fn propose<T: Table>(
     records: &[Record<'_>],
 ) -> Result<TableProposal, String> {
     let arena = RecordArena::default();
-    let sample = RecordSample::read(records, &arena)?;
-    let mut draft = ProposalBuilder::new(table_factory, &sample, request.snake_case);
+    let sample = RecordSample::read(records, request.csv_fields, &arena)?;
+    let mut draft = ProposalBuilder::new(table_factory, &sample, request);
     if let Some(name) = request.ledger {
         draft.add_extra_column(name, ColumnType::Text, Some("key"), false);
     }
@@ -109,7 +118,7 @@ pub(super) fn propose<T: Table>(
         (false, _) => draft.plain(),
         (true, Some(_)) => draft.history(),
         (true, None) => draft.replica().unwrap_or_else(|why| {
-            draft = ProposalBuilder::new(table_factory, &sample, request.snake_case);
+            draft = ProposalBuilder::new(table_factory, &sample, request);
             draft.notes.push(format!("each change event becomes a row of its own, since {why}"));
             draft.history()
         }),
@@ -117,7 +126,9 @@ pub(super) fn propose<T: Table>(
     if request.ledger.is_none() {
         draft.add_key_and_header_notes(records);
     }
-    if request.offsets {
+    let suits_offsets =
+        draft.primary.is_empty() && request.allows("kafka_partition") && request.allows("kafka_offset");
+    if request.offsets.unwrap_or(suits_offsets) {
         draft.add_extra_column("kafka_partition", ColumnType::Int32, Some("partition"), false);
         draft.add_extra_column("kafka_offset", ColumnType::Integer, Some("offset"), false);
     }
@@ -126,7 +137,6 @@ pub(super) fn propose<T: Table>(
     let mut names = draft.columns.iter().map(|column| &column.name);
     Ok(TableProposal {
         camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
-        appends: draft.primary.is_empty(),
         source_settings: if draft.primary.is_empty() {
             Vec::new()
         } else {
@@ -141,13 +151,20 @@ pub(super) fn propose<T: Table>(
 }
 
 impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
-    fn new(table_factory: &'d TableFactory<T>, sample: &'d RecordSample<'b>, is_snake_case: bool) -> Self {
+    fn new(
+        table_factory: &'d TableFactory<T>,
+        sample: &'d RecordSample<'b>,
+        request: &ProposalRequest<'_>,
+    ) -> Self {
         let names = NameAllocator::for_columns(table_factory.dialect);
         Self {
             table_factory,
             sample,
             names,
-            is_snake_case,
+            naming: if request.snake_case { FieldNaming::SnakeCase } else { FieldNaming::Exact },
+            keeps_new_fields: request.allows(OTHER_FIELDS)
+                && request.ledger.is_none()
+                && sample.csv.is_none(),
             columns: Vec::new(),
             primary: Vec::new(),
             rest: None,
@@ -158,7 +175,6 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
 
     fn plain(&mut self) -> &'static str {
         let top = fields(&self.sample.rows);
-        let flat: Vec<SampledField<'b>> = top.iter().cloned().flat_map(flattened).collect();
         self.add_option("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
         if self.sample.has_tombstones {
             self.add_option("delete = \"none\"", "records without a value are skipped");
@@ -168,6 +184,14 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                     .to_owned(),
             );
         }
+        if let Some(csv) = &self.sample.csv {
+            self.add_csv_options(csv);
+            self.add_field_columns(top);
+            return "CSV";
+        }
+        let flatten = format!("flatten = {}", toml_string(nested::SEPARATOR));
+        self.add_option(&flatten, "the field id of the object customer goes to the column customer_id");
+        let flat = nested::flattened(&top, self.naming, self.table_factory.dialect);
         self.add_field_columns(if flat.len() > COLUMNS_MAX { top } else { flat });
         if self.sample.is_registered {
             "of a schema registry"
@@ -176,6 +200,20 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         } else {
             "JSON"
         }
+    }
+
+    fn add_csv_options(&mut self, csv: &CsvFormat) {
+        let names = Vec::from_iter(csv.fields.iter().map(|name| toml_string(&name.replace("${", "$${"))));
+        self.add_option("format = \"csv\"", "each line becomes a row");
+        self.keys.push(format!("fields = [{}]\n", names.join(", ")));
+        self.keys.push(format!("delimiter = {}\n", toml_string(&csv.delimiter.to_string())));
+        let note = if csv.header == CsvHeaderPolicy::Skip {
+            self.keys.push("header = \"skip\"\n".to_owned());
+            "a line that consists of the names in fields is taken for a header, and is skipped"
+        } else {
+            "no header was recognized, so the columns are numbered; --csv-fields names them"
+        };
+        self.notes.push(note.to_owned());
     }
 
     /// Proposes a replica of the source table of change events. Objects are not flattened, because an update
@@ -195,7 +233,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 node.schema = node.schema.or(declared);
                 node
             }));
-            self.primary.push(self.column_name_for(&part.path[0]));
+            self.primary.push(self.naming.column_name(&part.path[0]));
         }
         self.add_option("format = \"debezium\"", "upserts and deletes, by the table's primary key");
         self.add_field_columns(fields);
@@ -227,28 +265,21 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     /// Adds a column for each field. Fields that can keep their names are handled first, so that no generated
     /// name takes one of them.
     fn add_field_columns(&mut self, mut fields: Vec<SampledField<'b>>) {
-        let RecordSample { is_debezium, has_envelopes, ref rows, .. } = *self.sample;
+        let RecordSample { is_debezium, ref rows, .. } = *self.sample;
         let writer = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
         let root = if is_debezium { "row" } else { "value" };
         let is_flattened = is_debezium && !self.sample.is_whole();
         let mut left = fields.len();
         fields.truncate(COLUMNS_MAX);
-        if self.is_snake_case {
+        if self.naming == FieldNaming::SnakeCase {
             self.add_option("names = \"snake-case\"", "the field orderId goes to the column order_id");
         }
         let wanted: Vec<String> =
-            fields.iter().map(|field| self.column_name_for(&field.path.join("_"))).collect();
+            fields.iter().map(|field| self.naming.column_name(&field.path.join(nested::SEPARATOR))).collect();
         // Fields with the same name in snake case would go to one column, so each is mapped explicitly.
-        let is_shared = |name: &String| {
-            let same =
-                fields.iter().zip(&wanted).filter(|(field, other)| field.path.len() == 1 && *other == name);
-            same.count() > 1
-        };
-        let kept: Vec<bool> = fields
-            .iter()
-            .zip(&wanted)
-            .map(|(field, name)| field.path.len() == 1 && !is_shared(name) && self.names.reserve(name))
-            .collect();
+        let is_shared = |name: &String| wanted.iter().filter(|other| *other == name).count() > 1;
+        let kept: Vec<bool> =
+            wanted.iter().map(|name| !is_shared(name) && self.names.reserve(name)).collect();
         for ((field, wanted), is_kept) in fields.iter().zip(wanted).zip(kept) {
             let (name, from) = match names::place(root, &field.path) {
                 // `create` leaves out the metadata of a flattened event unless it is mapped.
@@ -257,7 +288,12 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 None => continue,
                 from => (self.names.reserve_similar(&wanted), from),
             };
-            let ProposedType { of, is_array, remark } = types::choose(self.table_factory, field, writer);
+            let ProposedType { mut of, is_array, remark } = types::choose(self.table_factory, field, writer);
+            let has_schema = field.values.iter().any(|node| node.schema.is_some());
+            // An existing text column must not begin to receive its strings in quotes.
+            if !self.keeps_new_fields && !has_schema && field.present().next().is_none() {
+                of = ColumnType::Text;
+            }
             let is_bare_number = of == ColumnType::Integer && remark.is_none() && !is_debezium;
             if let Some(unit) = hints::epoch_unit(field).filter(|_| is_bare_number) {
                 self.notes.push(format!(
@@ -268,7 +304,10 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 ));
             }
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
-            let optional = from.is_some() && field.present().count() < rows.len();
+            let is_rare = from.is_some() && field.present().count() < rows.len();
+            // `create` flattens every struct of a schema, unless its column has an entry in `columns`.
+            let is_whole_struct = has_schema && !is_debezium && !nested::inner_fields(field).is_empty();
+            let optional = is_rare || is_whole_struct;
             self.columns.push(ProposedColumn { name, of, is_array, remark, from, optional });
             left -= 1;
         }
@@ -280,27 +319,26 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                     .to_owned(),
             );
         }
-        if left == 0 {
+        // A copy has exactly the columns of its source.
+        if left == 0 && !(self.keeps_new_fields && self.primary.is_empty()) {
             return self.add_option(
                 "unknown_fields = \"error\"",
                 "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
             );
         }
-        let rest = self.add_extra_column("other_fields", ColumnType::Json, None, false);
-        self.add_option(&format!("unknown_fields = \"column:{rest}\""), "fields without a column");
-        self.notes.push(format!(
-            "fields that exceed the column limit, or that no field path can address, are stored in the JSON \
-             column {rest}: {left} so far"
-        ));
-        self.rest = Some(rest);
-        if has_envelopes && !is_debezium {
-            self.add_option("rows = \"value\"", "unwraps the envelope");
+        let of = ColumnType::exact_json(self.table_factory.dialect);
+        let rest = self.add_extra_column(OTHER_FIELDS, of, None, false);
+        self.add_option(
+            &format!("unknown_fields = \"column:{rest}\""),
+            "keeps the fields that have no column",
+        );
+        if left > 0 {
+            self.notes.push(format!(
+                "fields that exceed the column limit, or that no field path can address, are stored in the \
+                 JSON column {rest}: {left} so far"
+            ));
         }
-    }
-
-    /// Returns the name that the column for a field would ideally have.
-    fn column_name_for(&self, field: &str) -> String {
-        if self.is_snake_case { snake_case(field) } else { field.to_owned() }
+        self.rest = Some(rest);
     }
 
     fn add_key_and_header_notes(&mut self, records: &[Record<'_>]) {
@@ -417,23 +455,4 @@ impl ProposedColumn {
         };
         Some(format!("columns.{} = {value}\n", names::toml_key(&self.name)))
     }
-}
-
-/// Returns the nested fields of a field that is always a small object. Otherwise returns the field itself.
-fn flattened(field: SampledField<'_>) -> Vec<SampledField<'_>> {
-    let is_struct = field.present().all(|node| {
-        node.raw.starts_with('{')
-            && node.schema.is_none_or(|schema| matches!(schema.encoding, Encoding::Struct(_)))
-    });
-    if !is_struct || field.path.len() == DEPTH_MAX {
-        return vec![field];
-    }
-    let mut inner = fields(&field.values);
-    inner.iter_mut().for_each(|inner| inner.path = [&field.path[..], &inner.path].concat());
-    if !(1..=FIELDS_MAX).contains(&inner.len())
-        || inner.iter().any(|inner| names::place("value", &inner.path).is_none())
-    {
-        return vec![field];
-    }
-    inner.into_iter().flat_map(flattened).collect()
 }

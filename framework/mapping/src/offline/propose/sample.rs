@@ -5,12 +5,14 @@ use std::collections::{BTreeSet, HashMap};
 use oncesink_engine::Record;
 
 use crate::decode::arena::RecordArena;
+use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::{ChangeEvent, SourceDatabase, is_unavailable, source_database};
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json::{self};
 use crate::decode::key::RecordKey;
 use crate::decode::may_be_envelope;
+use crate::decode::text::{TextDecoder, TextFormat};
 
 /// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
@@ -26,6 +28,7 @@ pub(super) struct RecordSample<'b> {
     /// The database, schema and table that each change event comes from.
     sources: BTreeSet<[Option<&'b str>; 3]>,
     pub(super) source_database: Option<SourceDatabase>,
+    pub(super) csv: Option<CsvFormat>,
     pub(super) is_debezium: bool,
     pub(super) has_envelopes: bool,
     pub(super) is_registered: bool,
@@ -34,7 +37,44 @@ pub(super) struct RecordSample<'b> {
 
 impl<'b> RecordSample<'b> {
     /// Reads a sample, and skips the records that cannot be read. If no record has a row, the error says why.
-    pub(super) fn read(records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
+    /// `csv_fields` may name the values in a line of CSV.
+    pub(super) fn read(
+        records: &[Record<'b>],
+        csv_fields: &[String],
+        arena: &'b RecordArena,
+    ) -> Result<Self, String> {
+        Self::read_documents(records, arena).or_else(|why| match CsvFormat::detect(records, csv_fields) {
+            Some(csv) => Self::read_csv(csv, records, arena),
+            None if csv_fields.is_empty() => Err(format!(
+                "{why}, and they do not look like CSV. Write a table mapping with format = \"csv\" or \"text\" \
+                 yourself, and preview --ddl proposes its table"
+            )),
+            None => Err(format!("{why}, and they are not CSV with the {} values of --csv-fields", csv_fields.len())),
+        })
+    }
+
+    fn read_csv(csv: CsvFormat, records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
+        let format = TextFormat::Csv(csv.clone());
+        let text = TextDecoder { format: &format, is_binary: false, skips_by_value: false };
+        let mut decoder = DocumentDecoder::new(false, arena);
+        let mut rows = Vec::new();
+        for value in records.iter().filter_map(|record| text.value_of(record, &mut decoder)?.ok()) {
+            let node = value.node();
+            rows.extend(if value.starts_with(b'[') {
+                node.elements().unwrap_or_default()
+            } else {
+                vec![node]
+            });
+        }
+        if rows.is_empty() {
+            return Err("its CSV has no line with data".to_owned());
+        }
+        csv.add_types(&mut rows, records, arena);
+        let has_tombstones = records.iter().any(|record| record.value().is_none());
+        Ok(Self { rows, csv: Some(csv), has_tombstones, ..Self::default() })
+    }
+
+    fn read_documents(records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
         let (mut sample, mut envelopes) = (Self::default(), DocumentDecoder::new(true, arena));
         let (mut read, mut refusal) = (Vec::new(), None);
         for record in records {

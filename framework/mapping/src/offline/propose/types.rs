@@ -39,10 +39,15 @@ impl<T: Table> TableFactory<T> {
 }
 
 impl ColumnType {
+    /// Returns the type that stores JSON without changing a number.
+    pub(super) fn exact_json(dialect: &SqlDialect) -> Self {
+        if dialect.types.has_exact_json { Self::Json } else { Self::JsonText }
+    }
+
     /// Returns the types to try, in order, for values that suggest this type.
     fn wider(self, dialect: &SqlDialect) -> &'static [Self] {
         match self {
-            Self::Integer => &[Self::Integer, Self::Decimal, Self::WideDecimal, Self::Text],
+            Self::Integer => &[Self::Integer, Self::WideDecimal, Self::Text],
             Self::Decimal => &[Self::Decimal, Self::WideDecimal, Self::Text],
             Self::WideDecimal => &[Self::WideDecimal, Self::Text],
             Self::Json | Self::JsonText if !dialect.types.has_exact_json => &[],
@@ -114,7 +119,12 @@ fn widen<T: Table>(
     let seen =
         field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
     let Some(wanted) = told.chain(seen).reduce(common_type) else {
-        return (ColumnType::Text, Some("null in every record that was read".to_owned()));
+        // Only JSON accepts whatever comes later. A column of a source table is rarely a document.
+        let of = match writer {
+            ValueProducerKind::Debezium(_) => ColumnType::Text,
+            ValueProducerKind::Generic => ColumnType::exact_json(dialect),
+        };
+        return (of, Some("null in every record that was read".to_owned()));
     };
     let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(dialect), field, writer);
     let chosen = wanted.wider(dialect).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);
@@ -185,7 +195,7 @@ fn by_value(raw: &str) -> ColumnType {
         Some(b'{' | b'[') => ColumnType::Json,
         Some(b't' | b'f') => ColumnType::Boolean,
         Some(b'"') => time(raw).unwrap_or(ColumnType::Text),
-        _ if raw.contains(['.', 'e', 'E']) => ColumnType::Decimal,
+        _ if raw.contains(['.', 'e', 'E']) => ColumnType::WideDecimal,
         _ => ColumnType::Integer,
     }
 }

@@ -51,7 +51,7 @@ fn an_invented_dialect_gets_its_own_tables() {
     assert!(refused.contains("is longer than 12 bytes"), "{refused}");
 
     let request =
-        ProposalRequest { topic: "nest_a", taken: &[], ledger: None, snake_case: false, offsets: false };
+        ProposalRequest { topic: "nest_a", existing_columns: Some(&[]), ..ProposalRequest::default() };
     let sample = batch(r#"{"beak":1}"#);
     let proposal = Heron::FACTORY.propose(&request, &Vec::from_iter(sample.records())).unwrap();
     assert_eq!(proposal.sql, "CREATE TABLE [topic_nest_a] (\n    [beak_2] WHOLE\n) DURABLE;\n");

@@ -145,7 +145,7 @@ fn proposals(connector: &dyn OfflineConnector, out: &mut Vec<String>) {
         "local":"2026-01-02T03:04:05","at":"2026-01-02T03:04:05Z","created_at":1700000000000,"none":null,
         "list":[1],"nested":{"a":"b"},"xmin":1,"rowid":1,"db_row_id":1,"a\"b`c":1,"PAID":1}"#;
     for (topic, batch) in [("pg_orders", batch(sample)), ("sqlite_a.b", typed(&every_type(), &Value::Null))] {
-        let request = ProposalRequest { topic, taken: &[], ledger: None, snake_case: false, offsets: true };
+        let request = ProposalRequest { topic, offsets: Some(true), ..ProposalRequest::default() };
         let proposal = connector.propose(&request, &Vec::from_iter(batch.records())).unwrap();
         out.extend([proposal.sql, proposal.keys].into_iter().chain(proposal.notes));
     }

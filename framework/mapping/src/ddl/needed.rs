@@ -1,0 +1,291 @@
+//! Finds the DDL that a person has to run before some records can be written: missing tables, missing columns
+//! and wider types.
+//!
+//! Invariant: the statements work in the order in which they are returned, even if topics share a table. What a
+//! sink creates or adds by itself is left out.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use oncesink_engine::{Record, SinkError};
+
+use super::columns::ColumnTypeEvidence;
+use super::sql::{NewColumn, TableLayout};
+use super::widen::Widening;
+use super::{column_inputs, generated_key, limits};
+use crate::batch::encode::TopicMappings;
+use crate::config::template::TableName;
+use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
+use crate::declared::TableFactory;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
+use crate::decode::text::TextFormat;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::row::RowBuilder;
+use crate::map::{messages, projection};
+use crate::route::step::RowAction;
+use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::sink::Database;
+use crate::table::column::Table;
+
+/// The tables of a sink, together with the statements that the records seen so far need.
+pub trait DdlPlan: Send + Sync {
+    /// Returns the columns of the table that the configuration calls `table`, or `None` if it does not exist.
+    fn columns(&self, table: &str) -> Option<Vec<String>>;
+
+    /// Returns the plan that also covers these records of a topic. Records that are not waiting to be written
+    /// only give the types for the tables and columns that the configuration names.
+    fn with_records(
+        &self,
+        topic: &str,
+        records: &[Record<'_>],
+        are_waiting: bool,
+    ) -> Result<Box<dyn DdlPlan>, String>;
+
+    /// Returns the statements, each with its comments and its semicolon.
+    fn statements(&self) -> Vec<String>;
+}
+
+/// Reads the tables of these topics, some of which may be missing, and returns a plan without statements.
+pub async fn read_ddl_plan<D: Database>(
+    config: ConfiguredTableMappings,
+    topics: &[Arc<str>],
+    tx: &mut D::Tx,
+) -> Result<Box<dyn DdlPlan>, SinkError> {
+    let mut tables = HashMap::new();
+    let mut vacancies = HashMap::new();
+    for topic in topics {
+        for (heading, section) in config.sections(topic) {
+            let name = table_name(&section, topic).filter(|name| !tables.contains_key(name));
+            let Some(name) = name else { continue };
+            if let Some(full_name) = D::vacancy(tx, &name).await? {
+                vacancies.insert(name, full_name);
+            } else {
+                let table = D::read(tx, &name, &heading, &section).await?;
+                tables.insert(name, Arc::new(table));
+            }
+        }
+    }
+    Ok(Box::new(PlannedTables {
+        factory: D::TABLE_FACTORY,
+        config: Arc::new(config),
+        requires_primary_key: D::requires_primary_key(tx).await?,
+        tables,
+        vacancies,
+        additions: Vec::new(),
+        widenings: BTreeMap::new(),
+    }))
+}
+
+fn table_name(section: &TableMappingSection, topic: &str) -> Option<TableName> {
+    section.table(topic).ok().filter(|_| section.sql.is_none() && section.write_mode != WriteMode::Skip)
+}
+
+struct PlannedTables<T> {
+    factory: TableFactory<T>,
+    config: Arc<ConfiguredTableMappings>,
+    requires_primary_key: bool,
+    /// The tables as they are after the additions, by their names in the configuration.
+    tables: HashMap<TableName, Arc<T>>,
+    /// The qualified name of each table that the database lacks.
+    vacancies: HashMap<TableName, TableName>,
+    /// The statements that create tables and add columns.
+    additions: Vec<String>,
+    /// The widest change for each column, by the name of its table and its position.
+    widenings: BTreeMap<(String, usize), Widening>,
+}
+
+impl<T: Table> DdlPlan for PlannedTables<T> {
+    fn columns(&self, table: &str) -> Option<Vec<String>> {
+        let (_, table) = self.tables.iter().find(|(name, _)| name.display() == table)?;
+        Some(table.columns().iter().map(|column| column.name.clone()).collect())
+    }
+
+    fn with_records(
+        &self,
+        topic: &str,
+        records: &[Record<'_>],
+        are_waiting: bool,
+    ) -> Result<Box<dyn DdlPlan>, String> {
+        let mut plan = Self {
+            config: Arc::clone(&self.config),
+            tables: self.tables.clone(),
+            vacancies: self.vacancies.clone(),
+            additions: self.additions.clone(),
+            widenings: self.widenings.clone(),
+            ..*self
+        };
+        plan.add_configured(topic, records)?;
+        if are_waiting {
+            // Each mapping is compiled anew, because it must see the columns that the previous one has added.
+            for index in 0..self.config.sections(topic).len() {
+                plan.make_room(topic, index, records)?;
+            }
+        }
+        Ok(Box::new(plan))
+    }
+
+    fn statements(&self) -> Vec<String> {
+        let caveat = self.factory.dialect.ddl.widening_caveat;
+        let caveat =
+            caveat.map(|caveat| comment(&format!("To widen the column, {caveat}"))).unwrap_or_default();
+        let widenings = self.widenings.values().map(|widening| match &widening.statement {
+            Ok(sql) => format!("{caveat}{sql};\n"),
+            Err(instruction) => comment(instruction),
+        });
+        self.additions.iter().cloned().chain(widenings).collect()
+    }
+}
+
+fn comment(sentence: &str) -> String {
+    format!("-- {}.\n", sentence.replace(char::is_control, " "))
+}
+
+impl<T: Table> PlannedTables<T> {
+    /// Adds the tables and columns that the configuration names, and without which the sink cannot start.
+    fn add_configured(&mut self, topic: &str, records: &[Record<'_>]) -> Result<(), String> {
+        let mappings = self.factory.without_tables(&self.config, topic)?;
+        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+        for mapping in routes.mappings() {
+            let Some(name) = table_name(&mapping.section, topic) else { continue };
+            let missing = self.tables.get(&name).map(|table| missing_columns(&mapping.section, &**table));
+            if missing.as_ref().map_or(mapping.section.creates, Vec::is_empty) {
+                continue;
+            }
+            let Some(sampled) = self.factory.sampled_layout(routes, mapping, records)? else { continue };
+            let mut layout = sampled.layout;
+            match missing {
+                Some(missing) => {
+                    layout.columns.retain(|column| missing.contains(&column.name));
+                    self.add_columns(&name, layout.columns);
+                }
+                None => self.create_table(name, &layout),
+            }
+        }
+        Ok(())
+    }
+
+    fn create_table(&mut self, name: TableName, layout: &TableLayout) {
+        let dialect = self.factory.dialect;
+        let full_name = self.vacancies.get(&name).unwrap_or(&name);
+        let mut sql = layout.create(full_name, dialect);
+        if self.requires_primary_key {
+            sql = generated_key::with_primary_key(&sql, dialect);
+        }
+        self.additions.push(limits::refusal_comment(layout, Some(full_name), &[], dialect) + &sql);
+        let table = (self.factory.table)(&layout.declared(full_name, dialect));
+        self.tables.insert(name, Arc::new(table));
+    }
+
+    fn add_columns(&mut self, name: &TableName, columns: Vec<NewColumn>) {
+        let Some(table) = self.tables.get_mut(name).filter(|_| !columns.is_empty()) else { return };
+        let dialect = self.factory.dialect;
+        let layout = TableLayout { columns, ..TableLayout::default() };
+        let existing: Vec<&str> = table.columns().iter().map(|column| column.name.as_str()).collect();
+        let refusal = limits::refusal_comment(&layout, None, &existing, dialect);
+        self.additions.push(refusal + &layout.add(&table.sql(), dialect));
+        let added = (self.factory.table)(&layout.declared(name, dialect));
+        *table = Arc::new((self.factory.extended)(table, added));
+    }
+
+    fn compile(&self, topic: &str) -> Result<TopicMappings<T>, String> {
+        self.factory.compile_with(&self.config, topic, &|name, _| Ok(self.tables.get(name).cloned()))
+    }
+
+    /// Adds and widens the columns that the records need in the table of one mapping.
+    fn make_room(&mut self, topic: &str, index: usize, records: &[Record<'_>]) -> Result<(), String> {
+        let mappings = self.compile(topic)?;
+        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+        let mapping = routes.sections[index].mapping().filter(|mapping| mapping.absent.is_none());
+        let Some(mapping) = mapping else { return Ok(()) };
+        let Some(name) = table_name(&mapping.section, topic) else { return Ok(()) };
+        let arena = RecordArena::default();
+        let mut unknown = self.examine(routes, mapping, records, &arena);
+        if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
+            csv.add_types(&mut unknown.rows, records, &arena);
+        }
+        // A column with a similar name needs an option, which the record's error names.
+        let has_column = |field: &str| {
+            let mut columns = mapping.table.columns().iter();
+            columns
+                .any(|column| column.name == field || messages::naming_option(field, &column.name).is_some())
+        };
+        let factory = self.factory;
+        let by_value = |values: &[JsonNode<'_>], is_debezium| factory.type_of(values, is_debezium);
+        let mut evidence =
+            ColumnTypeEvidence { rows: unknown.rows, by_value: Some(&by_value), ..column_inputs(mapping) };
+        // A schema also lists the fields that have their place.
+        let declared = evidence.rows.iter().filter_map(|row| row.schema?.fields()).flatten();
+        for (field, _) in declared.filter(|(field, _)| !unknown.names.contains(field)) {
+            evidence.elsewhere.add(std::slice::from_ref(field));
+        }
+        // The error for a change event in a mapping of another format is the record's own error.
+        self.add_columns(&name, evidence.field_columns(&has_column).unwrap_or_default());
+        Ok(())
+    }
+
+    /// Notes the columns that are too narrow, and returns the fields that are rejected for lack of a column.
+    fn examine<'b>(
+        &mut self,
+        routes: &TopicRoutes<T>,
+        mapping: &Mapping<T>,
+        records: &[Record<'b>],
+        arena: &'b RecordArena,
+    ) -> RejectedFields<'b> {
+        let section = &mapping.section;
+        let needs_columns = mapping.unknown == UnknownFieldPolicy::Error
+            && !section.adds_columns
+            && section.config.by_name != Some(false);
+        let mut rejected = RejectedFields::default();
+        let mut router = RecordRouter::new(routes, arena);
+        let mut row = RowBuilder::new(mapping, arena);
+        for record in records {
+            // An error here means that the record is bad for a reason that no DDL removes.
+            let _ = router.route(record, &mut |step| {
+                if step.action != RowAction::Write || !std::ptr::eq(step.mapping, mapping) {
+                    return Ok(());
+                }
+                row.build(step)
+                    .or_else(|bad| if RowBuilder::is_readable_after(&bad) { Ok(()) } else { Err(bad) })?;
+                for column in 0..row.cells.len() {
+                    let Some(widening) = step.widening(&row, column) else { continue };
+                    let key = (mapping.table.display(), column);
+                    if self.widenings.get(&key).is_none_or(|known| known.rank < widening.rank) {
+                        self.widenings.insert(key, widening);
+                    }
+                }
+                let unmapped = row.unmapped_in_row();
+                if needs_columns && !unmapped.is_empty() {
+                    let mut object = String::new();
+                    projection::write_object(unmapped, &mut object);
+                    rejected.rows.push(JsonNode { raw: arena.keep(&object), schema: step.row_schema() });
+                    rejected.names.extend(unmapped.iter().map(|(name, _)| name.to_string()));
+                }
+                Ok(())
+            });
+        }
+        rejected
+    }
+}
+
+#[derive(Default)]
+struct RejectedFields<'b> {
+    /// Rows that are reduced to their fields without a column.
+    rows: Vec<JsonNode<'b>>,
+    /// The top-level names in these rows.
+    names: HashSet<String>,
+}
+
+/// Returns the columns that the options of a mapping name, and that its table lacks.
+fn missing_columns(section: &TableMappingSection, table: &impl Table) -> Vec<String> {
+    // With an expression, an entry of `columns` may name a parameter.
+    if section.columns.values().any(|options| options.value.sql.is_some()) {
+        return Vec::new();
+    }
+    let soft = section.soft.as_ref().map(|name| &name.value);
+    let named = section.columns.keys().chain(soft).chain(section.column_for_unknown_fields());
+    named
+        .filter(|name| !table.columns().iter().any(|column| section.naming.matches(name, &column.name)))
+        .map(|name| section.naming.column_name(name))
+        .collect()
+}

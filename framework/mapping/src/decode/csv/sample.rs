@@ -1,0 +1,185 @@
+//! Recognizes CSV in a sample of records, and finds the fields that hold numbers or booleans.
+//!
+//! This only guides a proposal that the user reviews. A sink never guesses the format of a record.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashSet};
+
+use oncesink_engine::Record;
+
+use super::{CsvFormat, CsvHeaderPolicy, LINE_ENDS};
+use crate::decode::arena::RecordArena;
+use crate::decode::document::JsonNode;
+use crate::decode::json;
+use crate::value;
+
+const DELIMITERS: [char; 4] = [',', '|', ';', '\t'];
+
+#[derive(PartialEq)]
+struct SampledValue<'t> {
+    text: Option<Cow<'t, str>>,
+    is_quoted: bool,
+}
+
+impl SampledValue<'_> {
+    fn non_empty(&self) -> Option<&str> {
+        self.text.as_deref().filter(|text| !text.is_empty())
+    }
+}
+
+type SampledLine<'t> = Vec<SampledValue<'t>>;
+
+/// What all sampled values of a field have in common.
+#[derive(Clone, Copy)]
+enum FieldKind {
+    Empty,
+    Number,
+    Boolean,
+    Text,
+}
+
+impl CsvFormat {
+    /// Returns the format with which nine out of ten records have the same number of values in each line.
+    ///
+    /// The fields get the given `names`, or those of a header, or numbered names. A header is skipped unless
+    /// the names are numbered.
+    pub(crate) fn detect(records: &[Record<'_>], names: &[String]) -> Option<Self> {
+        let candidates = DELIMITERS.into_iter().filter_map(|delimiter| {
+            let format = Self { fields: Vec::new(), delimiter, header: CsvHeaderPolicy::Error, null: None };
+            let width = format.usual_width(records)?;
+            (width > 1 && (names.is_empty() || names.len() == width)).then_some((format, width))
+        });
+        let (mut format, width) = candidates.max_by_key(|(_, width)| *width)?;
+        format.fields = (1..=width).map(|nth| format!("column_{nth}")).collect();
+        let names = if names.is_empty() { format.find_header(records) } else { Some(names.to_vec()) };
+        if let Some(names) = names {
+            format.fields = names;
+            format.header = CsvHeaderPolicy::Skip;
+        }
+        Some(format)
+    }
+
+    fn usual_width(&self, records: &[Record<'_>]) -> Option<usize> {
+        let mut counts = BTreeMap::<usize, usize>::new();
+        for lines in records.iter().filter_map(|record| self.sampled_lines(record)) {
+            let Some(first) = lines.first() else { continue };
+            let is_broken_json = first[0].non_empty().is_some_and(|text| text.starts_with(['{', '[']));
+            if !is_broken_json && lines.iter().all(|line| line.len() == first.len()) {
+                *counts.entry(first.len()).or_default() += 1;
+            }
+        }
+        let (width, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+        (10 * count >= 9 * records.iter().filter_map(Record::value).count()).then_some(width)
+    }
+
+    /// Returns the names in a header. Skipping a line of data would lose it, so a header must begin its
+    /// partition, consist of distinct words, and stand above a field that otherwise has only numbers or dates.
+    fn find_header(&self, records: &[Record<'_>]) -> Option<Vec<String>> {
+        let lines = self.complete_lines(records);
+        let is_word = |text: &str| text.starts_with(|first: char| first.is_alphabetic() || first == '_');
+        let mut partitions = HashSet::new();
+        records.iter().filter(|record| partitions.insert(record.partition())).find_map(|record| {
+            let first = self.sampled_lines(record)?.into_iter().next()?;
+            let names: Vec<&str> = first.iter().filter_map(SampledValue::non_empty).map(str::trim).collect();
+            let words: HashSet<&str> = names.iter().copied().filter(|name| is_word(name)).collect();
+            let has_no_other_word = |nth: usize| {
+                let others = lines.iter().filter(|line| **line != first);
+                let mut values = others.filter_map(|line| line[nth].non_empty()).peekable();
+                values.peek().is_some() && !values.any(|text| is_word(text.trim()))
+            };
+            let width = self.fields.len();
+            (first.len() == width && words.len() == width && (0..width).any(has_no_other_word))
+                .then(|| names.into_iter().map(str::to_owned).collect())
+        })
+    }
+
+    /// Splits a record's value into lines of any length. Returns `None` if it is not CSV.
+    fn sampled_lines<'t>(&self, record: &Record<'t>) -> Option<Vec<SampledLine<'t>>> {
+        let text = str::from_utf8(record.value()?).ok().filter(|text| !text.contains('\0'))?;
+        let mut rest = text.trim_start_matches('\u{feff}').trim_start_matches(LINE_ENDS);
+        let mut lines = Vec::new();
+        let mut line = Vec::new();
+        while !(rest.is_empty() && line.is_empty()) {
+            let is_quoted = rest.starts_with('"');
+            line.push(SampledValue { text: self.value(&mut rest).ok()?, is_quoted });
+            if let Some(after) = rest.strip_prefix(self.delimiter) {
+                rest = after;
+            } else if rest.is_empty() || rest.starts_with(LINE_ENDS) {
+                rest = rest.trim_start_matches(LINE_ENDS);
+                lines.push(std::mem::take(&mut line));
+            } else {
+                return None;
+            }
+        }
+        Some(lines)
+    }
+
+    /// Returns the lines that have a value for each field, except for headers.
+    fn complete_lines<'t>(&self, records: &[Record<'t>]) -> Vec<SampledLine<'t>> {
+        let is_data = |line: &SampledLine<'t>| {
+            line.len() == self.fields.len()
+                && self.is_header(&line.iter().map(|value| value.text.clone()).collect()) == Ok(false)
+        };
+        records.iter().filter_map(|record| self.sampled_lines(record)).flatten().filter(is_data).collect()
+    }
+
+    /// Rewrites decoded rows, which have only strings, as the JSON from which column types can be chosen. The
+    /// rows must come from these records.
+    pub(crate) fn add_types<'b>(
+        &self,
+        rows: &mut [JsonNode<'b>],
+        records: &[Record<'_>],
+        arena: &'b RecordArena,
+    ) {
+        let lines = self.complete_lines(records);
+        let kinds: BTreeMap<&str, FieldKind> =
+            self.fields.iter().enumerate().map(|(nth, name)| (name.as_str(), kind_of(&lines, nth))).collect();
+        for row in rows.iter_mut().filter(|row| row.schema.is_none()) {
+            let mut members = Vec::new();
+            for (name, raw) in json::fields(row.raw).unwrap_or_default() {
+                let text = value::text(raw).unwrap_or_default();
+                let typed = match kinds.get(&*name) {
+                    // A field without any value gets a text column, which accepts whatever comes later.
+                    Some(FieldKind::Empty) => "\"\"".to_owned(),
+                    _ if text.is_empty() => "null".to_owned(),
+                    Some(FieldKind::Number) => json_number(&text).unwrap_or_else(|| raw.to_owned()),
+                    Some(FieldKind::Boolean) if is_boolean(&text) => text.to_ascii_lowercase(),
+                    _ => raw.to_owned(),
+                };
+                members.push(format!("{}:{typed}", json::string(&name)));
+            }
+            row.raw = arena.keep(&format!("{{{}}}", members.join(",")));
+        }
+    }
+}
+
+fn kind_of(lines: &[SampledLine<'_>], nth: usize) -> FieldKind {
+    let values = || lines.iter().map(|line| &line[nth]).filter(|value| value.non_empty().is_some());
+    let texts = || values().filter_map(SampledValue::non_empty);
+    if values().next().is_none() {
+        FieldKind::Empty
+    } else if values().any(|value| value.is_quoted) {
+        FieldKind::Text
+    } else if texts().all(|text| json_number(text).is_some()) {
+        FieldKind::Number
+    } else if texts().all(is_boolean) {
+        FieldKind::Boolean
+    } else {
+        FieldKind::Text
+    }
+}
+
+fn is_boolean(text: &str) -> bool {
+    text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false")
+}
+
+/// Returns a number as JSON. A postal code such as `007` and a telephone number such as `+49` are not numbers.
+fn json_number(text: &str) -> Option<String> {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    let number = match digits.bytes().next()? {
+        b'.' => text.replacen('.', "0.", 1),
+        b'0'..=b'9' => text.to_owned(),
+        _ => return None,
+    };
+    (number.trim() == number && json::is_value(&number)).then_some(number)
+}

@@ -1,0 +1,87 @@
+//! The part of `check` that finds the statements which a sink's tables need for the waiting records.
+
+use std::sync::Arc;
+
+use oncesink::config::SinkSection;
+use oncesink::plan::dry::DdlPlan;
+use oncesink::{Part, Record};
+use serde::Serialize;
+
+use super::check::CheckFinding;
+use super::sample::TopicSample;
+use super::{CommandContext, cluster};
+use crate::output::counted;
+
+/// The SQL that the user has to review and run in the database of one sink.
+#[derive(Debug, Serialize)]
+pub(super) struct NeededDdl {
+    sink: String,
+    pub(super) sql: String,
+}
+
+/// Collects the statements for the topics of one sink.
+pub(super) struct DdlCheck<'c> {
+    context: &'c CommandContext,
+    sink: &'c SinkSection,
+    plan: Box<dyn DdlPlan>,
+    examined_records: usize,
+    has_more_records: bool,
+    /// The topics that could not be examined, each with the reason.
+    failures: Vec<String>,
+}
+
+impl<'c> DdlCheck<'c> {
+    /// Returns `None` if the sink has no SQL tables, or if they cannot be read, which the check of the target
+    /// reports.
+    pub(super) async fn begin(
+        context: &'c CommandContext,
+        sink: &'c SinkSection,
+        topics: &[Arc<str>],
+    ) -> Option<Self> {
+        let plan = context.registry.ddl_plan(sink, topics).await?.ok()?;
+        Some(Self { context, sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() })
+    }
+
+    pub(super) async fn add_topic(&mut self, topic: &str, sample: &TopicSample) {
+        if let Err(why) = self.examine(topic, sample).await {
+            self.failures.push(format!("{topic} could not be examined: {why}"));
+        }
+    }
+
+    async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<(), String> {
+        let mut between = Vec::new();
+        if sample.has_gaps() {
+            let monitor = cluster::monitor(&self.context.config.kafka).map_err(|failed| failed.message)?;
+            let (parts, is_all) =
+                sample.read_gaps(&monitor, self.sink).await.map_err(|error| error.to_string())?;
+            between = parts;
+            self.has_more_records |= !is_all;
+        }
+        let records: Vec<Record<'_>> =
+            sample.pending_parts().chain(&between).flat_map(Part::records).collect();
+        let extend = || self.plan.with_records(topic, &records, sample.has_waiting());
+        self.plan =
+            self.sink.schemas.answer(&records, extend).await.map_err(|failure| failure.to_string())??;
+        self.examined_records += records.len();
+        Ok(())
+    }
+
+    /// Returns a warning and the SQL, if any is needed. The other checks decide whether the sink can run.
+    pub(super) fn finish(self) -> Option<(CheckFinding, NeededDdl)> {
+        let statements = Some(self.plan.statements()).filter(|statements| !statements.is_empty())?;
+        let mut says = vec![format!(
+            "{} examined; review the SQL below, and run it in the database",
+            counted(self.examined_records, "record")
+        )];
+        says.extend(
+            self.has_more_records.then(|| "more records are waiting, which may need more".to_owned()),
+        );
+        says.extend(self.failures);
+        let sink = self.sink.name.clone();
+        let sql = format!(
+            "-- Sink {sink}. Types that no schema gives fit the examined values.\n{}",
+            statements.concat()
+        );
+        Some((CheckFinding::warning("ddl", &sink, says.join("; ")), NeededDdl { sink, sql }))
+    }
+}
