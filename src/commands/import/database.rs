@@ -1,13 +1,16 @@
-//! Converts a JDBC URL into the sink's `target`. An unknown parameter is refused, because it might be the one
-//! that requires TLS.
+//! Converts a JDBC URL into the sink's `target`. Only the parameters that have a special meaning in Java are
+//! translated here. The target's own parser accepts or refuses the others.
 
 use std::collections::BTreeMap;
 
+use oncesink::config::SinkKind;
+use oncesink::config::address;
 use oncesink::plan::time_zone::SessionZone;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::draft::ConfigDraft;
 use super::settings::{ConnectorSettings, is_reference};
+use super::times::java_zone;
 
 const URL: &str = "connection.url";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
@@ -44,9 +47,9 @@ const ONLY_MYSQL: [&str; 5] =
 
 type JdbcParameters = BTreeMap<String, String>;
 
-pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft) {
+pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, kinds: &[SinkKind]) {
     let user = settings.either("connection.username", "connection.user");
-    if let Err(why) = target(settings, draft, user) {
+    if let Err(why) = target(settings, draft, user, kinds) {
         settings.refuse(URL, why);
     }
     settings.take(URL, format!("url of the target, kind = {:?}", draft.kind));
@@ -54,7 +57,12 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
     settings.take("connection.password", "password of the target");
 }
 
-fn target(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, user_key: &str) -> Result<(), String> {
+fn target(
+    settings: &mut ConnectorSettings,
+    draft: &mut ConfigDraft,
+    user_key: &str,
+    kinds: &[SinkKind],
+) -> Result<(), String> {
     let url = settings.get(URL).ok_or("is missing")?;
     let (address, query) = url.split_once('?').unwrap_or((&url, ""));
     let (kind, address) =
@@ -89,9 +97,12 @@ fn target(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, user_key: &
         _ => format!("{kind}:{address}"),
     };
     let zone = if kind == "mysql" { mysql_time_zone(&mut given)? } else { None };
-    for (nth, (name, value)) in translated(kind, given)?.iter().enumerate() {
-        url += &format!("{}{name}={}", if nth == 0 { '?' } else { '&' }, utf8_percent_encode(value, ESCAPED));
+    let query = translated_query(kind, given)?;
+    // The real address may refer to a variable, and is checked with the whole file.
+    if let Some(known) = kinds.iter().find(|known| known.name == kind) {
+        (known.check_url)(&format!("{}{query}", known.example))?;
     }
+    url += &query;
     draft.kind = kind;
     draft.target.set("kind", kind);
     draft.target.set("url", url);
@@ -106,26 +117,32 @@ fn target(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, user_key: &
 }
 
 fn parameters(query: &str) -> Result<JdbcParameters, String> {
-    let parameter = |pair: &str| {
-        let (name, value) =
-            pair.split_once('=').ok_or("has a parameter without =; & in a value is written %26")?;
-        Ok((name.to_owned(), percent_decode_str(&value.replace('+', " ")).decode_utf8_lossy().into_owned()))
-    };
-    query.split('&').filter(|pair| !pair.is_empty()).map(parameter).collect()
+    if query.split('&').any(|pair| !pair.is_empty() && !pair.contains('=')) {
+        return Err("has a parameter without =; & in a value is written %26".to_owned());
+    }
+    // A JDBC URL has no fragment.
+    Ok(address::parameters(&query.replace('#', "%23")).into_iter().collect())
 }
 
-fn translated(kind: &str, mut given: JdbcParameters) -> Result<Vec<(&'static str, String)>, String> {
+/// Returns the query of the target's URL, including its question mark.
+fn translated_query(kind: &str, mut given: JdbcParameters) -> Result<String, String> {
+    if let Some(name) = ["schema", "search_path"].into_iter().find(|name| given.contains_key(*name)) {
+        return Err(format!(
+            "the JDBC driver ignores the parameter {name}, but oncesink would write to that schema; remove it, or \
+             write currentSchema"
+        ));
+    }
     let ours = match kind {
         "postgres" => postgres(&mut given),
         "mysql" => mysql(&mut given),
         _ => Vec::new(),
     };
-    let left: Vec<&str> = given.keys().map(String::as_str).filter(|name| !TUNING.contains(name)).collect();
-    if left.is_empty() {
-        Ok(ours)
-    } else {
-        Err(format!("these parameters are not supported: {}", left.join(", ")))
-    }
+    given.retain(|name, _| !TUNING.contains(&name.as_str()));
+    let others = given.iter().map(|(name, value)| (utf8_percent_encode(name, ESCAPED).to_string(), value));
+    let all = others.chain(ours.iter().map(|(name, value)| ((*name).to_owned(), value)));
+    let pairs =
+        Vec::from_iter(all.map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ESCAPED))));
+    Ok(if pairs.is_empty() { String::new() } else { format!("?{}", pairs.join("&")) })
 }
 
 fn flag(given: &mut JdbcParameters, name: &str) -> Option<bool> {
@@ -137,9 +154,7 @@ fn postgres(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
     if flag(given, "ssl") == Some(true) {
         given.entry("sslmode".to_owned()).or_insert_with(|| "verify-full".to_owned());
     }
-    let same = ["sslmode", "sslrootcert", "sslcert", "sslkey", "options"].map(|name| (name, name));
-    let names = same.into_iter().chain([("currentSchema", "options[search_path]")]);
-    names.filter_map(|(theirs, ours)| Some((ours, given.remove(theirs)?))).collect()
+    Vec::from_iter(given.remove("currentSchema").map(|schemas| ("options[search_path]", schemas)))
 }
 
 /// Returns the time zone that the URL declares for the server's sessions. URLs often declare UTC whatever the
@@ -147,13 +162,7 @@ fn postgres(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {
 fn mysql_time_zone(given: &mut JdbcParameters) -> Result<Option<SessionZone>, String> {
     let alias = given.remove("serverTimezone");
     let Some(name) = given.remove("connectionTimeZone").or(alias) else { return Ok(None) };
-    // Java writes an offset as GMT+8 or GMT+08:00.
-    let offset =
-        name.strip_prefix("GMT").and_then(|offset| offset.split_at_checked(1)).map(|(sign, time)| {
-            let (hours, minutes) = time.split_once(':').unwrap_or((time, "00"));
-            format!("{sign}{hours:0>2}:{minutes}")
-        });
-    let zone = SessionZone::parse(offset.as_ref().unwrap_or(&name))
+    let zone = java_zone(&name)
         .map_err(|error| format!("serverTimezone or connectionTimeZone is {name:?}: {error}"))?;
     Ok(Some(zone).filter(|zone| !zone.is_utc()))
 }

@@ -1,8 +1,8 @@
 //! `import`: converts the configuration of a Kafka Connect JDBC sink into an oncesink configuration file.
 //!
-//! Invariant: every setting is reported as taken, replaced or refused, and an unknown setting is refused. If
-//! any setting is refused, nothing is written, because a file that lacks a transform would run but write
-//! different rows. This command must not contact any server or print a secret.
+//! Invariant: every setting is reported as taken, replaced or refused. An unknown setting is refused if some
+//! part of Connect may read it. If any setting is refused, nothing is written, because a file that lacks a
+//! transform would run but write different rows. This command must not contact any server or print a secret.
 
 mod converters;
 mod database;
@@ -18,6 +18,7 @@ mod settings;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod times;
 mod transforms;
 mod unwrap;
 mod values;
@@ -84,7 +85,7 @@ fn translate(
     let vendor = vendor(settings).ok_or_else(|| settings.refusals())?;
     let mut draft = ConfigDraft::default();
     kafka::translate(settings, &mut draft, brokers);
-    database::translate(settings, &mut draft);
+    database::translate(settings, &mut draft, &registry.kinds());
     let chain = transforms::read(settings, draft.kind);
     tables::translate(settings, &mut draft, vendor, &chain);
     values::translate(settings, &mut draft, vendor, &chain);

@@ -9,7 +9,13 @@ use super::settings::ConnectorSettings;
 const UNNEEDED: [(&[&str], &str); 10] = [
     (&["tasks.max"], "one process with two writers; more processes share the partitions"),
     (
-        &["connection.pool.", "connection.provider", "hibernate.c3p0.", "hibernate.agroal."],
+        &[
+            "connection.pool.",
+            "connection.provider",
+            "connection.driver",
+            "hibernate.c3p0.",
+            "hibernate.agroal.",
+        ],
         "one connection for each writer",
     ),
     (
@@ -74,40 +80,8 @@ const VENDOR_SPECIFIC: [(&[ConnectorVendor], &[&str]); 4] = [
     ),
 ];
 
-/// The beginnings of settings that no sink reads: those of source connectors and workers, and common
-/// misspellings.
-const NOT_FOR_SINKS: [&str; 27] = [
-    "binary.handling.mode",
-    "collection.table.format",
-    "connection.driver",
-    "consumer.auto.",
-    "consumer.fetch.",
-    "consumer.max.",
-    "decimal.handling.mode",
-    "include.schema.changes",
-    "incrementing.column.name",
-    "internal.key.converter",
-    "internal.value.converter",
-    "max.tasks",
-    "numeric.mapping",
-    "offset.flush.",
-    "poll.interval.ms",
-    "producer.",
-    "schema.registry.url",
-    "schemas.enable",
-    "snapshot.mode",
-    "table.include.list",
-    "table.whitelist",
-    "task.max",
-    "time.precision.mode",
-    "timestamp.column.name",
-    "tombstones.on.delete",
-    "topic.creation.",
-    "topic.prefix",
-];
-
 /// Settings with the values at which they ask for what oncesink does anyway.
-const MATCHING_VALUES: [(&str, &[&str]); 6] = [
+const MATCHING_VALUES: [(&str, &[&str]); 5] = [
     ("collection.naming.strategy", &["io.debezium.sink.naming.DefaultCollectionNamingStrategy"]),
     ("table.naming.strategy", &["io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"]),
     (
@@ -118,10 +92,8 @@ const MATCHING_VALUES: [(&str, &[&str]); 6] = [
         ],
     ),
     ("date.calendar.system", &["PROLEPTIC_GREGORIAN"]),
-    // The database time zone is refused unless it is UTC.
+    // `check` names the columns in which the connector may have moved a date.
     ("date.timezone", &["DB_TIMEZONE", "UTC"]),
-    // It applies only to the fields in timestamp.fields.list, which is refused.
-    ("timestamp.precision.mode", &["microseconds", "nanoseconds"]),
 ];
 
 pub(super) fn translate(settings: &mut ConnectorSettings, vendor: ConnectorVendor) {
@@ -131,9 +103,6 @@ pub(super) fn translate(settings: &mut ConnectorSettings, vendor: ConnectorVendo
     for (_, keys) in VENDOR_SPECIFIC.iter().filter(|(vendors, _)| !vendors.contains(&vendor)) {
         keys.iter().for_each(|key| settings.replace(key, "ignored, because it belongs to another JDBC sink"));
     }
-    for begin in NOT_FOR_SINKS {
-        settings.replace_all(begin, "ignored, because no JDBC sink reads it");
-    }
     for (key, values) in MATCHING_VALUES {
         if settings.one_of(key, values).is_some() {
             settings.replace(key, "no option is needed");
@@ -142,16 +111,25 @@ pub(super) fn translate(settings: &mut ConnectorSettings, vendor: ConnectorVendo
     for key in settings.unhandled("") {
         if key.ends_with(".plugin.version") {
             settings.replace(&key, "oncesink loads no plugins");
-        } else if settings.has(&key) {
-            settings.refuse(&key, refusal(&key, vendor));
-        } else {
+        } else if !settings.has(&key) {
             settings.replace(&key, "ignored, because it is empty");
+        } else if let Some(reader) = reader(&key, vendor) {
+            settings.refuse(
+                &key,
+                format!("is not supported. {reader}, so check what it does before you remove it"),
+            );
+        } else {
+            let owner = if key.starts_with("transforms.") { "transform" } else { "connector" };
+            settings.replace(
+                &key,
+                format!("ignored, as in Connect, because no known version of this {owner} has it"),
+            );
         }
     }
 }
 
-/// Says whether an unhandled setting has an effect in Connect. If not, it can simply be removed.
-fn refusal(key: &str, vendor: ConnectorVendor) -> String {
+/// Says which part of Connect reads an unhandled setting, if any does.
+fn reader(key: &str, vendor: ConnectorVendor) -> Option<&'static str> {
     let begins = |beginnings: &[&str]| beginnings.iter().any(|begin| key.starts_with(begin));
     let is_transform = key.starts_with("transforms.");
     let reader = match vendor {
@@ -176,19 +154,11 @@ fn refusal(key: &str, vendor: ConnectorVendor) -> String {
         {
             "The connector reads it"
         }
-        ConnectorVendor::Confluent if begins(&["jdbc.credentials.", "timestamp.fields.list"]) => {
-            "The connector reads it"
-        }
+        ConnectorVendor::Confluent if begins(&["jdbc.credentials."]) => "The connector reads it",
         ConnectorVendor::Confluent | ConnectorVendor::Aiven if begins(&["connection."]) => {
             "The connector may pass it to the JDBC driver"
         }
-        _ => {
-            let owner = if is_transform { "transform" } else { "connector" };
-            return format!(
-                "is not a setting of this {owner} in any version that oncesink knows, so Connect ignores it. \
-                 Remove it"
-            );
-        }
+        _ => return None,
     };
-    format!("is not supported. {reader}, so check what it does before you remove it")
+    Some(reader)
 }

@@ -6,6 +6,7 @@ use super::converters::{self, is_number, is_string};
 use super::draft::{self, ConfigDraft};
 use super::expressions::name_parameter;
 use super::settings::ConnectorSettings;
+use super::times;
 use super::transforms::{DeleteEventHandling, ROUTED, SOFT, TransformChain, path};
 
 const COORDINATES: [&str; 3] = ["topic", "partition", "offset"];
@@ -40,7 +41,10 @@ pub(super) fn translate(
     rows.key();
     rows.deletes(has_events);
     rows.converters();
-    rows.zone();
+    times::translate_zone(rows.settings, rows.draft, vendor);
+    if vendor == ConnectorVendor::Confluent {
+        times::translate_epoch_fields(rows.settings, &mut rows.chain);
+    }
     rows.evolution();
     rows.columns();
 }
@@ -285,19 +289,6 @@ impl RowSettingsTranslator<'_> {
         self.chain.add(&column, "from", "value");
         self.settings.take(COLUMN, "the column of the whole value");
         self.settings.take(key, self.draft.rows.set("format", "text"));
-    }
-
-    fn zone(&mut self) {
-        let key = self.named(self.settings.either("use.time.zone", "database.time_zone"), "db.timezone");
-        if self.settings.get(key).is_some_and(|zone| !["UTC", "Etc/UTC", "GMT"].contains(&zone.as_str())) {
-            self.settings.refuse(
-                key,
-                "the connector converts times to this zone, but oncesink uses zone only to interpret \
-                 times that have no offset, so new rows could be hours off. Import without this \
-                 setting, and compare the output of oncesink preview with existing rows",
-            );
-        }
-        self.settings.take(key, self.draft.rows.set("zone", "UTC"));
     }
 
     fn evolution(&mut self) {

@@ -21,10 +21,9 @@ fn imported(more: &str) -> Result<(String, String), String> {
 #[test]
 fn what_has_no_like_is_refused_by_name() {
     for (more, says) in [
-        ("frobnicate=1", "c.properties:5: frobnicate: is not a setting of this connector"),
         ("hibernate.jdbc.time_zone=CET", "is not supported. The connector passes it to Hibernate"),
         (
-            "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\ntimestamp.fields.list=a",
+            "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\njdbc.credentials.provider.class=a",
             "is not supported. The connector reads it",
         ),
         ("transforms=u\ntransforms.u.type=@Unwrap\ntransforms.u.route.by.field=a", "The transform reads it"),
@@ -86,7 +85,6 @@ fn what_has_no_like_is_refused_by_name() {
         ("value.converter=a.StringConverter", "only from Confluent's"),
         ("transforms=m", "without a type"),
         ("transforms=m\ntransforms.m.type=@RegexRouter\ntransforms.m.predicate=p", "predicates are not"),
-        ("transforms=m\ntransforms.m.type=@InsertField$Value\ntransforms.m.odd=1", "transforms.m.odd"),
         (
             "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=r",
             "schema_registry.url: expected",
@@ -97,12 +95,15 @@ fn what_has_no_like_is_refused_by_name() {
         ),
         ("connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "connector.class: must be"),
         ("connection.url=jdbc:oracle:thin:app/hunter2@db", "the supported URLs are"),
-        ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "not supported: sslpassword"),
+        ("connection.url=jdbc:postgresql://db/shop?sslpassword=hunter2", "Remove sslpassword"),
+        ("connection.url=jdbc:postgresql://db/shop?sslmod=hunter2", "unknown parameter \"sslmod\""),
+        ("connection.url=jdbc:postgresql://db/shop?schema=other", "the JDBC driver ignores"),
+        ("connection.url=jdbc:sqlite:a?password2=hunter2", "connection.url: "),
         ("consumer.override.ssl.keystore.password=hunter2", "PEM"),
         ("insert.mode=merge", "\"merge\" is not supported"),
         ("insert.mode=upsert", "need a key"),
         ("delete.enabled=true", "deletes need"),
-        ("use.time.zone=Asia/Tokyo", "hours off"),
+        ("use.time.zone=Mars/Olympus", "the time zone is not known"),
         ("topics.regex=a.*", "exactly one"),
         ("collection.name.format=${source.db}", "replace it with its value"),
         ("name=", "name: is missing"),
@@ -172,7 +173,7 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
         ("transforms=f\ntransforms.f.type=@Flatten$Value", "flatten = \".\""),
         (
             "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\nvalue.converter=a.StringConverter\nstring.output.value.column.name=line",
-            "format = \"text\"\nzone = \"UTC\"\ncolumns.line = \"value\"",
+            "format = \"text\"\nconnector_zone = \"UTC\"\nzone = \"UTC\"\ncolumns.line = \"value\"",
         ),
         (
             "connection.url=jdbc:mysql://db/shop?user=u&serverTimezone=Asia/Shanghai",
@@ -183,6 +184,14 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
             "session_time_zone = \"+08:00\"",
         ),
         ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
+        (
+            "connection.url=jdbc:postgresql://db/shop?pgbouncer=true&connect_timeout=5",
+            "shop?connect_timeout=5&pgbouncer=true\"",
+        ),
+        (
+            "connection.url=jdbc:mysql://db/shop?user=u&password=a#b&ssl-mode=REQUIRED",
+            "shop?ssl-mode=REQUIRED\"\npassword = \"a#b\"",
+        ),
         (jaas, "sasl.username = \"app\"\nsasl.password = \"hunter2\""),
     ] {
         let (text, outcomes) = imported(more).expect(more);
@@ -196,6 +205,16 @@ fn settings_become_their_lines_and_secrets_are_not_printed() {
     assert!(
         imported("schema.evolution=basic\nfield.include.list=id").unwrap().1.contains("no column is added")
     );
+}
+
+#[test]
+fn a_setting_that_connect_ignores_is_listed_and_changes_nothing() {
+    const TRANSFORM: &str = "transforms=m\ntransforms.m.type=@InsertField$Value";
+    for key in ["key.ignore", "transforms.m.odd", "timestamp.fields.list"] {
+        let (text, outcomes) = imported(&format!("{TRANSFORM}\n{key}=true")).expect(key);
+        assert_eq!(text, imported(TRANSFORM).unwrap().0);
+        assert!(outcomes.contains(key) && outcomes.contains("ignored, as in Connect"), "{outcomes}");
+    }
 }
 
 #[test]

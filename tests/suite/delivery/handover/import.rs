@@ -41,7 +41,7 @@ async fn every_connector_is_read_also_as_windows_saves_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refusal_writes_nothing_and_no_file_is_written_over() {
     let text = connector("debezium-upsert.properties");
-    assert_eq!(imported(&format!("{text}frobnicate=1"), "k:1", 2).await, None);
+    assert_eq!(imported(&format!("{text}hibernate.frobnicate=1"), "k:1", 2).await, None);
     ends(with_file("", &["import", "old", "--brokers", "k:1"]).file("old", &text), 1, &["already exists"])
         .await;
     ends(with_file("", &["import", "old"]).file("old", &text), 2, &["--brokers"]).await;
