@@ -6,7 +6,7 @@
 //! rows is the same either way.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use oncesink_sql::plan::RecordPosition;
 use oncesink_sql::sink::{BatchChanges, BatchSummary, Operation};
@@ -21,6 +21,8 @@ use crate::statement::{self, WriteStatement};
 const FEW_RUNS: usize = 4;
 /// A run of this many rows is worth its own statement, even if that splits a block in two.
 const LONG_RUN_ROWS: usize = 500;
+/// The number of different column lists for which the short runs of a table get their own statements.
+const COLUMN_LISTS_MAX: usize = 6;
 
 /// A batch that is encoded as Postgres statements.
 #[derive(Debug)]
@@ -74,7 +76,8 @@ impl EncodedBatch {
     fn add_runs(&mut self, runs: &[Run<'_>]) {
         let mut block = BlockBuilder::default();
         for run in runs {
-            let is_worth_it = runs.len() <= FEW_RUNS || run.rows.len() >= LONG_RUN_ROWS;
+            let is_worth_it =
+                run.rows.len() >= LONG_RUN_ROWS || (runs.len() <= FEW_RUNS && admit_columns(run));
             if is_worth_it && let Some(statements) = statement::for_run(run) {
                 self.end_block(&mut block);
                 self.add_statements(run.step, statements);
@@ -108,4 +111,14 @@ impl EncodedBatch {
     fn rely_on_omissions(&mut self, table: &Arc<Table>) {
         self.with_omissions.insert(table.oid.0, Arc::clone(table));
     }
+}
+
+/// Returns whether a statement may name the columns of this run. Each list of columns is a new entry in the
+/// server's statement statistics, and a few optional fields make thousands of lists.
+fn admit_columns(run: &Run<'_>) -> bool {
+    let mut lists = run.step.work.table.column_lists.lock().unwrap_or_else(PoisonError::into_inner);
+    if lists.len() < COLUMN_LISTS_MAX && !lists.contains(&run.columns) {
+        lists.push(run.columns.clone());
+    }
+    lists.contains(&run.columns)
 }

@@ -1,7 +1,7 @@
 //! The transaction that a sink writes its rows in, with its steps begin, advance, guard and commit.
 //!
 //! A transaction with only known statements, ours and those of the built-in sinks, is protected by a
-//! savepoint with a random name. The savepoint is released in the same round trip as COMMIT, so no other
+//! savepoint. The savepoint is released in the same round trip as COMMIT, so no other
 //! transaction can be committed in its place.
 //!
 //! A transaction with arbitrary statements uses XA. The server then rejects anything that would end the
@@ -40,13 +40,10 @@ pub struct Tx {
 /// The mechanism that detects whether a transaction was ended or partly rolled back.
 #[derive(Clone, Debug)]
 enum TransactionProtection {
-    Savepoint {
-        savepoint: String,
-    },
+    Savepoint,
     /// The fallback for a server that rejects XA. `rollbacks` is the number of rolled-back statements at the
     /// start.
     SavepointAndCount {
-        savepoint: String,
         rollbacks: u64,
     },
     Xa {
@@ -117,9 +114,9 @@ impl Tx {
 /// A query for the number of statements that the server has rolled back in this session.
 pub(super) const ROLLBACK_COUNT: &str = "SHOW SESSION STATUS LIKE 'Handler_rollback'";
 
-fn random_name() -> String {
-    format!("oncesink_{}", Uuid::new_v4().simple())
-}
+/// The name is constant, because each name would get a digest in the server's statement statistics. The name
+/// of an XA transaction must be unique, but it is a literal, which digests leave out.
+const GUARD_SAVEPOINT: &str = "oncesink_guard";
 
 /// Begins the transaction in one round trip. With foreign statements it also applies the session settings
 /// again, because earlier statements may have changed them.
@@ -130,29 +127,29 @@ pub(super) async fn begin(
     statements: Statements,
     isolation: Isolation,
 ) -> Result<Tx, Failure> {
-    let name = random_name();
     let set_zone = session.server.set_time_zone();
     let protection = match statements {
         Statements::Known => {
-            let text = format!("{set_zone}START TRANSACTION; SAVEPOINT {name}");
+            let text = format!("{set_zone}START TRANSACTION; SAVEPOINT {GUARD_SAVEPOINT}");
             session.begin(&text).await.map_err(begin_failed)?;
-            TransactionProtection::Savepoint { savepoint: name }
+            TransactionProtection::Savepoint
         }
         Statements::Foreign => {
             let mut settings = session_settings::statement(&session.server, timeouts);
             if isolation == Isolation::Serializable {
                 settings.push_str("; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
             }
+            let name = format!("oncesink_{}", Uuid::new_v4().simple());
             let text = format!("{settings}; {set_zone}XA START '{name}'; {ROLLBACK_COUNT}");
             match session.begin(&text).await.and_then(rollback_count) {
                 Ok(rollbacks) => TransactionProtection::Xa { name, rollbacks, ended: false },
                 Err(error) if classify::number(&error).is_some_and(refuses_xa) => {
                     let text = format!(
-                        "{settings}; {set_zone}START TRANSACTION; SAVEPOINT {name}; {ROLLBACK_COUNT}"
+                        "{settings}; {set_zone}START TRANSACTION; SAVEPOINT {GUARD_SAVEPOINT}; {ROLLBACK_COUNT}"
                     );
                     let rollbacks =
                         session.begin(&text).await.and_then(rollback_count).map_err(begin_failed)?;
-                    TransactionProtection::SavepointAndCount { savepoint: name, rollbacks }
+                    TransactionProtection::SavepointAndCount { rollbacks }
                 }
                 Err(error) => return Err(begin_failed(error)),
             }
@@ -174,7 +171,7 @@ pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableName
     );
     session.begin(&text).await.map_err(begin_failed)?;
     let Session { connection, id, server, .. } = session;
-    let protection = TransactionProtection::Savepoint { savepoint: random_name() };
+    let protection = TransactionProtection::Savepoint;
     Ok(Tx { sql: SqlExecutor::new(connection), id, server, names, protection, places: Vec::new() })
 }
 
@@ -203,7 +200,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
         return Err(flaw);
     }
     let (text, before) = match &tx.protection {
-        TransactionProtection::Savepoint { .. } => return Ok(()),
+        TransactionProtection::Savepoint => return Ok(()),
         TransactionProtection::SavepointAndCount { rollbacks, .. } => (ROLLBACK_COUNT.to_owned(), *rollbacks),
         TransactionProtection::Xa { name, rollbacks, .. } => {
             (format!("{ROLLBACK_COUNT}; XA END '{name}'"), *rollbacks)
@@ -262,9 +259,8 @@ fn broken(error: sqlx::Error) -> Failure {
 /// in doubt.
 pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     let text = match &tx.protection {
-        TransactionProtection::Savepoint { savepoint }
-        | TransactionProtection::SavepointAndCount { savepoint, .. } => {
-            format!("RELEASE SAVEPOINT {savepoint}; COMMIT")
+        TransactionProtection::Savepoint | TransactionProtection::SavepointAndCount { .. } => {
+            format!("RELEASE SAVEPOINT {GUARD_SAVEPOINT}; COMMIT")
         }
         TransactionProtection::Xa { name, ended: true, .. } => format!("XA COMMIT '{name}' ONE PHASE"),
         TransactionProtection::Xa { name, ended: false, .. } => {
@@ -295,7 +291,7 @@ fn is_rollback(number: u16) -> bool {
 /// replies correctly to a test query, because an interrupted statement may leave an unread reply.
 pub(super) async fn rollback(mut tx: Tx, incomplete_rollback: &AtomicBool) -> Option<Session> {
     let end = match tx.protection.clone() {
-        TransactionProtection::Savepoint { .. } | TransactionProtection::SavepointAndCount { .. } => {
+        TransactionProtection::Savepoint | TransactionProtection::SavepointAndCount { .. } => {
             "ROLLBACK".to_owned()
         }
         TransactionProtection::Xa { name, ended, .. } => {

@@ -65,7 +65,7 @@ impl<'c> BlockBuilder<'c> {
     /// Returns the block, unless it has no steps.
     pub(crate) fn finish(self) -> Option<Block> {
         self.steps.first()?;
-        let mut values = Values::default();
+        let mut values = Values::for_tables(self.kinds.values().map(|kind| &*kind.first.work.table));
         let mut statements = Vec::new();
         let mut numbers = vec![0; self.kinds.len()];
         for ((_, shape), kind) in &self.kinds {

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use oncesink_sql::sink::{MissingRow, Operation};
 
 pub(crate) use build::BlockBuilder;
+pub(crate) use text::without_wrapper;
 
 use crate::catalog::Table;
 use crate::statement::BoundStatement;

@@ -15,6 +15,14 @@ DECLARE oncesink_values refcursor := 'oncesink_values'; oncesink_arrays refcurso
 oncesink_report refcursor := 'oncesink_report'; oncesink_missing int[] := '{}'; oncesink_array record;
 oncesink_program int[]; oncesink_at int := 1;";
 
+/// Returns the context of an error without the lines about the constant DO that runs a block.
+pub(crate) fn without_wrapper(context: &str) -> &str {
+    match context.rsplit_once("DO '#variable_conflict use_column") {
+        Some((inner, _)) => inner.rsplit_once('\n').map_or("", |(lines, _)| lines),
+        None => context,
+    }
+}
+
 /// The text of a block.
 pub(super) struct BlockText {
     body: String,
@@ -42,15 +50,23 @@ impl BlockText {
         text
     }
 
-    /// Returns the commands that run the block and return its result.
+    /// Returns the commands that run the block and return its result. The statement statistics keep each text
+    /// of a DO, but leave out the literals of a SELECT. So the block is a literal, which a constant DO runs.
     pub(super) fn sql(&self) -> String {
-        format!("DO '{}'; FETCH ALL oncesink_report; CLOSE oncesink_report", self.body.replace('\'', "''"))
+        let block = format!("DO '{}'", self.body.replace('\'', "''"));
+        format!(
+            "SELECT WHERE set_config('oncesink.block', '{}', true) IS NULL; \
+             DO 'BEGIN EXECUTE current_setting(''oncesink.block''); END'; \
+             FETCH ALL oncesink_report; CLOSE oncesink_report",
+            block.replace('\'', "''")
+        )
     }
 
     /// Returns the number of the statement that failed, given the context of the error. Its last line reads
     /// like `PL/pgSQL function inline_code_block line 12 at SQL statement`, in the language of the server.
     pub(super) fn failed_statement(&self, context: &str) -> Option<usize> {
-        let last = context.lines().next_back().filter(|line| line.contains("inline_code_block"))?;
+        let last =
+            without_wrapper(context).lines().next_back().filter(|line| line.contains("inline_code_block"))?;
         let line: usize = last.split(|c: char| !c.is_ascii_digit()).find_map(|word| word.parse().ok())?;
         let (at, _) = self.body.match_indices('\n').nth(line.checked_sub(2)?)?;
         self.statements.iter().position(|range| range.contains(&at))

@@ -4,13 +4,18 @@
 //! values of that type. An array cannot be an element of another, so each array is a row of the cursor
 //! `oncesink_arrays`, which has a column for each type.
 
-use crate::catalog::{ColumnType, ScalarType};
+use std::collections::BTreeMap;
+
+use crate::catalog::{ColumnType, ScalarType, Table};
 use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, append_cell};
 
 /// The place of a column that the row omits. Like [`NULL`], it is outside every pool, and so reads as NULL.
 pub(super) const OMITTED: i32 = 0;
 /// The place of a NULL.
 pub(super) const NULL: i32 = -1;
+
+/// Types with a lower OID are built in, so every role may name them.
+const FIRST_USER_OID: u32 = 10_000;
 
 const INTEGER: PoolType<'static> = PoolType { sql: "pg_catalog.int4", oid: 23, array_oid: 1007 };
 const TEXT: PoolType<'static> = PoolType { sql: "pg_catalog.text", oid: 25, array_oid: 1009 };
@@ -40,6 +45,21 @@ pub(super) struct Values<'c> {
 }
 
 impl<'c> Values<'c> {
+    /// Creates a pool for each built-in type of these tables, so that the text of the cursor does not depend
+    /// on the fields that the records have.
+    pub(super) fn for_tables(tables: impl Iterator<Item = &'c Table>) -> Self {
+        let types: BTreeMap<u32, &ColumnType> = tables
+            .flat_map(|table| (0..table.columns.len()).filter_map(|column| table.column_type(column)))
+            .filter(|column_type| (1..FIRST_USER_OID).contains(&column_type.array_oid))
+            .map(|column_type| (column_type.oid, column_type))
+            .collect();
+        let mut values = Self::default();
+        for column_type in types.into_values() {
+            values.storage(column_type);
+        }
+        values
+    }
+
     /// Returns where the values of this type go.
     pub(super) fn storage(&mut self, column_type: &'c ColumnType) -> Storage {
         let &ColumnType { oid, array_oid, kind, .. } = column_type;

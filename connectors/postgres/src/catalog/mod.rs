@@ -87,6 +87,8 @@ pub struct Table {
     pub(crate) has_children: bool,
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
+    /// The lists of columns for which short runs of rows have had their own statements.
+    pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
     /// Whether an identity column requires `OVERRIDING SYSTEM VALUE`.
     pub(crate) overriding: bool,
     /// The columns of each unique index that is not partial, deferrable or on an expression.

@@ -122,7 +122,7 @@ enum ErrorContext {
 
 impl ErrorContext {
     fn from_error(error: &PgDatabaseError) -> Self {
-        match error.r#where() {
+        match error.r#where().map(crate::block::without_wrapper) {
             // The text of dynamic SQL may be built from values.
             Some(context) if context.contains("EXECUTE") => Self::Nested,
             _ if error.position().is_some() => Self::Text,

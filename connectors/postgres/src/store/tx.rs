@@ -18,11 +18,14 @@ use super::session::{Session, SessionId};
 
 type SqlxTransactionManager = <sqlx::Postgres as Database>::TransactionManager;
 
+/// A savepoint ends with its transaction, so a constant name reveals a COMMIT too. A random name would add an
+/// entry to the server's statement statistics for each transaction.
+const GUARD_SAVEPOINT: &str = "oncesink_guard";
+
 /// An open Postgres transaction that covers both rows and offsets. It owns its connection. Dropping it closes
 /// the connection, and the server rolls it back.
 pub struct Tx {
     pub(super) session: Session,
-    savepoint: String,
     /// Whether a statement may have failed, ended the transaction or deferred a check. Every use of the
     /// connection sets this. Only code that knows all effects of its statements restores the earlier value.
     pub(crate) needs_guard: bool,
@@ -71,17 +74,16 @@ const FREE_STATEMENT_NAMES: &str = "; DO $$ DECLARE taken text; BEGIN
         EXECUTE format('DEALLOCATE %I', taken);
     END LOOP; END $$";
 
-/// Begins the transaction in one round trip. It applies the session settings, and sets a savepoint with a
-/// random name by which the guard recognizes this transaction.
+/// Begins the transaction in one round trip. It applies the session settings, and sets the savepoint by
+/// which the guard recognizes this transaction.
 pub(super) async fn begin(mut session: Session, settings: String) -> Result<Tx, Failure> {
-    let savepoint = format!("oncesink_{}", Uuid::new_v4().simple());
     let free_names = if session.id.is_pooled() { FREE_STATEMENT_NAMES } else { "" };
-    let begin = format!("{settings}{}{free_names}; SAVEPOINT {savepoint}", session.id.mark());
+    let begin = format!("{settings}{}{free_names}; SAVEPOINT {GUARD_SAVEPOINT}", session.id.mark());
     session.was_used = true;
     SqlxTransactionManager::begin(&mut session.connection, Some(begin.into()))
         .await
         .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
-    Ok(Tx { session, savepoint, needs_guard: true, is_serializable: false, begin_text: settings })
+    Ok(Tx { session, needs_guard: true, is_serializable: false, begin_text: settings })
 }
 
 /// Begins a transaction that writes a sink's rows, in replica mode if the store has it.
@@ -156,7 +158,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     if !tx.needs_guard {
         return Ok(());
     }
-    let guard = format!("RELEASE SAVEPOINT {}; SET CONSTRAINTS ALL IMMEDIATE", tx.savepoint);
+    let guard = format!("RELEASE SAVEPOINT {GUARD_SAVEPOINT}; SET CONSTRAINTS ALL IMMEDIATE");
     let guarded = match tx.sql().execute(&*guard).await {
         Ok(_) => tx.session.clear_statements().await,
         Err(error) => Err(error),
