@@ -18,6 +18,7 @@ mod outcomes;
 use bad::BadRecordStreak;
 mod in_doubt;
 mod named_failures;
+mod locks;
 mod rejections;
 use rejections::RecordPosition;
 mod size;
@@ -257,6 +258,7 @@ impl WriterState {
         self.size.ceiling.begin_batch();
         self.provisional.clear();
         let mut together = Vec::new();
+        let mut separate = Vec::new();
         for mut part in parts {
             let Some(partition_state) = self.partition_states.get_mut(part.topic_partition()) else {
                 continue;
@@ -278,11 +280,13 @@ impl WriterState {
                 continue;
             }
             if alone {
-                self.queue.push_back(PendingTransaction::new(vec![held]));
+                separate.push(held);
             } else {
                 together.push(held);
             }
         }
+        separate.sort_by_key(|held| held.claim);
+        self.queue.extend(separate.into_iter().map(|held| PendingTransaction::new(vec![held])));
         if !together.is_empty() {
             together.sort_by(|a, b| a.place().cmp(b.place()));
             self.queue.push_front(PendingTransaction::new(together));

@@ -68,6 +68,8 @@ pub(crate) enum WriterEvent {
     Suspect(SuspectError),
     /// The examination has ended. These records fail alone.
     Examined { findings: Vec<ExaminationFinding> },
+    /// Rolled back because another transaction has locked a table or one of its rows.
+    LockTimeout,
     /// Rolled back for another reason.
     RolledBack { class: Class },
     /// Rolled back before COMMIT was sent, because a partition was taken away.

@@ -61,6 +61,7 @@ impl WriterState {
             // before drawing any conclusion.
             WriterEvent::UnidentifiedBadRecord { .. } if some_left => self.queue.push_front(run),
             WriterEvent::UnidentifiedBadRecord { description } => self.search(run, description, effects),
+            WriterEvent::LockTimeout => self.lock_timeout(run, effects),
             WriterEvent::RolledBack { class } => match class {
                 Class::Fatal => {
                     // A connector that has violated its contract gets no more records.

@@ -1,5 +1,6 @@
 //! Tests of the state machine's response to each event.
 
+mod locks;
 mod random;
 mod rejections;
 mod suspect;
