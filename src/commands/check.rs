@@ -13,6 +13,7 @@ use oncesink::{DeliveryGuarantee, SinkError, TopicIdSupport, Topics, command_hin
 use serde::Serialize;
 
 use super::check_capacity::event_id_capacity;
+use super::check_connections::ServerUsers;
 use super::check_ddl::{DdlCheck, NeededDdl};
 use super::check_records::{event_ids, ids_shared_by_topics, mapping, read_sample};
 use super::cluster::StoredTopicStatus;
@@ -65,6 +66,8 @@ impl CheckFinding {
 pub(crate) struct CheckReport {
     pub(super) checks: Vec<CheckFinding>,
     pub(super) promises: Vec<String>,
+    #[serde(skip)]
+    pub(super) servers: ServerUsers,
     pub(super) ddl: Vec<NeededDdl>,
 }
 
@@ -103,7 +106,7 @@ pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, C
     let mut findings = CheckReport { checks: check_registry(context).await, ..CheckReport::default() };
     for sink in &context.config.sinks {
         if let Some(relay) = sink.relay() {
-            let found = super::relay::check(context, sink, relay).await?;
+            let found = super::relay::check(context, sink, relay, &mut findings.servers).await?;
             findings.checks.extend(found.checks);
             findings.promises.extend(found.promises);
             continue;
@@ -155,6 +158,7 @@ pub(crate) async fn check_all(context: &CommandContext) -> Result<CheckReport, C
             findings.promises.extend(promise);
         }
     }
+    findings.checks.extend(findings.servers.findings());
     Ok(findings)
 }
 
@@ -384,6 +388,7 @@ async fn check_target(
             return Ok(None);
         }
     };
+    findings.servers.add(sink, advice.capacity.clone());
     let (targets, warnings) =
         match context.registry.connector(sink)?.inspect(sink, topics, &operator_name()).await {
             Ok(found) => (Ok(found.targets), found.warnings),

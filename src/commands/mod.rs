@@ -5,6 +5,7 @@
 
 pub(crate) mod check;
 mod check_capacity;
+mod check_connections;
 mod check_ddl;
 mod check_records;
 pub(crate) mod cluster;

@@ -91,6 +91,9 @@ impl Database for Mysql {
         mappings: &TopicMappings<Table>,
         plan: &BatchChanges,
     ) -> Result<Written, SinkError> {
+        if plan.work.iter().any(|work| work.table.behaviour.has_triggers) {
+            tx.sql().keep_private();
+        }
         let same = equal_keys::find(tx, mappings.targets(), plan).await?;
         if same.is_empty() {
             return write::write(tx, batch, plan).await;

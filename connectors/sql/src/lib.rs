@@ -12,6 +12,8 @@ pub mod offsets;
 #[doc(hidden)]
 pub mod outbox;
 #[doc(hidden)]
+pub mod pool;
+#[doc(hidden)]
 pub mod url_parameters;
 #[doc(hidden)]
 pub mod verify;

@@ -9,6 +9,7 @@ use oncesink::store::StoredState;
 
 use super::{OutboxBacklog, ledger_topic};
 use crate::commands::check::{CheckFinding, CheckReport};
+use crate::commands::check_connections::ServerUsers;
 use crate::commands::cluster::{self, StoredTopicStatus};
 use crate::commands::{CommandContext, obstacles, transactions};
 use crate::exit::CliError;
@@ -20,6 +21,7 @@ pub(crate) async fn check(
     context: &CommandContext,
     sink: &SinkSection,
     relay: &RelaySection,
+    servers: &mut ServerUsers,
 ) -> Result<CheckReport, CliError> {
     let (mut found, database) = (CheckReport::default(), sink.target.shown());
     let ledger = ledger(context, sink).await;
@@ -32,11 +34,9 @@ pub(crate) async fn check(
     found.checks.push(CheckFinding::new("source", &database, check_offsets(context, sink).await));
     // The previous check has reported a database that cannot be used.
     if found.ok() {
-        found.checks.extend(CheckFinding::from_advice(
-            "source",
-            &database,
-            context.store(sink)?.advice().await?,
-        ));
+        let advice = context.store(sink)?.advice().await?;
+        servers.add(sink, advice.capacity.clone());
+        found.checks.extend(CheckFinding::from_advice("source", &database, advice));
     }
     let outbox = context.relay(sink)?.inspect(SAMPLED).await;
     match &outbox {

@@ -6,6 +6,7 @@
 mod arena;
 mod backlog;
 mod bad;
+mod guest;
 mod memory;
 mod message;
 mod metadata;
@@ -50,6 +51,12 @@ enum Name {
     SlowTable,
     /// Time and memory as partitions, topics, writers, records and tables grow.
     Scale,
+    /// The connections of 40 sinks, while they are busy and while they are idle.
+    Connections,
+    /// The entries that commits add to the server's statement statistics.
+    Statements,
+    /// The staleness of a sink's other tables while one is locked.
+    Locked,
     /// Fetches and transactions under a steady flow.
     Requests,
     /// The first row behind a start, and behind a kill.
@@ -122,6 +129,9 @@ async fn run(arguments: &Arguments) -> ExitCode {
             Name::Message => message::measure(&arena).await,
             Name::Bad => bad::measure(&arena).await,
             Name::SlowTable => slow_table::measure(&arena).await,
+            Name::Connections => guest::connections(&arena).await,
+            Name::Statements => guest::statements(&arena).await,
+            Name::Locked => guest::locked(&arena).await,
             Name::Scale => scale::measure(&arena).await,
             Name::Requests => requests::measure(&arena).await,
             Name::Restart => restart::measure(&arena).await,

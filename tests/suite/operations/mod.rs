@@ -1,5 +1,6 @@
 //! What an operator sees of a running process, and how the process logs in to its servers.
 
+mod connections;
 mod deploy;
 mod log_output;
 mod logins;

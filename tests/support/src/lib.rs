@@ -20,6 +20,7 @@ pub mod documents;
 pub mod driver;
 pub mod events;
 mod eventually;
+pub mod fleet;
 pub mod kafka;
 pub mod layers;
 pub mod mysql;

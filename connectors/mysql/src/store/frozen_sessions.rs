@@ -13,6 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::{Failure, TopicPartition};
+use oncesink_sql::pool::Purpose;
 use sqlx::Executor;
 use tracing::{debug, warn};
 
@@ -66,7 +67,7 @@ pub(super) async fn terminate_frozen(store: &Mysql, places: &[TopicPartition], a
 }
 
 async fn end_holders(store: &Mysql, places: &[TopicPartition], age: Duration) -> Result<(), Failure> {
-    let mut session = store.session().await?;
+    let mut session = store.session(Purpose::Rescue).await?;
     for place in places {
         let holder = uncommitted(&mut session, store, place).await?;
         if store.lock_holders.has_held_for(place, holder.as_deref(), age)
@@ -125,7 +126,7 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
 /// Terminates this session if it still exists and is ours. Returns whether it was terminated.
 pub(super) async fn end_session(store: &Mysql, id: &SessionId) -> Result<bool, Failure> {
     let Some(name) = &id.name else { return Ok(false) };
-    let mut session = store.session().await?;
+    let mut session = store.session(Purpose::Rescue).await?;
     let ended = end(store, &mut session, name).await?;
     session.close().await;
     Ok(ended)

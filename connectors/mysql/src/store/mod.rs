@@ -3,9 +3,8 @@
 //!
 //! All SQL must work on both MySQL 8 and MariaDB 10.11.
 //!
-//! Invariant: the store uses plain connections and no pool. A session has one owner at a time, so cancelling
-//! a call in the middle of a statement closes its connection. If the server keeps running the statement,
-//! another session terminates it.
+//! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
+//! connection. If the server keeps running the statement, another session terminates it.
 
 mod config;
 pub use config::{MysqlConfig, Timeouts};
@@ -21,6 +20,7 @@ mod connect_failure;
 mod encryption;
 mod server;
 mod session_settings;
+mod sharing;
 mod time_zone;
 pub use server::ServerInfo;
 mod session;
@@ -74,11 +74,13 @@ use oncesink_engine::{
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::plan::time_zone::SessionZone;
+use oncesink_sql::pool::{PoolMember, Purpose};
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
 use self::frozen_sessions::RowLockHolders;
+use self::sharing::MysqlDriver;
 
 // These names were released, and must keep working.
 #[doc(hidden)]
@@ -99,9 +101,7 @@ pub struct Mysql {
     who: Arc<str>,
     is_replica: bool,
     time_zone: Option<SessionZone>,
-    /// An idle session for the short queries that run every second. It is taken out while in use, so a
-    /// cancelled call drops it too.
-    spare: Mutex<Option<Session>>,
+    pool: PoolMember<MysqlDriver>,
     /// The sessions that sent COMMIT and got no reply, with their partitions. A settlement terminates them
     /// first.
     unanswered: Mutex<HashMap<SessionId, Vec<TopicPartition>>>,
@@ -147,7 +147,7 @@ impl Mysql {
             who: format!("oncesink {group}").into(),
             is_replica: false,
             time_zone: zone.or(parameters.time_zone),
-            spare: Mutex::new(None),
+            pool: PoolMember::new(servers.iter().map(sharing::address)),
             unanswered: Mutex::new(HashMap::new()),
             lock_holders: RowLockHolders::default(),
             sessions_ended: AtomicU64::new(0),
@@ -159,6 +159,14 @@ impl Mysql {
     #[must_use]
     pub fn with_replica_mode(mut self, is_replica: bool) -> Self {
         self.is_replica = is_replica;
+        self
+    }
+
+    /// Limits the connections of all sinks of this process to this store's server, like the option
+    /// `connections`. The smallest limit among their stores applies, but at least 3.
+    #[must_use]
+    pub fn with_connections(self, connections: impl Into<Option<usize>>) -> Self {
+        self.pool.set_connections(connections.into());
         self
     }
 
@@ -192,12 +200,6 @@ impl Mysql {
         bookkeeping::same_group(&self.group, group)
     }
 
-    /// Opens a new session on the primary.
-    async fn session(&self) -> Result<Session, Failure> {
-        let connect = |server, options| async move { session::connect(self, server, &options).await };
-        self.primary.find(url::servers(&self.config)?, connect).await
-    }
-
     /// Returns whether a session is on the current primary.
     fn is_current(&self, session: &Session) -> bool {
         self.primary.is(session.server.host_index)
@@ -210,40 +212,36 @@ impl Mysql {
     /// Begins the transaction for a sink's rows.
     async fn begin_rows(
         &self,
-        session: Session,
+        mut session: Session,
         statements: Statements,
         isolation: Isolation,
     ) -> Result<Tx, Failure> {
         if self.incomplete_rollback.load(Ordering::Relaxed) {
             return Err(tx::incomplete_rollback());
         }
+        if statements == Statements::Foreign {
+            session.connection.keep_private();
+        }
         tx::begin(session, Arc::clone(&self.names), self.timeouts(), statements, isolation).await
     }
 
     /// Begins a transaction that reads from one snapshot, on a new session.
     pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
-        tx::begin_snapshot(self.session().await?, Arc::clone(&self.names)).await
+        tx::begin_snapshot(self.session(Purpose::Rows).await?, Arc::clone(&self.names)).await
     }
 
     /// Begins a control transaction on a new session.
     async fn begin_control(&self) -> Result<ControlTransaction, Failure> {
-        ControlTransaction::begin(self.session().await?, Arc::clone(&self.names)).await
+        ControlTransaction::begin(self.session(Purpose::Control).await?, Arc::clone(&self.names)).await
     }
 
-    /// Begins a control transaction on the spare session, or on a new one if that no longer works.
-    async fn begin_on_spare(&self) -> Result<ControlTransaction, Failure> {
-        let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(session) = spare.filter(|session| self.is_current(session))
-            && let Ok(control) = ControlTransaction::begin(session, Arc::clone(&self.names)).await
-        {
-            return Ok(control);
+    /// Begins a short control transaction on an idle session, or on a new one if that no longer works.
+    async fn begin_query(&self) -> Result<ControlTransaction, Failure> {
+        let session = self.session(Purpose::Query).await?;
+        match ControlTransaction::begin(session, Arc::clone(&self.names)).await {
+            Ok(control) => Ok(control),
+            Err(_) => self.begin_control().await,
         }
-        self.begin_control().await
-    }
-
-    /// Keeps a session as the spare for the next short query.
-    fn keep_spare(&self, session: Session) {
-        *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 
     /// Records that COMMIT is about to be sent for this transaction.
@@ -284,11 +282,12 @@ oncesink_sql::with_shared_methods! {
             if self.timeouts.statement == Timeouts::default().statement {
                 self.timeouts_of_sink.get_or_init(|| Timeouts { statement: settings.timeout, ..self.timeouts });
             }
+            self.pool.set_writers(settings.writers);
             settings.require_group(&self.group)
         }
 
         async fn connect(&self) -> Result<Session, Failure> {
-            self.session().await
+            self.session(Purpose::Rows).await
         }
 
         async fn verify(&self) -> Result<String, Failure> {
@@ -332,8 +331,13 @@ oncesink_sql::with_shared_methods! {
             claim::claim_waiting(self, identity, wanted, end_frozen).await
         }
 
+        fn set_idle(&self, session: &mut Session) {
+            session.connection.park();
+        }
+
         async fn rested(&self, mut session: Session) -> Option<Session> {
-            (self.is_current(&session) && session.is_alive().await).then_some(session)
+            let has_connection = self.is_current(&session) && session.connection.resume();
+            (has_connection && session.is_alive().await).then_some(session)
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {

@@ -36,11 +36,13 @@ oncesink_sql::with_shared_methods! {
             config.timeouts.statement = sink.timeout;
             let is_replica = replica::is_configured(sink, Target::Mysql.dialect());
             let store = Self::in_time_zone(config, group, SessionZone::configured(sink)?)?;
-            Ok(store.with_replica_mode(is_replica).acting_as(who))
+            Ok(store.with_replica_mode(is_replica).with_connections(sink.connections()).acting_as(who))
         }
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {
-            Self::advice(self)
+            let mut advice = Self::advice(self)?;
+            advice.capacity = Some(self.capacity().await?);
+            Ok(advice)
         }
 
         async fn migration_text(&self) -> Result<String, CommandError> {

@@ -1,7 +1,7 @@
 //! Opens connections, and identifies their sessions on the server.
 //!
 //! Invariant: a session is returned only if it has our settings, its server is writable, and all this took
-//! less than the connect timeout. Dropping a session closes its connection, because there is no pool.
+//! less than the connect timeout. Dropping a session closes its connection.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use super::connect_failure::{CHECK_ADDRESS, connect_failure};
 use super::server::{self, ServerInfo};
+use super::sharing::{LeasedConnection, OpenConnection};
 use super::{Mysql, encryption, session_settings, time_zone};
 
 /// A session that has been idle for longer than this is pinged before use, because the server closes it after
@@ -32,7 +33,7 @@ pub struct SessionId {
 
 /// A MySQL or MariaDB connection that has no open transaction.
 pub struct Session {
-    pub(super) connection: MySqlConnection,
+    pub(super) connection: LeasedConnection,
     pub(super) id: SessionId,
     pub(super) server: Arc<ServerInfo>,
     used: Instant,
@@ -65,7 +66,7 @@ pub(super) async fn connect(
     store: &Mysql,
     host_index: usize,
     options: &MySqlConnectOptions,
-) -> Result<Session, Failure> {
+) -> Result<OpenConnection, Failure> {
     let timeouts = store.timeouts();
     let place = format!("{}:{}", options.get_host(), options.get_port());
     let turn = turn(options, &place, timeouts.connect).await;
@@ -113,7 +114,7 @@ async fn initialize(
     mut connection: MySqlConnection,
     host_index: usize,
     options: &MySqlConnectOptions,
-) -> Result<Session, Failure> {
+) -> Result<OpenConnection, Failure> {
     let timeouts = store.timeouts();
     let row = connection.fetch_one(FIRST_QUERY).await?;
     let version: String = row.try_get_unchecked(0)?;
@@ -163,7 +164,7 @@ async fn initialize(
     time_zone::require_known(&mut connection, &server).await?;
     let id = named(&mut connection, &store.group).await?;
     connection.execute("ROLLBACK").await?;
-    Ok(Session { connection, id, server: Arc::new(server), used: Instant::now() })
+    Ok((connection, (id, Arc::new(server))))
 }
 
 /// Classifies a failure to apply the session settings. It is fatal unless it is transient or the server is
@@ -177,7 +178,7 @@ fn settings_failure(failure: Failure) -> Failure {
 }
 
 /// Takes the named lock that identifies the session.
-async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionId, Failure> {
+pub(super) async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionId, Failure> {
     let name = format!("{}{}", lock_name_prefix(group), Uuid::new_v4().simple());
     match connection.fetch_one(&*format!("SELECT GET_LOCK('{name}', 0)")).await {
         Ok(row) => {
@@ -190,8 +191,8 @@ async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionI
 }
 
 impl Session {
-    /// Rebuilds the session after the server has confirmed the end of its transaction.
-    pub(super) fn from_parts(connection: MySqlConnection, id: SessionId, server: Arc<ServerInfo>) -> Self {
+    /// Builds the session of a connection that has no open transaction.
+    pub(super) fn from_parts(connection: LeasedConnection, id: SessionId, server: Arc<ServerInfo>) -> Self {
         Self { connection, id, server, used: Instant::now() }
     }
 
@@ -238,8 +239,7 @@ impl Session {
     /// Closes the connection gracefully, so that its locks are released at once. Dropping the session also
     /// closes it.
     pub(super) async fn close(self) {
-        // The error is ignored, because the connection is closed either way.
-        let _ = self.connection.close().await;
+        self.connection.close().await;
     }
 }
 

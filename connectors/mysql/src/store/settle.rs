@@ -106,7 +106,7 @@ async fn fence_and_read(
 /// released before it returns.
 pub(super) async fn locked(store: &Mysql, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
     let group = literal(store.group());
-    let mut control = store.begin_on_spare().await?;
+    let mut control = store.begin_query().await?;
     let mut places: Vec<&TopicPartition> = steps.iter().map(|step| &step.place).collect();
     places.sort_unstable();
     let (mut there, mut free) = (HashMap::new(), HashMap::new());
@@ -122,7 +122,7 @@ pub(super) async fn locked(store: &Mysql, steps: &[Step]) -> Result<Vec<TopicPar
         let try_lock = format!("{query} FOR UPDATE SKIP LOCKED");
         free.extend(by_partition(&control.sql().fetch_all(&*try_lock).await?, |_| Ok(()))?);
     }
-    store.keep_spare(control.rollback().await?);
+    control.rollback().await?.connection.release();
     let held = |place: &&TopicPartition| there.contains_key(*place) && !free.contains_key(*place);
     Ok(steps.iter().map(|step| &step.place).filter(held).cloned().collect())
 }

@@ -22,6 +22,7 @@ use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
 use self::savepoints::{SavepointStatement, Savepoints, is_recoverable};
 use super::ignored;
 use super::script::{self, Command, Replies};
+use super::sharing::LeasedConnection;
 
 /// Runs a connector's statements in an open transaction. Use it as in `sqlx::query(..).execute(tx.sql())`, or
 /// with any of the `fetch` methods.
@@ -30,7 +31,7 @@ use super::script::{self, Command, Replies};
 /// recover from an error, use [`begin`](Self::begin), or run `SAVEPOINT x` and `ROLLBACK TO x` as separate
 /// statements.
 pub struct SqlExecutor {
-    connection: MySqlConnection,
+    connection: LeasedConnection,
     tracker: StatementTracker,
     savepoints: Savepoints,
     pub(super) nested_depth: usize,
@@ -58,7 +59,7 @@ impl StatementTracker {
 }
 
 impl SqlExecutor {
-    pub(super) fn new(connection: MySqlConnection) -> Self {
+    pub(super) fn new(connection: LeasedConnection) -> Self {
         Self {
             connection,
             tracker: StatementTracker::default(),
@@ -73,7 +74,12 @@ impl SqlExecutor {
         &mut self.connection
     }
 
-    pub(super) fn into_connection(self) -> MySqlConnection {
+    /// Keeps the session from other sinks, because a trigger may leave state in it.
+    pub(crate) fn keep_private(&mut self) {
+        self.connection.keep_private();
+    }
+
+    pub(super) fn into_connection(self) -> LeasedConnection {
         self.connection
     }
 

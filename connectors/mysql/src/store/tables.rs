@@ -15,6 +15,7 @@ use oncesink_sql::bookkeeping::Migrations;
 use oncesink_sql::offsets::inbox::InboxSql;
 use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
 use oncesink_sql::plan::time_zone::DatabaseZone;
+use oncesink_sql::pool::Purpose;
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
 use sqlx::{Column, Executor, Row as _, TypeInfo};
 
@@ -112,16 +113,20 @@ impl SqlStore for Mysql {
     }
 
     async fn begin_read(&self) -> Result<ControlTransaction, Failure> {
-        self.begin_on_spare().await
+        self.begin_query().await
     }
 
     async fn begin_write(&self) -> Result<ControlTransaction, Failure> {
-        self.begin_on_spare().await
+        self.begin_query().await
     }
 
     async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
-        ControlTransaction::begin_with_lock_timeout(self.session().await?, Arc::clone(&self.names), lock)
-            .await
+        ControlTransaction::begin_with_lock_timeout(
+            self.session(Purpose::Control).await?,
+            Arc::clone(&self.names),
+            lock,
+        )
+        .await
     }
 
     async fn finish(&self, control: ControlTransaction) -> Result<(), Failure> {
@@ -130,7 +135,7 @@ impl SqlStore for Mysql {
         if has_custom_timeout {
             session.close().await;
         } else {
-            self.keep_spare(session);
+            session.connection.release();
         }
         Ok(())
     }

@@ -15,8 +15,9 @@ use sqlx::{Connection, Executor, PgConnection, Row};
 
 use super::connect_failure::{CHECK_ADDRESS, connect_failure};
 use super::names::DEFAULT_OFFSETS;
-use super::session::{Session, SessionId, marker_statement};
+use super::session::{SessionId, marker_statement};
 use super::session_settings::SessionSettings;
+use super::sharing::ConnectionFacts;
 use super::tables::DIALECT;
 use super::{Postgres, encryption, url};
 
@@ -51,8 +52,8 @@ const FIRST_QUERY: &str = "
 type NewConnection = (PgConnection, SessionId, PgRow);
 
 impl Postgres {
-    /// Opens a new session. The first session resolves the table names, and later ones reuse them.
-    pub(super) async fn session(&self) -> Result<Session, Failure> {
+    /// Opens a new connection. The first one resolves the table names, and later ones reuse them.
+    pub(super) async fn open_connection(&self) -> Result<(PgConnection, ConnectionFacts), Failure> {
         let servers = url::servers_in_mode(&self.config, &self.group, false)?;
         self.primary.find(servers, |server, direct| self.session_on(server, direct)).await
     }
@@ -72,7 +73,11 @@ impl Postgres {
     }
 
     /// Opens a session on one server. It rejects a standby, and a read-only server unless the store only reads.
-    async fn session_on(&self, server: usize, direct: PgConnectOptions) -> Result<Session, Failure> {
+    async fn session_on(
+        &self,
+        server: usize,
+        direct: PgConnectOptions,
+    ) -> Result<(PgConnection, ConnectionFacts), Failure> {
         let place = format!("{}:{}", direct.get_host(), direct.get_port());
         let (connection, id, row) = self
             .open(server, &direct)
@@ -91,19 +96,9 @@ impl Postgres {
             );
             return Err(Failure::new(Class::WrongServer, what));
         }
-        let names = self.table_names(row.try_get("schema")?)?;
-        Ok(Session {
-            connection,
-            id,
-            names,
-            version: version.into(),
-            role: row.try_get::<&str, _>("role")?.into(),
-            is_replica: self.is_replica,
-            has_time_zone: self.settings.time_zone.is_some(),
-            database_zone: None,
-            server,
-            was_used: false,
-        })
+        self.table_names(row.try_get("schema")?)?;
+        let role = row.try_get::<&str, _>("role")?.into();
+        Ok((connection, ConnectionFacts { id, server, version: version.into(), role }))
     }
 
     async fn open(&self, server: usize, direct: &PgConnectOptions) -> Result<NewConnection, Failure> {
@@ -184,7 +179,7 @@ impl Postgres {
 
     /// Returns the names of our tables. Unless a schema is configured, they are in `found`: the first schema
     /// of the search path that has the offsets table, or else the first schema of the search path.
-    fn table_names(&self, found: Option<&str>) -> Result<Arc<OwnTableNames>, Failure> {
+    pub(super) fn table_names(&self, found: Option<&str>) -> Result<Arc<OwnTableNames>, Failure> {
         if let Some(names) = self.names.get() {
             return Ok(Arc::clone(names));
         }

@@ -9,6 +9,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
+use oncesink_sql::pool::Purpose;
 use sqlx::Row;
 use tracing::{debug, warn};
 
@@ -94,7 +95,7 @@ impl LockHolderWatcher<'_> {
     async fn end_blockers(&mut self) -> Result<(), Failure> {
         let session = match self.session.take() {
             Some(session) => session,
-            None => self.store.session().await?,
+            None => self.store.session(Purpose::Rescue).await?,
         };
         // Use a new transaction for each check, because `pg_stat_activity` is cached within one.
         let mut control = self.store.begin_control_on(session).await?;
@@ -117,7 +118,7 @@ impl LockHolderWatcher<'_> {
 
 /// Terminates this session if it still exists and is ours. Returns whether it was terminated.
 pub(super) async fn end_session(store: &Postgres, id: SessionId) -> Result<bool, Failure> {
-    let mut control = store.begin_control().await?;
+    let mut control = store.begin_control_on(store.session(Purpose::Rescue).await?).await?;
     let statement = format!("{END_SESSION} AND {} AND {}", id.is("a"), control.id().has_same_group("a"));
     let found = unnamed::query(&statement).fetch_optional(control.sql()).await?;
     control.commit().await?.close().await;

@@ -1,8 +1,8 @@
 //! The Postgres store. It keeps offsets and claims, and provides the transaction that covers both rows and
 //! offsets.
 //!
-//! Invariant: it uses plain connections and no pool. A session has one owner at a time, so cancelling a call
-//! in the middle of a statement closes its connection.
+//! Invariant: a session has one owner at a time, and cancelling a call in the middle of a statement closes its
+//! connection.
 
 mod config;
 mod unnamed;
@@ -25,6 +25,7 @@ mod encryption;
 mod replica;
 mod session;
 mod session_settings;
+mod sharing;
 mod time_zone;
 pub use session::{Session, SessionId};
 
@@ -59,7 +60,7 @@ mod check;
 mod classify;
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
@@ -69,12 +70,14 @@ use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, SinkSettings, S
 use oncesink_sql::hosts::CurrentPrimary;
 use oncesink_sql::offsets::OwnTableNames;
 use oncesink_sql::plan::time_zone::SessionZone;
+use oncesink_sql::pool::{PoolMember, Purpose};
 use oncesink_sql::{bookkeeping, offsets};
 use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
 use self::names::OffsetsTableName;
 use self::session_settings::SessionSettings;
+use self::sharing::PostgresDriver;
 use self::tables::DIALECT;
 
 // This name was released, and must keep working.
@@ -93,9 +96,7 @@ pub struct Postgres {
     group: Arc<str>,
     who: Arc<str>,
     is_replica: bool,
-    /// An idle session for the short queries that run every second. It is taken out while in use, so a
-    /// cancelled call drops it too.
-    spare: Mutex<Option<Session>>,
+    pool: PoolMember<PostgresDriver>,
     sessions_ended: AtomicU64,
 }
 
@@ -124,11 +125,11 @@ impl Postgres {
         let table = OffsetsTableName::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
         // Validate the URL now. The connection options are built again for each connection.
-        url::servers(&config, group)?;
+        let servers = url::servers(&config, group)?;
         let url = url::parse(&config)?;
         config.pooler |= url.is_pooled;
         config.timeouts.connect = url.connect_timeout.unwrap_or(config.timeouts.connect);
-        let settings = SessionSettings::new(&config, time_zone::setting(&config, zone)?);
+        let settings = SessionSettings::new(&config, group, time_zone::setting(&config, zone)?);
         Ok(Self {
             pooled_settings: if config.pooler {
                 settings.pooled(&config, group)?.into()
@@ -143,7 +144,7 @@ impl Postgres {
             group: group.into(),
             who: names::application_name(group).into(),
             is_replica: false,
-            spare: Mutex::new(None),
+            pool: PoolMember::new(servers.iter().map(sharing::address)),
             sessions_ended: AtomicU64::new(0),
         })
     }
@@ -152,6 +153,14 @@ impl Postgres {
     #[must_use]
     pub fn with_replica_mode(mut self, is_replica: bool) -> Self {
         self.is_replica = is_replica;
+        self
+    }
+
+    /// Limits the connections of all sinks of this process to this store's server, like the option
+    /// `connections`. The smallest limit among their stores applies, but at least 3.
+    #[must_use]
+    pub fn with_connections(self, connections: impl Into<Option<usize>>) -> Self {
+        self.pool.set_connections(connections.into());
         self
     }
 
@@ -196,7 +205,7 @@ impl Postgres {
         if let Some(schema) = &self.table.schema {
             return Ok(Arc::new(OwnTableNames::new(&DIALECT, schema, &self.table.table)));
         }
-        let session = self.session().await?;
+        let session = self.session(Purpose::Control).await?;
         let names = Arc::clone(&session.names);
         session.close().await;
         Ok(names)
@@ -216,8 +225,8 @@ impl Postgres {
     }
 
     /// Returns whether a session is on the current primary, and in the current mode.
-    fn is_current(&self, session: &Session) -> bool {
-        self.primary.is(session.server) && session.id.is_pooled() == self.is_pooled()
+    fn is_current(&self, server: usize, id: SessionId) -> bool {
+        self.primary.is(server) && id.is_pooled() == self.is_pooled()
     }
 
     /// Calls `begin` with the statements that `start` returns for the session's mode. If a direct session
@@ -237,6 +246,7 @@ impl Postgres {
             return begin(session, start(self.enter_pooled_mode()?)).await;
         }
         let was_used = session.was_used;
+        let purpose = session.connection.purpose();
         match begin(session, start(&self.settings)).await {
             // The statement that marks the session does not exist.
             Err(failure) if failure.sql_state.as_deref() == Some("26000") => {
@@ -246,7 +256,7 @@ impl Postgres {
                     return Err(Failure::new(Class::Transient, SHARED));
                 }
                 tracing::info!("{SHARED}");
-                begin(self.session().await?, start(settings)).await
+                begin(self.session(purpose).await?, start(settings)).await
             }
             other => other,
         }
@@ -259,28 +269,21 @@ impl Postgres {
 
     /// Begins a transaction that reads from one snapshot, on a new session.
     pub(crate) async fn begin_snapshot(&self) -> Result<Tx, Failure> {
-        self.begin_on(self.session().await?, SessionSettings::begin_snapshot, tx::begin).await
+        self.begin_on(self.session(Purpose::Rows).await?, SessionSettings::begin_snapshot, tx::begin).await
     }
 
     /// Begins a control transaction on a new session.
     async fn begin_control(&self) -> Result<ControlTransaction, Failure> {
-        self.begin_control_on(self.session().await?).await
+        self.begin_control_on(self.session(Purpose::Control).await?).await
     }
 
-    /// Begins a control transaction on the spare session, or on a new one if that no longer works.
-    async fn begin_on_spare(&self) -> Result<ControlTransaction, Failure> {
-        let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(session) = spare.filter(|session| self.is_current(session))
-            && let Ok(control) = self.begin_control_on(session).await
-        {
-            return Ok(control);
+    /// Begins a short control transaction on an idle session, or on a new one if that no longer works.
+    async fn begin_query(&self) -> Result<ControlTransaction, Failure> {
+        let session = self.session(Purpose::Query).await?;
+        match self.begin_control_on(session).await {
+            Ok(control) => Ok(control),
+            Err(_) => self.begin_control().await,
         }
-        self.begin_control().await
-    }
-
-    /// Keeps a session as the spare for the next short query.
-    fn keep_spare(&self, session: Session) {
-        *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
     }
 }
 
@@ -292,11 +295,12 @@ oncesink_sql::with_shared_methods! {
 
         fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
             self.settings.use_timeout_of_sink(settings.timeout);
+            self.pool.set_writers(settings.writers);
             settings.require_group(&self.group)
         }
 
         async fn connect(&self) -> Result<Session, Failure> {
-            self.session().await
+            self.session(Purpose::Rows).await
         }
 
         async fn verify(&self) -> Result<String, Failure> {
@@ -343,19 +347,25 @@ oncesink_sql::with_shared_methods! {
             claim::claim_waiting(self, identity, wanted, end_frozen).await
         }
 
-        async fn rested(&self, session: Session) -> Option<Session> {
-            Some(session).filter(|session| self.is_current(session))
+        fn set_idle(&self, session: &mut Session) {
+            session.connection.park();
+        }
+
+        async fn rested(&self, mut session: Session) -> Option<Session> {
+            (self.is_current(session.server, session.id) && session.connection.resume()).then_some(session)
         }
 
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             let mut tx = self.begin_on(session, SessionSettings::begin_rows, tx::begin_rows).await?;
             tx.needs_guard = statements == Statements::Foreign;
+            tx.session.expect_statements(statements);
             Ok(tx)
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
             let mut tx = self.begin_on(session, SessionSettings::begin_serializable, tx::begin_rows).await?;
             tx.is_serializable = true;
+            tx.session.expect_statements(Statements::Foreign);
             Ok(tx)
         }
 

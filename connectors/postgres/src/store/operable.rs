@@ -43,11 +43,13 @@ oncesink_sql::with_shared_methods! {
             config.pooler = sink.target.pooler;
             let is_replica = replica::is_configured(sink, Target::Postgres.dialect());
             let store = Self::in_time_zone(config, group, SessionZone::configured(sink)?)?;
-            Ok(store.with_replica_mode(is_replica).acting_as(who))
+            Ok(store.with_replica_mode(is_replica).with_connections(sink.connections()).acting_as(who))
         }
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {
-            Self::advice(self).await
+            let mut advice = Self::advice(self).await?;
+            advice.capacity = Some(self.capacity().await?);
+            Ok(advice)
         }
 
         async fn migration_text(&self) -> Result<String, CommandError> {

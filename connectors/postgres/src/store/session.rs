@@ -7,11 +7,14 @@
 
 use std::sync::Arc;
 
+use oncesink_engine::Statements;
 use oncesink_sql::offsets::OwnTableNames;
-use sqlx::{Connection, PgConnection};
+use oncesink_sql::pool::Lease;
+use sqlx::Connection;
 use uuid::Uuid;
 
 use super::names::fnv1a;
+use super::sharing::PostgresDriver;
 
 /// Identifies a session on the server, even if a later session gets the same process id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -46,6 +49,12 @@ impl SessionId {
     /// Returns whether the session goes through a transaction pooler.
     pub(super) fn is_pooled(self) -> bool {
         matches!(self.0, SessionKey::AdvisoryLock(_))
+    }
+
+    /// Returns the statement that prepares the marker of a direct session.
+    pub(super) fn prepare_marker(self) -> Option<String> {
+        let SessionKey::Backend { pid, started } = self.0 else { return None };
+        Some(format!("PREPARE {} AS SELECT", marker_statement(pid, started)))
     }
 
     /// Returns the SQL that is appended to the session settings. In a direct session, it fails unless the
@@ -93,7 +102,7 @@ pub(super) fn marker_statement(pid: i32, started: i64) -> String {
 
 /// A Postgres connection that has no open transaction. Dropping it closes the connection.
 pub struct Session {
-    pub(super) connection: PgConnection,
+    pub(super) connection: Lease<PostgresDriver>,
     pub(super) id: SessionId,
     pub(super) names: Arc<OwnTableNames>,
     pub(super) version: Arc<str>,
@@ -116,6 +125,13 @@ impl Session {
         self.id
     }
 
+    /// Keeps the session from other sinks if these statements may leave state that cannot be reset.
+    pub(super) fn expect_statements(&mut self, statements: Statements) {
+        if self.id.is_pooled() && statements == Statements::Foreign {
+            self.connection.keep_private();
+        }
+    }
+
     /// With a pooler, deallocates the statements that this transaction has prepared. They can come from a
     /// connector, or from the driver's lookups of unknown types. Call it before the transaction ends.
     pub(super) async fn clear_statements(&mut self) -> Result<(), sqlx::Error> {
@@ -125,7 +141,6 @@ impl Session {
     /// Closes the connection gracefully, so that the backend exits at once. Dropping the session also closes
     /// it.
     pub(super) async fn close(self) {
-        // The error is ignored, because the connection is closed either way.
-        let _ = self.connection.close().await;
+        self.connection.close().await;
     }
 }

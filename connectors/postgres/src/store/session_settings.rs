@@ -35,6 +35,8 @@ pub(super) struct SessionSettings {
     /// The sink's `timeout`, if it replaces the default statement timeout.
     timeout_of_sink: Arc<OnceLock<Duration>>,
     durability: Durability,
+    /// The statement that names the group in a control transaction, whose session other sinks use too.
+    set_name: String,
     /// With a pooler, the statements that apply the settings that a direct session would get at startup.
     session: Option<String>,
     /// The argument of SET TIME ZONE, if the user has named a zone.
@@ -45,11 +47,12 @@ pub(super) struct SessionSettings {
 
 impl SessionSettings {
     /// Returns the settings for direct sessions.
-    pub(super) fn new(config: &PostgresConfig, time_zone: Option<String>) -> Self {
+    pub(super) fn new(config: &PostgresConfig, group: &str, time_zone: Option<String>) -> Self {
         Self {
             timeouts: config.timeouts,
             timeout_of_sink: Arc::default(),
             durability: config.durability,
+            set_name: set_application_name(group, true),
             session: None,
             time_zone,
             is_read_only: false,
@@ -62,6 +65,7 @@ impl SessionSettings {
             session: Some(session(config, group)?),
             timeout_of_sink: Arc::clone(&self.timeout_of_sink),
             time_zone: self.time_zone.clone(),
+            set_name: self.set_name.clone(),
             ..*self
         })
     }
@@ -116,10 +120,10 @@ impl SessionSettings {
     /// Returns the start of a control transaction with this lock timeout.
     pub(super) fn begin_with_lock_timeout(&self, lock: Duration) -> String {
         let settings = self.text(lock, Durability::Synchronous);
-        format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}")
+        format!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {settings}; {}", self.set_name)
     }
 
-    fn statement_timeout(&self) -> Duration {
+    pub(super) fn statement_timeout(&self) -> Duration {
         *self.timeout_of_sink.get().unwrap_or(&self.timeouts.statement)
     }
 
@@ -178,6 +182,11 @@ fn session(config: &PostgresConfig, group: &str) -> Result<String, Failure> {
         let _ = write!(text, "SELECT set_config({name}, {value}, true); ");
     }
     Ok(text)
+}
+
+/// Returns the statement that sets a group's application name, for the transaction or for the session.
+pub(super) fn set_application_name(group: &str, is_local: bool) -> String {
+    format!("SELECT set_config('application_name', {}, {is_local})", literal(&names::application_name(group)))
 }
 
 /// Quotes a string in a way that does not depend on `standard_conforming_strings`.

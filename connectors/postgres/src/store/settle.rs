@@ -88,7 +88,7 @@ async fn fence_and_read(
 /// Returns the partitions whose rows another transaction has locked. The check takes share locks, which do
 /// not block other checks and are released before it returns.
 pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<TopicPartition>, Failure> {
-    let mut control = store.begin_on_spare().await?;
+    let mut control = store.begin_query().await?;
     let names = control.names();
     let statement = format!(
         "WITH wanted AS (
@@ -113,7 +113,7 @@ pub(super) async fn locked(store: &Postgres, steps: &[Step]) -> Result<Vec<Topic
         .bind(&places.partitions)
         .fetch_all(control.sql())
         .await?;
-    store.keep_spare(control.rollback().await?);
+    control.rollback().await?.connection.release();
     let held = by_partition(&rows, |row| Ok((row.try_get(0)?, row.try_get(1)?, ())))?;
     Ok(steps.iter().map(|step| &step.place).filter(|place| held.contains_key(place)).cloned().collect())
 }

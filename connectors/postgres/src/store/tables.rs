@@ -11,6 +11,7 @@ use oncesink_sql::bookkeeping::Migrations;
 use oncesink_sql::offsets::inbox::InboxSql;
 use oncesink_sql::offsets::{self, Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, SqlStore};
 use oncesink_sql::plan::time_zone::DatabaseZone;
+use oncesink_sql::pool::Purpose;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
 use sqlx::{Column, Executor, Row as _, TypeInfo};
@@ -85,21 +86,21 @@ impl SqlStore for Postgres {
     }
 
     async fn begin_read(&self) -> Result<ControlTransaction, Failure> {
-        self.begin_on_spare().await
+        self.begin_query().await
     }
 
     async fn begin_write(&self) -> Result<ControlTransaction, Failure> {
-        self.begin_on_spare().await
+        self.begin_query().await
     }
 
     async fn begin_with_lock_timeout(&self, lock: Duration) -> Result<ControlTransaction, Failure> {
-        let session = self.session().await?;
+        let session = self.session(Purpose::Control).await?;
         self.begin_on(session, |settings| settings.begin_with_lock_timeout(lock), ControlTransaction::begin)
             .await
     }
 
     async fn finish(&self, control: ControlTransaction) -> Result<(), Failure> {
-        self.keep_spare(control.commit().await?);
+        control.commit().await?.connection.release();
         Ok(())
     }
 

@@ -4,11 +4,16 @@ use std::time::Duration;
 
 use super::section;
 use super::tree::ConfigNode;
+use crate::model::store::budget::CONNECTIONS_MIN;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
 pub(super) fn writers(node: &ConfigNode) -> Result<i64, String> {
     section::integer(node, 1, 64)
+}
+
+pub(super) fn connections(node: &ConfigNode) -> Result<usize, String> {
+    section::integer(node, CONNECTIONS_MIN as i64, 10_000).map(|connections| connections as usize)
 }
 
 pub(super) fn batch_rows(node: &ConfigNode) -> Result<i64, String> {

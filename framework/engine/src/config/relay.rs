@@ -62,7 +62,7 @@ pub(super) fn read(
     let batch = sink::read_batch(batch, u64::MAX, LINGER);
     let example = kinds.first().map(|kind| format!("{{ kind = {:?}, url = {:?} }}", kind.name, kind.example));
     let source = section.required("source", &example.unwrap_or_default(), |node| Ok(node.clone()));
-    let shared = ["drain", "timeout"].map(|key| Some((key, section.take(key)?)));
+    let shared = ["drain", "timeout", "connections"].map(|key| Some((key, section.take(key)?)));
     section.finish();
     if !sink::is_name(name) {
         problems.add(

@@ -21,13 +21,17 @@ const MATCHES_EXPECTED: usize = 16;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SinkOptions {
     pub(crate) batch_interval: Duration,
+    pub(crate) connections: Option<usize>,
 }
 
 impl SinkOptions {
     /// Returns the defaults for settings that were made in code.
     fn defaults(settings: &SinkSettings) -> Self {
         let has_own_timing = settings.batch.linger != defaults::BATCH_LINGER;
-        Self { batch_interval: if has_own_timing { Duration::ZERO } else { defaults::BATCH_INTERVAL } }
+        Self {
+            batch_interval: if has_own_timing { Duration::ZERO } else { defaults::BATCH_INTERVAL },
+            connections: None,
+        }
     }
 }
 

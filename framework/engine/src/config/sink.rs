@@ -28,6 +28,7 @@ use crate::model::settings::defaults::{
     FOREIGN_KEY_WAIT, MEMORY, TIMEOUT, WRITERS,
 };
 use crate::model::settings::{BadRecordsMax, OnBadRecord, OnExpired, payload_limit};
+use crate::model::store::budget::NO_BUDGET;
 use crate::model::topics::Topics;
 
 /// The default linger time for a Kafka target. A commit costs the brokers the same however few records it
@@ -57,7 +58,7 @@ pub struct SinkSection {
     pub mirror_offsets: bool,
     /// The schemas from `[schema_registry]`, which all sinks of a file share.
     pub schemas: Schemas,
-    /// The number of writers. Each has its own connection and runs one transaction at a time.
+    /// The number of writers. Each runs one transaction at a time.
     pub writers: usize,
     /// The limits on the size of a batch.
     pub batch: BatchSection,
@@ -129,6 +130,11 @@ impl SinkSection {
         !self.places.has_memory && self.memory == MEMORY && self.relay.is_none()
     }
 
+    /// Returns the option `connections`, which limits the connections of the process to the sink's server.
+    pub fn connections(&self) -> Option<usize> {
+        self.options.connections
+    }
+
     /// Returns the name of the top-level table that contains this section, and the name of its database
     /// option.
     pub fn keys_in_file(&self) -> [&'static str; 2] {
@@ -183,6 +189,8 @@ pub(crate) fn read(
     let mirror_offsets = section.optional("mirror_offsets", section::boolean).unwrap_or_default();
     let writers_at = section.location_of("writers");
     let writers = section.optional("writers", limits::writers);
+    let connections_at = section.location_of("connections");
+    let connections = section.optional("connections", limits::connections);
     let batch_node = section.take("batch");
     let memory = section.optional("memory", limits::memory).unwrap_or(MEMORY);
     let drain = section.optional("drain", limits::wait).unwrap_or(DRAIN);
@@ -224,6 +232,9 @@ pub(crate) fn read(
     let limit = payload_limit(memory, writers);
     let bytes_at = batch_node.as_ref().and_then(bytes_place);
     let to_kafka = kind.is_some_and(SinkKind::writes_to_kafka);
+    if connections.is_some() && (to_kafka || kind.is_some_and(|kind| kind.one_writer)) {
+        problems.add(&connections_at, format!("{path}.connections: {NO_BUDGET}"));
+    }
     let linger = if to_kafka { KAFKA_LINGER } else { BATCH_LINGER };
     let mut section = batch_reader(batch_node, &path, &sink_at, problems);
     let default_interval = if to_kafka || section.has("linger") { Duration::ZERO } else { BATCH_INTERVAL };
@@ -263,7 +274,7 @@ pub(crate) fn read(
         target,
         tables,
         places: OptionLocations { group: group_at, memory: memory_at, has_memory, batch_bytes: bytes_at },
-        options: SinkOptions { batch_interval },
+        options: SinkOptions { batch_interval, connections },
         relay: None,
         schemas,
     })

@@ -17,8 +17,8 @@ use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning};
 /// protect a transaction from them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Statements {
-    /// Statements of a fixed, known form. None of them ends the transaction, and the sink never ignores an
-    /// error. The bundled table sinks use this.
+    /// Statements of a fixed, known form. None of them ends the transaction or leaves state in the session,
+    /// and the sink never ignores an error. The bundled table sinks use this.
     Known,
     /// Arbitrary statements. A procedure may run COMMIT, and an ignored deadlock may have ended the
     /// transaction. A store prevents this if it can, because the check before COMMIT detects it only

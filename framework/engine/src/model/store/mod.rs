@@ -25,6 +25,9 @@ mod driver;
 pub use driver::ErrorClassifier as Translation;
 #[cfg(feature = "sqlx")]
 pub use driver::{ErrorClassifier, translate_errors_of};
+pub(crate) mod budget;
+#[doc(hidden)]
+pub use budget::{ConnectionBudget, ServerCapacity};
 mod claim;
 pub use claim::{Claim, Claimed, Fence, Identity, Refusal, TopicIdentity, UNCLAIMED, Wanted};
 mod rows;
@@ -186,9 +189,15 @@ pub trait Store: Send + Sync + 'static {
         end_frozen: bool,
     ) -> Result<Claim, Failure>;
 
-    /// Returns the session if it is still usable, or `None` if the server closed it while it was idle. That
-    /// is not an error, and the framework opens a new session. This is called before each transaction, and is
-    /// for servers that close idle connections.
+    /// Tells the store that the session will not be used before the next call of [`rested`](Store::rested).
+    /// Until then, the store may close its connection or give it to another sink. A store that forwards this
+    /// method to another one must forward that method too.
+    fn set_idle(&self, session: &mut Self::Session) {
+        let _ = session;
+    }
+
+    /// Returns the session if it is still usable, or `None` if it has lost its connection while it was idle.
+    /// That is not an error, and the framework opens a new session. This is called before each transaction.
     async fn rested(&self, session: Self::Session) -> Option<Self::Session> {
         Some(session)
     }

@@ -220,6 +220,10 @@ forward_store!(impl<S> for BoxingStore<S> {
         self.store.end_session(Arc::unwrap_or_clone(id)).await
     }
 
+    fn set_idle(&self, session: &mut ErasedHandle) {
+        self.store.set_idle(session.get_mut());
+    }
+
     async fn rested(&self, session: ErasedHandle) -> Option<ErasedHandle> {
         self.store.rested(unbox(session.value)).await.map(ErasedHandle::session::<S>)
     }
@@ -268,6 +272,10 @@ forward_store!(impl for ErasedStore {
 
     async fn end_session(&self, id: ErasedSessionId) -> Result<bool, Failure> {
         self.store.end_session(id).await
+    }
+
+    fn set_idle(&self, session: &mut ErasedHandle) {
+        self.store.set_idle(session);
     }
 
     async fn rested(&self, session: ErasedHandle) -> Option<ErasedHandle> {

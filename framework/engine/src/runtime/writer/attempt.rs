@@ -190,7 +190,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     ) -> Result<SinkConnection<S, K>, Failure> {
         let mut wanted = self.topics();
         if let Some(SinkConnection { session, sink }) = connection
-            && let Some(session) = self.rested(session).await
+            && let Some(session) = self.session_for_open_sink(session).await?
         {
             if !self.reread && wanted.is_subset(&sink.topics) {
                 return Ok(SinkConnection { session, sink });
@@ -210,7 +210,21 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         }
     }
 
-    /// Returns the session unless the server has closed it since it was last used.
+    /// Returns a session on which the open sink can continue. A built-in sink can use any session. A custom
+    /// sink may rely on what it has left in its own one, such as a temporary table.
+    async fn session_for_open_sink(&self, session: S::Session) -> Result<Option<S::Session>, Failure> {
+        match self.rested(session).await {
+            None if K::is_built_in_on(&self.store) => self.connect().await.map(Some),
+            session => Ok(session),
+        }
+    }
+
+    async fn connect(&self) -> Result<S::Session, Failure> {
+        let connected = tokio::time::timeout(self.call_max, self.store.connect()).await;
+        connected.map_err(|_| connect_timeout())?.map_err(refused_while_running)
+    }
+
+    /// Returns the session unless it has lost its connection since it was last used.
     async fn rested(&self, session: S::Session) -> Option<S::Session> {
         tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
     }
@@ -223,22 +237,18 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         before: Option<&K>,
         topics: &BTreeSet<String>,
     ) -> Result<SinkConnection<S, K>, Failure> {
+        let session = match session {
+            Some(session) => session,
+            None => self.connect().await?,
+        };
         let opening = async {
-            let session = match session {
-                Some(session) => session,
-                None => self.store.connect().await.map_err(refused_while_running)?,
-            };
             let config = (self.config)().map_err(refused_while_running)?;
             open_reusing::<S, K>(&self.store, session, before, config, topics)
                 .await
                 .map_err(object_error_while_running)
         };
-        let (session, sink) = match tokio::time::timeout(self.call_max, opening).await {
-            Ok(answer) => answer?,
-            Err(_) => {
-                return Err(Failure::new(Class::Timeout, "connect: the database did not answer in time"));
-            }
-        };
+        let (session, sink) =
+            tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())??;
         let sink = OpenedSink {
             sink: Arc::new(sink),
             topics: Arc::new(topics.clone()),
@@ -281,6 +291,10 @@ async fn open_reusing<S: Store, K: Sink<S>>(
         Failure::new(Class::Transient, "the connection was lost while the sink was being opened")
     })?;
     Ok((session, sink))
+}
+
+fn connect_timeout() -> Failure {
+    Failure::new(Class::Timeout, "connect: the database did not answer in time")
 }
 
 /// Turns a fatal connection failure into a transient one. A running sink waits when the server rejects it or

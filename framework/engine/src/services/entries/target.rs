@@ -177,4 +177,7 @@ pub struct TargetCheck {
     pub warnings: Vec<String>,
     /// Other facts that the `check` command prints.
     pub notes: Vec<String>,
+    /// The connection limit of a server whose sinks share a budget.
+    #[doc(hidden)]
+    pub capacity: Option<crate::model::store::ServerCapacity>,
 }

@@ -7,6 +7,7 @@ use super::observer::{DeadLetterCount, EVENTS, OffsetsSnapshot, StoreObserver};
 use crate::config::{OptionalFeature, SinkSection};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
+use crate::model::store::budget::NO_BUDGET;
 use crate::model::store::controls::OperatorControls;
 use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
@@ -33,6 +34,9 @@ impl<T: EntryTarget> OperableStore for EntryStore<T> {
     fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {
         if let Some(why) = T::refuses(OptionalFeature::Password).filter(|_| sink.target.password.is_some()) {
             return Err(Failure::configuration(format!("sinks.{}.target.password: {why}", sink.name)));
+        }
+        if sink.connections().is_some() {
+            return Err(Failure::configuration(format!("sinks.{}.connections: {NO_BUDGET}", sink.name)));
         }
         Ok(Self::new(T::new(sink)?, group, who))
     }

@@ -89,6 +89,7 @@ struct BacklogMonitor<'r, S: Store, K> {
 impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
     async fn count(&mut self) -> Result<Backlog, Failure> {
         let (relay, floor) = (&self.running.relay, self.running.progress().floor.at);
+        relay.resume(&mut self.connection).await;
         let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
         let backlog = outbox.backlog(&mut tx).await?;
         let claim = self.running.held.borrow().map(|held| held.fence);

@@ -270,12 +270,16 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         open_on::<S, K>(&self.store, session, self.section.outbox.clone(), &BTreeSet::new()).await
     }
 
+    /// Takes the idle session back from the store, or forgets it if it has lost its connection.
+    async fn resume(&self, connection: &mut OutboxConnection<S, K>) {
+        if let Some((session, outbox)) = connection.take() {
+            *connection = self.store.rested(session).await.map(|session| (session, outbox));
+        }
+    }
+
+    /// Begins a transaction on the session that [`Self::resume`] has left, or else on a new one.
     async fn begin(&self, connection: &mut OutboxConnection<S, K>) -> Result<(S::Tx, K), Failure> {
-        let rested = match connection.take() {
-            Some((session, outbox)) => self.store.rested(session).await.map(|session| (session, outbox)),
-            None => None,
-        };
-        let (session, outbox) = match rested {
+        let (session, outbox) = match connection.take() {
             Some(connection) => connection,
             None => self.open().await?,
         };
@@ -291,8 +295,9 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
         outbox: K,
     ) -> Result<(), Failure> {
         let session = self.store.commit(tx).await;
-        let session = session
+        let mut session = session
             .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)?;
+        self.store.set_idle(&mut session);
         *connection = Some((session, outbox));
         Ok(())
     }

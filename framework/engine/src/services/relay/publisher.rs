@@ -250,15 +250,21 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
         Ok(())
     }
 
-    async fn look(&mut self, active: &mut ActiveProducer, page: &mut EventPage) -> Result<(), Failure> {
-        let (running, relay) = (self.running, &self.running.relay);
-        let _ = timeout(APPLY_MAX, running.applied(active.applied)).await;
-        let began = Instant::now();
+    async fn begin_transaction(&mut self) -> Result<(S::Tx, K), Failure> {
+        let running = self.running;
+        running.relay.resume(&mut self.connection).await;
         if self.connection.is_none() {
             // A new connection may reach another server, which assigns the same positions again.
             running.progress().floor = ScanFloor::default();
         }
-        let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
+        running.relay.begin(&mut self.connection).await
+    }
+
+    async fn look(&mut self, active: &mut ActiveProducer, page: &mut EventPage) -> Result<(), Failure> {
+        let (running, relay) = (self.running, &self.running.relay);
+        let _ = timeout(APPLY_MAX, running.applied(active.applied)).await;
+        let began = Instant::now();
+        let (mut tx, outbox) = self.begin_transaction().await?;
         // Ask the same server that is scanned. After a failover, deleted rows reappear before the sink
         // notices.
         let stored = outbox.applied(&mut tx, &relay.settings.group, &relay.ledger).await?;
@@ -334,7 +340,7 @@ impl<'r, S: Store, K: Outbox<S>> Publisher<'r, S, K> {
     /// Fails until an operator skips the event, and then returns the reason to store with the dead event.
     async fn stop_at(&mut self, position: i64, why: &str) -> Result<String, Failure> {
         let relay = &self.running.relay;
-        let (mut tx, outbox) = relay.begin(&mut self.connection).await?;
+        let (mut tx, outbox) = self.begin_transaction().await?;
         let skipped = outbox.stop_at(&mut tx, position).await?;
         relay.end(&mut self.connection, tx, outbox).await?;
         self.running.progress().stopped = skipped.is_none().then_some(position);

@@ -71,9 +71,7 @@ pub const fn option(choice: OptionalFeature) -> CapabilityRow {
             ),
         ),
         OptionalFeature::Pooler => row(
-            With(
-                "this option forces pooled mode, which otherwise begins when a pooler is detected. Large batches of upserts are then sent as arrays instead of through a temporary table",
-            ),
+            With("this option forces pooled mode, which otherwise begins when a pooler is detected"),
             No(
                 "oncesink changes session settings, so each connection needs its own server session. Remove this option, and connect directly or through a proxy that does not share sessions",
             ),

@@ -42,6 +42,14 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
+    /// Keeps a connection for the next attempt. Until then, the store may use it for another writer.
+    pub(super) fn keep_connection(&mut self, connection: Option<SinkConnection<S, K>>) {
+        self.connection = connection;
+        if let Some(connection) = &mut self.connection {
+            self.store.set_idle(&mut connection.session);
+        }
+    }
+
     pub(super) fn settle(&mut self, steps: Vec<Step>) {
         let token = self.settle_token.unwrap_or_else(Uuid::new_v4);
         if self.settle_token.replace(token).is_none() {

@@ -25,7 +25,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
             Err(error) => return self.panicked(&error),
         };
-        self.connection = connection;
+        self.keep_connection(connection);
         if attempt.sink.is_some() {
             self.sink = attempt.sink;
         }
@@ -261,7 +261,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 tracing::debug!(class = class.label(), "{failure}");
                 self.last_object_error = failure.to_string();
                 self.last_object_sql_state.clone_from(&failure.sql_state);
-                WriterEvent::RolledBack { class }
+                if self.store.is_conflict(&failure) {
+                    WriterEvent::LockTimeout
+                } else {
+                    WriterEvent::RolledBack { class }
+                }
             }
             Class::Transient | Class::WrongServer | Class::Timeout => {
                 self.report_database_down(&failure);

@@ -42,7 +42,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.examination = None;
         match examined {
             Ok((connection, findings)) => {
-                self.connection = connection;
+                self.keep_connection(connection);
                 self.step(WriterEvent::Examined { findings });
             }
             Err(error) => self.panicked(&error),

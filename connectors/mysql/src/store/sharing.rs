@@ -1,0 +1,116 @@
+//! Gets sessions from the pool that the stores of a process share.
+//!
+//! Invariant: a session is not shared after a user's SQL or a trigger may have run in it. The driver cannot
+//! reset a session, and no statement removes its variables and temporary tables.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncesink_engine::Failure;
+use oncesink_engine::config::Secret;
+use oncesink_engine::store::ServerCapacity;
+use oncesink_sql::pool::{Driver, Lease, Purpose};
+use sqlx::mysql::MySqlConnectOptions;
+use sqlx::{Connection, Executor, MySqlConnection, Row};
+
+use super::server::ServerInfo;
+use super::session::{self, Session, SessionId};
+use super::{Mysql, url};
+
+/// Reads the limits of the server and the account, and the number of connections of other accounts.
+const CAPACITY: &str = "
+    SELECT @@max_connections, @@max_user_connections,
+           (SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = SUBSTRING_INDEX(USER(), '@', 1));
+    SHOW GLOBAL STATUS LIKE 'Threads_connected'";
+
+pub(super) type LeasedConnection = Lease<MysqlDriver>;
+pub(super) type OpenConnection = (MySqlConnection, (SessionId, Arc<ServerInfo>));
+
+pub(super) enum MysqlDriver {}
+
+impl Driver for MysqlDriver {
+    type Connection = MySqlConnection;
+    type Facts = (SessionId, Arc<ServerInfo>);
+
+    /// This is below the default idle timeout, after which the server would count an aborted client.
+    const IDLE_MAX: Duration = Duration::from_secs(8);
+
+    async fn close(connection: MySqlConnection) {
+        // The error is ignored, because the connection is closed either way.
+        let _ = connection.close().await;
+    }
+}
+
+/// Returns the address by which stores recognize that they use the same server.
+pub(super) fn address(options: &MySqlConnectOptions) -> String {
+    match options.get_socket() {
+        Some(path) => path.display().to_string(),
+        None => format!("{}:{}", options.get_host().to_lowercase(), options.get_port()),
+    }
+}
+
+impl Mysql {
+    /// Returns a session on the primary, within the budget.
+    pub(super) async fn session(&self, purpose: Purpose) -> Result<Session, Failure> {
+        let password = self.config.password.as_ref().map(Secret::expose);
+        let login = (self.config.url.expose(), password, self.timeouts(), self.is_replica, &self.time_zone);
+        let mut lease = self.pool.lease(purpose, format!("{login:?}"), self.timeouts().statement).await?;
+        let adopted = match lease.take() {
+            Some(open) => self.adopt(open, purpose).await,
+            None => None,
+        };
+        let connect = |server, options| async move { session::connect(self, server, &options).await };
+        let (connection, (id, server)) = match adopted {
+            Some(adopted) => adopted,
+            None => self.primary.find(url::servers(&self.config)?, connect).await?,
+        };
+        lease.fill(connection, (id.clone(), Arc::clone(&server)));
+        Ok(Session::from_parts(lease, id, server))
+    }
+
+    /// Prepares a connection that has been used before. Returns `None` if a new one is needed.
+    async fn adopt(&self, open: OpenConnection, purpose: Purpose) -> Option<OpenConnection> {
+        let (mut connection, (mut id, server)) = open;
+        if !self.primary.is(server.host_index) {
+            return None;
+        }
+        if purpose == Purpose::Rows {
+            let renaming = self.rename(&mut connection, &id);
+            id = tokio::time::timeout(self.timeouts.connect, renaming).await.ok()??;
+        }
+        Some((connection, (id, server)))
+    }
+
+    /// Gives a session a name of this group, so that the group's other members can terminate it if it freezes.
+    async fn rename(&self, connection: &mut MySqlConnection, old: &SessionId) -> Option<SessionId> {
+        if let Some(name) = &old.name {
+            let row = connection.fetch_one(&*format!("SELECT RELEASE_LOCK('{name}') <=> 1")).await.ok()?;
+            // Otherwise a proxy has replaced the server session.
+            row.try_get_unchecked::<i64, _>(0).ok().filter(|was_ours| *was_ours == 1)?;
+        }
+        session::named(connection, &self.group).await.ok()
+    }
+
+    /// Reads how many connections the server accepts.
+    pub(super) async fn capacity(&self) -> Result<ServerCapacity, Failure> {
+        let mut control = self.begin_query().await?;
+        let rows = control.sql().fetch_all(CAPACITY).await?;
+        control.rollback().await?.close().await;
+        let number = |row: usize, column: usize| -> Option<usize> {
+            rows.get(row)?.try_get_unchecked::<String, _>(column).ok()?.parse().ok()
+        };
+        let mut capacity = ServerCapacity::default();
+        capacity.server = self.pool.server().to_owned();
+        let others = number(1, 1).unwrap_or(0).saturating_sub(number(0, 2).unwrap_or(0));
+        let free = number(0, 0).unwrap_or(usize::MAX).saturating_sub(others);
+        if let Some(limit) = number(0, 1).filter(|limit| (1..free).contains(limit)) {
+            capacity.setting = "max_user_connections".to_owned();
+            capacity.limit = Some(limit);
+        } else {
+            capacity.setting = "max_connections".to_owned();
+            capacity.limit = number(0, 0);
+            capacity.in_use = others;
+        }
+        Ok(capacity)
+    }
+}

@@ -1,0 +1,134 @@
+//! Tests of the rules by which connections are shared.
+
+use super::*;
+
+/// A pool whose connections are the ids of the requests that have parked them.
+struct Server {
+    slots: Slots<u64>,
+    now: Instant,
+}
+
+impl Server {
+    fn new(writers: &[usize], connections: Option<usize>) -> Self {
+        let mut slots = Slots::new();
+        let settings = writers.iter().map(|writers| MemberSettings { writers: Some(*writers), connections });
+        slots.members.extend((0..).zip(settings));
+        Self { slots, now: Instant::now() }
+    }
+
+    fn request(&mut self, member: u64, purpose: Purpose, login: &str) -> u64 {
+        self.slots.request(Request { member, purpose, login: login.to_owned(), since: self.now })
+    }
+
+    fn grants(&mut self) -> Vec<(u64, Grant<u64>)> {
+        std::iter::from_fn(|| self.slots.next_grant(self.now)).collect()
+    }
+
+    /// Makes `count` requests, and returns the ids of all requests that are then granted.
+    fn take(&mut self, member: u64, purpose: Purpose, count: usize) -> Vec<u64> {
+        for _ in 0..count {
+            self.request(member, purpose, "app");
+        }
+        self.grants().into_iter().map(|(id, _)| id).collect()
+    }
+
+    fn park(&mut self, id: u64, is_shareable: bool) {
+        self.slots.park(id, Idle { connection: id, since: self.now, is_shareable });
+    }
+}
+
+#[test]
+fn blocked_writers_and_claims_leave_a_connection_to_terminate_them() {
+    let mut server = Server::new(&[8], Some(3));
+    for purpose in [Purpose::Rows, Purpose::Control, Purpose::Rescue] {
+        assert_eq!(server.take(0, purpose, 8).len(), 1, "{purpose:?}");
+    }
+}
+
+#[test]
+fn a_sink_leaves_connections_for_the_sinks_that_have_none() {
+    let mut server = Server::new(&[64, 2, 2], Some(16));
+    let first = server.take(0, Purpose::Rows, 64);
+    assert_eq!(first.len(), 10);
+    assert_eq!(server.take(1, Purpose::Rows, 1).len(), 1);
+    assert_eq!(server.take(2, Purpose::Rows, 1).len(), 1);
+    let later = server.request(2, Purpose::Rows, "app");
+    server.park(first[0], true);
+    assert_eq!(server.grants(), [(later, Grant::Reuse(first[0]))], "the sink with fewer goes first");
+    assert_eq!(server.slots.resume(first[0]), None);
+}
+
+#[test]
+fn raised_writers_have_their_own_connections() {
+    let mut server = Server::new(&[32, 2], None);
+    assert_eq!(server.take(0, Purpose::Rows, 32).len(), 32);
+    assert_eq!(server.take(1, Purpose::Rows, 2).len(), 2);
+}
+
+#[test]
+fn a_private_connection_or_one_of_another_login_is_replaced_after_its_turn() {
+    for (login, is_shareable) in [("app", false), ("other", true)] {
+        let mut server = Server::new(&[2, 2], Some(3));
+        let first = server.take(0, Purpose::Rows, 1)[0];
+        let second = server.request(1, Purpose::Rows, login);
+        server.park(first, is_shareable);
+        assert_eq!(server.grants(), []);
+        assert_eq!(server.slots.resume(first), Some(first));
+        server.now += TURN;
+        server.park(first, is_shareable);
+        assert_eq!(server.grants(), [(second, Grant::Replace(first))]);
+    }
+}
+
+#[test]
+fn only_idle_connections_expire() {
+    let mut server = Server::new(&[2], None);
+    let ids = server.take(0, Purpose::Rows, 2);
+    server.park(ids[1], true);
+    assert_eq!(server.slots.next_expired(server.now, TURN), None);
+    assert_eq!(server.slots.next_expired(server.now + TURN, TURN), Some(ids[1]));
+    assert_eq!(server.slots.next_expired(server.now + TURN, TURN), None);
+}
+
+#[test]
+fn random_requests_stay_within_the_budget_and_are_all_granted() {
+    const PURPOSES: [Purpose; 4] = [Purpose::Rows, Purpose::Query, Purpose::Control, Purpose::Rescue];
+    for seed in 0..200_u64 {
+        let mut state = seed;
+        let mut draw = |below: usize| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            (state >> 33) as usize % below
+        };
+        let limit = 3 + draw(14);
+        let mut server = Server::new(&[4; 6], Some(limit));
+        let mut kinds = HashMap::new();
+        let mut busy = Vec::new();
+        let mut open = 0;
+        let mut granted = 0;
+        for step in 0..300 {
+            if step < 100 {
+                let purpose = PURPOSES[draw(4)];
+                let login = ["a", "b"][draw(2)];
+                kinds.insert(
+                    server.request(draw(6) as u64, purpose, login),
+                    (purpose == Purpose::Rows, login),
+                );
+            }
+            if !busy.is_empty() && (step >= 100 || draw(2) == 0) {
+                server.park(busy.swap_remove(draw(busy.len())), true);
+            }
+            server.now += TURN;
+            for (id, grant) in server.grants() {
+                match grant {
+                    Grant::Open => open += 1,
+                    Grant::Replace(other) => assert!(!busy.contains(&other), "seed {seed}"),
+                    Grant::Reuse(other) => assert_eq!(kinds[&id], kinds[&other], "seed {seed}"),
+                }
+                busy.push(id);
+                granted += 1;
+            }
+            assert!(open <= limit, "seed {seed}");
+        }
+        assert_eq!(granted, 100, "seed {seed}");
+    }
+}

@@ -1,0 +1,63 @@
+//! What a process costs the other users of its database: connections, statement statistics, and the delay
+//! that a locked table causes.
+
+use std::time::Duration;
+
+use oncesink_test_support::fleet::{Fleet, ObservedServer, record};
+
+use crate::Bound;
+use crate::arena::Arena;
+
+const KINDS: [&str; 2] = ["postgres", "mysql"];
+
+pub(crate) async fn connections(arena: &Arena) -> Vec<Bound> {
+    let mut bounds = Vec::new();
+    for kind in KINDS {
+        let server = ObservedServer::start(kind).await;
+        let mut fleet = server.fleet(&arena.kafka).await;
+        let topics = fleet.topics(40, 3).await;
+        for topic in topics.chunks(1) {
+            fleet.add_sink(topic, "");
+            arena.kafka.fill(&topic[0], 3, 3000, record).await;
+        }
+        let _process = fleet.run().await;
+        let backlog = fleet.observe(fleet.rows_reach(&topics, 3000)).await;
+        let steady = fleet.observe(fleet.stream(&topics, 3, 200)).await;
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        let idle = fleet.observe(tokio::time::sleep(Duration::from_secs(6))).await;
+        let bound = |limit, measured, when| {
+            Bound::at_most(limit, "connections", measured, format!("connections: 40 sinks on {kind}, {when}"))
+        };
+        bounds.extend([
+            bound(20.0, backlog.connections.max(steady.connections) as f64, "busy"),
+            bound(20.0, steady.logins as f64, "opened during 10 s of steady streams"),
+            bound(5.0, idle.connections as f64, "after an idle minute"),
+        ]);
+    }
+    bounds
+}
+
+pub(crate) async fn statements(arena: &Arena) -> Vec<Bound> {
+    let mut bounds = Vec::new();
+    for kind in KINDS {
+        let server = ObservedServer::start(kind).await;
+        let uniform: fn(u64) -> String = |id| format!(r#"{{"id":{id},"a":1}}"#);
+        // On MySQL, each set of fields needs its own statement.
+        let (value, fields) = if kind == "mysql" { (uniform, "uniform") } else { (record as _, "optional") };
+        let new = server.fleet(&arena.kafka).await.new_statements(1000, value).await;
+        bounds.push(Bound::at_most(
+            50.0,
+            "entries",
+            new as f64,
+            format!("statements: new after 1,000 commits with {fields} fields on {kind}"),
+        ));
+    }
+    bounds
+}
+
+pub(crate) async fn locked(arena: &Arena) -> Vec<Bound> {
+    let schema = arena.postgres.schema("locked").await;
+    let staleness =
+        Fleet::new(&arena.kafka, schema.url(), schema.url()).await.staleness_beside_a_lock(60).await;
+    vec![Bound::at_most(3.0, "s", staleness.as_secs_f64(), "locked: staleness of the other tables")]
+}
