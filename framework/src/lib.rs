@@ -97,8 +97,11 @@ pub use oncesink_engine::{DeliveryGuarantee, TopicIdSupport};
 pub use oncesink_engine::{FailureCause, host_name, id_paths, observer, refuse_swapped, rehearse};
 #[doc(inline)]
 pub use oncesink_engine::{entries, inbox, letters, schemas, tables};
+#[cfg(feature = "verify")]
 #[doc(hidden)]
-pub use oncesink_sql::{TableSink, offsets, verify};
+pub use oncesink_sql::verify;
+#[doc(hidden)]
+pub use oncesink_sql::{TableSink, offsets};
 #[doc(inline)]
 pub use oncesink_sql::{plan, value};
 

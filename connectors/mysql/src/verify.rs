@@ -8,10 +8,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use oncesink_engine::{Batch, Class, Failure, FailureCause, SinkError};
+use oncesink_sql::definition;
 use oncesink_sql::plan::dialect::MYSQL;
 use oncesink_sql::plan::replica::TableObject;
 use oncesink_sql::plan::{AcceptedValueKind, Changes};
-use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase, definition};
+use oncesink_sql::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor, Row};
 

@@ -9,6 +9,9 @@
 //! [`Sink::encode`]: oncesink_engine::Sink::encode
 //! [`Sink::write`]: oncesink_engine::Sink::write
 
+// Some shared code serves only `verify`. The build with that feature still reports what is really unused.
+#![cfg_attr(not(feature = "verify"), allow(dead_code, unused_imports))]
+
 pub mod store;
 
 mod quote;
@@ -27,6 +30,7 @@ mod parsing;
 mod statement;
 
 mod custom_sql;
+#[cfg(feature = "verify")]
 mod verify;
 mod write;
 

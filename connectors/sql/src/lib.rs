@@ -3,8 +3,13 @@
 //!
 //! This crate must not depend on a database driver. Each connector builds its own statements.
 
+// Some shared code serves only `verify`. The build with that feature still reports what is really unused.
+#![cfg_attr(not(feature = "verify"), allow(dead_code, unused_imports))]
+
 #[doc(hidden)]
 pub mod bookkeeping;
+#[doc(hidden)]
+pub mod definition;
 #[doc(hidden)]
 pub mod hosts;
 #[doc(hidden)]
@@ -15,6 +20,7 @@ pub mod outbox;
 pub mod pool;
 #[doc(hidden)]
 pub mod url_parameters;
+#[cfg(feature = "verify")]
 #[doc(hidden)]
 pub mod verify;
 

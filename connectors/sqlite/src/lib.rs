@@ -10,6 +10,9 @@
 //! [`Sink::encode`]: oncesink_engine::Sink::encode
 //! [`Sink::write`]: oncesink_engine::Sink::write
 
+// Some shared code serves only `verify`. The build with that feature still reports what is really unused.
+#![cfg_attr(not(feature = "verify"), allow(dead_code, unused_imports))]
+
 pub mod store;
 
 mod catalog;
@@ -20,6 +23,7 @@ mod value;
 
 mod custom_sql;
 mod statement;
+#[cfg(feature = "verify")]
 mod verify;
 mod write;
 

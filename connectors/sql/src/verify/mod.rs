@@ -14,7 +14,6 @@
 //! some rows are not determined.
 
 mod compare;
-pub mod definition;
 mod doubts;
 mod history;
 mod letters;
