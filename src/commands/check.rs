@@ -479,6 +479,7 @@ mod tests {
     #[test]
     fn a_problem_is_marked_and_listed() {
         let findings = CheckReport {
+            servers: ServerUsers::default(),
             checks: vec![
                 CheckFinding::new("kafka", "b:9092", Ok("1 broker".into())),
                 CheckFinding::new("offsets", "public.kafka_offsets", Err("no such table".into())),
