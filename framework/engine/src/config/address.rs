@@ -55,11 +55,6 @@ impl<'u> UrlParts<'u> {
     pub fn parameter(&self, name: &str) -> Option<String> {
         parameters(self.query?).into_iter().rev().find_map(|(other, value)| (other == name).then_some(value))
     }
-
-    /// Returns the decoded password that a driver would use. A parameter takes precedence.
-    pub(crate) fn effective_password(&self) -> Option<String> {
-        self.parameter("password").or_else(|| self.password.map(decode))
-    }
 }
 
 fn split_off(text: &str, delimiter: char) -> (&str, Option<&str>) {
@@ -133,7 +128,8 @@ mod tests {
         ] {
             let parts = UrlParts::split(url).unwrap();
             assert_eq!(parts.join(), url);
-            assert_eq!((parts.hosts, parts.effective_password().as_deref()), (hosts, password));
+            let found = parts.parameter("password").or(parts.password.map(decode));
+            assert_eq!((parts.hosts, found.as_deref()), (hosts, password));
         }
     }
 

@@ -174,14 +174,16 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
         }
         Ok(url.clone())
     });
-    let password_in_url =
-        url.as_ref().and_then(|url| address::UrlParts::split(url.expose())?.effective_password());
+    let parts = url.as_ref().and_then(|url| address::UrlParts::split(url.expose()));
     let password = section.optional("password", |node| {
-        let password = section::secret(node)?;
-        if password_in_url.as_deref().is_some_and(|other| other != password.expose()) {
+        if parts.is_some_and(|parts| parts.password.is_some()) {
             return Err("url also contains a password; remove one of them".to_owned());
         }
-        Ok(password.clone())
+        // Released versions accept this combination.
+        if parts.is_some_and(|parts| parts.parameter("password").is_some()) {
+            tracing::warn!("the option password overrides the url's parameter password; remove one of them");
+        }
+        section::secret(node).cloned()
     });
     let offsets = section.optional("offsets", |node| table_name(section::non_empty(node)?));
     let durability = section.optional("durability", |node| match section::word(node, &Durability::WORDS)? {

@@ -367,11 +367,6 @@ fn mistakes_are_named_with_place_key_and_remedy() {
             "oncesink.toml:7: sinks.o.target.url: this is not a valid URL",
         ),
         (
-            target("password = \"x\"").replace("//h/", "//u@h/d?password=p&dbname="),
-            &[],
-            "oncesink.toml:8: sinks.o.target.password: url also contains a password",
-        ),
-        (
             target("password = \"x\"").replace("//h/", "//u:p@h/"),
             &[],
             "oncesink.toml:8: sinks.o.target.password: url also contains a password",
