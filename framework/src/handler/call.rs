@@ -101,8 +101,8 @@ impl<D: HandlerDatabase> TopicHandler<D> {
         self.time_limit.exceeded(records);
         let message = format!(
             "the handler did not finish in time. A call must end within the option timeout and the database's \
-             statement timeout, and must not wait {} s between two statements. Until a restart, this record \
-             is retried with a short time limit",
+             statement timeout, and must not wait {} s between two statements. This record \
+             is retried with shorter time limits, and with the full one after a restart",
             IDLE_MAX.as_secs()
         );
         custom_sink::cancelled(message).into()
