@@ -194,7 +194,7 @@ impl plan::Table for Table {
     }
 
     fn server_zone(&self) -> Option<&str> {
-        self.server_zone.as_deref()
+        self.server_zone.as_deref().or(Some("UTC"))
     }
 
     fn session_zone(&self, column: usize) -> Option<&SessionZone> {

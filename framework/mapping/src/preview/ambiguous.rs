@@ -61,15 +61,19 @@ fn has_second_reading(converter: &ColumnConverter, is_debezium: bool) -> bool {
     }
 }
 
-/// Warns if the mapping reads times without an offset as UTC, while other clients of the server read them in
-/// another zone. A sink that continues the table of such a client would shift the new rows against the old.
+/// Warns if the mapping reads times without an offset in a zone that `import` has assumed, while other clients
+/// of the server use another one. A sink that continues their table would shift the new rows against the old.
 pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
     let server = mapping.table.server_zone()?;
+    let is_mistaken = |zone: &Zone| match zone.fixed_offset() {
+        Some(0) => server != "UTC",
+        _ => mapping.section.connector_zone.as_ref() == Some(zone) && Zone::find(server).as_ref() != Ok(zone),
+    };
     let is_affected = |column: &usize| {
         let converter = &mapping.converters[*column];
         converter.class == Class::Instant
             && mapping.sources[*column].is_some()
-            && converter.form.zone.as_ref().is_some_and(|zone| zone.fixed_offset() == Some(0))
+            && converter.form.zone.as_ref().is_some_and(is_mistaken)
     };
     let column = (0..mapping.converters.len()).find(is_affected)?;
     let fix = match Zone::find(server) {
@@ -77,7 +81,7 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
         Err(_) => "set zone to the IANA name of the server's zone".to_owned(),
     };
     Some(format!(
-        "column {}.{}: times without an offset are read as UTC, but the server's default time zone is \
+        "column {}.{}: times without an offset are read in another zone, but the server's default time zone is \
          {server}. Kafka Connect writes them in the server's zone, so new rows would be shifted against its \
          rows. To continue as it did, {fix}",
         mapping.table.display(),

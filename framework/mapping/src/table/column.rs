@@ -212,7 +212,7 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         ColumnTypeDetail::default()
     }
 
-    /// Returns the server's default time zone, if other clients write instants in it and it is not UTC.
+    /// Returns the server's default time zone, if other clients write instants in it.
     #[doc(hidden)]
     fn server_zone(&self) -> Option<&str> {
         None
