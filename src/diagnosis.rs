@@ -452,8 +452,8 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             None => diagnosis.set(PartitionState::Running, None, None),
         },
         (Some(_), _) if facts.row.is_none() => {
-            let reason = "it has no stored offset. If this lasts, the offsets were lost; see the log of its \
-                          process before you restart it";
+            let reason = "it has no stored offset. If this lasts, the offsets were lost or its process writes \
+                          to another database; see the log of that process before you restart it";
             diagnosis.set(PartitionState::Claiming, Some(reason), None);
             // A process may have read less than the configured start before its offsets were lost. Only a lag
             // that counts the whole log cannot be too small.

@@ -117,7 +117,11 @@ pub(super) async fn mapping(
     let said = match bad.first() {
         None => {
             let has_columns = context.registry.sink_entry(sink).is_none_or(|entry| entry.has_columns);
-            let used = if has_columns { "have a column" } else { "are used" };
+            let used = match &previewed.account.unknown_fields_column {
+                _ if !has_columns => "are used".to_owned(),
+                Some(column) => format!("have a column or are kept in {column}"),
+                None => "have a column".to_owned(),
+            };
             let mut said = vec![format!("{records} sampled"), format!("{known} of {fields} fields {used}")];
             if !there.is_empty() {
                 said.push(there.join(", "));

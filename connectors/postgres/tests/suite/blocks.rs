@@ -101,7 +101,7 @@ async fn an_error_names_the_table_of_its_step() {
     let fixture = Fixture::new("step_error", sql).await;
     let tables = r#"[{"table":"u"},{"table":"t"},{"table":"v"}]"#;
     let failure = failure(fixture.put_with(tables, batch(&subsets(&THREE_FIELDS))).await.unwrap_err());
-    assert!(failure.message.starts_with(&format!("INSERT INTO {}.t (", fixture.schema.name())), "{failure}");
+    assert!(failure.message.starts_with(&format!("INSERT INTO {}.t: ", fixture.schema.name())), "{failure}");
 }
 
 #[tokio::test]

@@ -18,6 +18,8 @@ pub struct Account {
     /// The number of the rows' fields that are stored, and the total number of their fields. It is `None` if
     /// the rows are simply the record values.
     pub fields: Option<(usize, usize)>,
+    /// The column that keeps the fields that have no column of their own.
+    pub unknown_fields_column: Option<String>,
     /// Whether any table mapping has a `when` filter.
     pub has_conditions: bool,
     /// The table mappings whose `when` filter matches none of the records.

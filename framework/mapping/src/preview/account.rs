@@ -114,6 +114,10 @@ impl<T: Table> TopicMappings<T> {
         });
         let mut account = Account::new(places, left);
         account.fields = Some((known.values().filter(|is_known| **is_known).count(), known.len()));
+        account.unknown_fields_column = topic.mappings().find_map(|mapping| match mapping.unknown {
+            UnknownFieldPolicy::Column(column) => Some(mapping.table.columns()[column].name.clone()),
+            _ => None,
+        });
         account.has_conditions = topic.mappings().any(|mapping| !mapping.section.when.is_empty());
         account.has_ambiguous_columns =
             topic.mappings().any(|mapping| ambiguous::columns(mapping).next().is_some());

@@ -23,7 +23,7 @@ pub fn group_conflict(group: &str, member: &str) -> String {
     format!(
         "group {group}: its member {member} has partitions, but does not write them to this database. If it \
          writes to another database, each of the two gets only part of the records: stop it, or give it \
-         another group. Otherwise, see its log"
+         another group and empty tables. Otherwise, see its log"
     )
 }
 

@@ -307,7 +307,7 @@ impl StatusLogger {
                     offset = stored,
                     "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
                      written.\n  After fixing the table or the producer, run: {to_resume}\n  \
-                     A change of the configuration needs a restart of the sink.\n  \
+                     A change of the configuration or of your own code needs a restart of the sink.\n  \
                      To skip the record, run: {to_skip}{or_dead_letter}",
                     halt.reason
                 );
