@@ -126,6 +126,9 @@ async fn a_takeover_warns_if_the_mysql_server_is_not_in_utc() {
     pipeline.sink_lines = format!("{start}\ntable.zone = 'UTC'");
     ends(pipeline.command(&["check"]), 0, &["WARN", ".built: times without an offset", FIX]).await;
     ends(pipeline.command(RUN), 0, &[FIX]).await;
+    let imported = "convert_like = 'confluent-jdbc', zone = 'Asia/Bangkok', connector_zone = 'Asia/Bangkok'";
+    pipeline.sink_lines = format!("{start}\ntable = {{ {imported} }}");
+    ends(pipeline.command(&["check"]), 0, &["WARN", FIX]).await;
 
     for lines in [format!("{start}\ntable.zone = '+05:00'"), "table.zone = 'UTC'".to_owned()] {
         pipeline.sink_lines = lines;
