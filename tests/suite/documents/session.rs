@@ -86,6 +86,7 @@ impl PageValues {
             self.schema.url().split_once("://").and_then(|(_, rest)| rest.split('?').next()).expect("a URL");
         let shown = host.rsplit_once('@').map_or(host, |(_, place)| place);
         let told = line.replace(host, "app@localhost/shop").replace(shown, "localhost/shop");
+        let told = told.replace(shown.split('/').next().expect("an address"), "localhost:5432");
         let told = told.replace(&self.topic, "orders").replace(self.schema.name(), "public");
         let told = told.replace(&self.brokers, "localhost:9092").replace(&self.listen, "127.0.0.1:9719");
         let told = told.replace(&format!(" {};", self.version), " 15.18 (Debian 15.18-0+deb12u1);");

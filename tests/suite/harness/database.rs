@@ -165,7 +165,8 @@ impl TestDatabaseServer for Schema {
     }
 
     fn writing(topic: &str) -> String {
-        topic.to_owned()
+        // The quotes distinguish the table from the group, which a control transaction names.
+        format!("\"{topic}\"")
     }
 
     fn in_mid_statement(_: &str) -> (Point, Action) {

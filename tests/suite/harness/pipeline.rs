@@ -57,6 +57,13 @@ impl TestPipeline {
     }
 }
 
+impl<P: super::TestDatabaseServer> TestPipeline<P> {
+    /// Returns a text that occurs only in the statements that write the pipeline's rows.
+    pub(crate) fn writing(&self) -> String {
+        P::writing(&self.topic)
+    }
+}
+
 impl<P: TestDatabase> TestPipeline<P> {
     /// Creates a pipeline in a new test database of type `P`.
     pub(crate) async fn of(stem: &str, partitions: i32) -> Self {

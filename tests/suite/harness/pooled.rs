@@ -83,7 +83,7 @@ impl TestDatabaseServer for Pooled {
 
     /// Every transaction mentions the group, which has the topic's name. Only the table is in double quotes.
     fn writing(topic: &str) -> String {
-        format!("\"{topic}\"")
+        Schema::writing(topic)
     }
 
     fn in_mid_statement(topic: &str) -> (Point, Action) {

@@ -388,7 +388,7 @@ async fn c089_after_a_failed_flush_the_order_holds() {
         .await;
     let proxy = Proxy::start(pipeline.schema.url());
     pipeline.url = proxy.url().to_owned();
-    for point in [Point::CommitOf(pipeline.topic.clone()), Point::Statement("oncesink_dead_letters".into())] {
+    for point in [Point::CommitOf(pipeline.writing()), Point::Statement("oncesink_dead_letters".into())] {
         proxy.arm_times(2, point, Action::CutBefore);
     }
     let places: Vec<i64> = (0..500).step_by(49).collect();

@@ -52,7 +52,7 @@ async fn fault(dice: &mut Dice, pipeline: &TestPipeline, proxy: &Proxy, process:
     let statement =
         dice.of(&["BEGIN", "SET last_offset", "may_defer", "pg_catalog.pg_attribute", "FOR UPDATE OF o"]);
     match dice.throw(9) {
-        0 | 1 => proxy.arm(Point::CommitOf(pipeline.topic.clone()), cut),
+        0 | 1 => proxy.arm(Point::CommitOf(pipeline.writing()), cut),
         2 => proxy.arm(Point::Commit, cut),
         3 => proxy.arm(Point::Statement(statement.into()), cut),
         4 => proxy.cut_sessions(),

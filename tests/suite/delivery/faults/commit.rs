@@ -193,7 +193,7 @@ async fn a_settle_of_ours_is_no_word_from_outside() {
     let process = pipeline.run();
     let address = metric::address(&process).await;
     pipeline.all_once().await;
-    proxy.arm(Point::CommitOf(pipeline.topic.clone()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
     pipeline.produce(EACH).await;
     pipeline.all_once().await;
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;
@@ -210,7 +210,7 @@ async fn meanwhile(stem: &str, order: &str, verdict: &str) {
     let address = metric::address(&process).await;
     pipeline.all_once().await;
     proxy.arm(Point::Statement("FOR UPDATE OF o".into()), Action::Hold);
-    proxy.arm(Point::CommitOf(pipeline.topic.clone()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
     pipeline.produce(EACH).await;
     proxy.wait_for(|seen| seen.held == 1).await;
     pipeline.schema.execute_unguarded(&order.replace("@topic@", &pipeline.topic)).await;

@@ -95,7 +95,7 @@ async fn c069_the_three_failures_of_commit_are_told_apart_and_a_retry_is_identic
     };
     assert_eq!((retries("transient").await, retries("bad_record").await), (2.0, 0.0), "40001: rolled back");
 
-    proxy.arm(Point::CommitOf(pipeline.topic.clone()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
     pipeline.produce(100).await;
     pipeline.all_once().await;
     let settled = metric::sum(&address, "oncesink_in_doubt_total", &["settled=\"not_applied\""]).await;

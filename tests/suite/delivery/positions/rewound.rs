@@ -91,7 +91,7 @@ async fn a_rewind_that_is_seen_while_a_commit_is_being_settled_is_told() {
     let process = pipeline.run();
     pipeline.all_once().await;
 
-    proxy.arm(Point::CommitOf(pipeline.topic.clone()), Action::CutBefore);
+    proxy.arm(Point::CommitOf(pipeline.writing()), Action::CutBefore);
     proxy.arm(Point::Statement("FOR UPDATE OF o".into()), Action::Hold);
     pipeline.produce(10).await;
     proxy.wait_for(|seen| seen.held == 1).await;

@@ -139,7 +139,7 @@ async fn c059_what_was_buffered_behind_a_failed_batch_is_not_taken_for_done() {
         pipeline.sink_lines = "writers = 1\nbatch = { rows = 36 }".to_owned();
         let proxy = Proxy::start(pipeline.schema.url());
         // The first batch, and two attempts or batches after it, fail with more behind them.
-        proxy.arm_times(3, Point::CommitOf(pipeline.topic.clone()), action);
+        proxy.arm_times(3, Point::CommitOf(pipeline.writing()), action);
         pipeline.produce(536).await;
         let _process = pipeline.run_through(proxy.url());
         pipeline.all_once().await;

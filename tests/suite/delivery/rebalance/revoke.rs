@@ -74,7 +74,7 @@ async fn c147_a_revoke_waits_for_a_commit_or_leaves_it_to_the_next_claim<P: Test
         pipeline.flows(&[0, 1, 2], 50).await;
         let epochs = pipeline.epochs().await;
         // From now on each COMMIT of rows takes so long, so that one is on its way whenever the revoke comes.
-        proxy.arm_times(u32::MAX, Point::CommitOf(pipeline.topic.clone()), Action::Delay(delay));
+        proxy.arm_times(u32::MAX, Point::CommitOf(pipeline.writing()), Action::Delay(delay));
         proxy.wait_for(|seen| seen.held >= 2).await;
         let second = pipeline.run();
         pipeline.shared_by(&[&first, &second]).await;

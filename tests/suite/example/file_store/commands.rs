@@ -40,7 +40,10 @@ async fn a_pause_covers_partitions_with_and_without_an_offset() {
     fixture.command("pause @ --reason early").await.done();
     let process = fixture.run();
     let status = async || fixture.command("status").await.done();
-    eventually_within(PATIENCE, status, |status: &String| status.matches("early").count() >= 2).await;
+    eventually_within(PATIENCE, status, |status: &String| {
+        status.contains("early") && status.matches(" paused ").count() >= 2
+    })
+    .await;
     assert_eq!(fixture.count(), 0);
     fixture.command("resume @").await.done();
     fixture.count_reaches(20).await;

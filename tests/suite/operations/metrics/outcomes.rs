@@ -68,7 +68,7 @@ async fn a_commit_without_an_answer_is_in_doubt_and_settled_once<P: TestDatabase
         pipeline.url = proxy.url().to_owned();
         let (process, http) = running(&pipeline).await;
         scraped(&http, |scrape| caught_up(&pipeline, scrape)).await;
-        proxy.arm(Point::CommitOf(pipeline.topic.clone()), action);
+        proxy.arm(Point::CommitOf(pipeline.writing()), action);
         pipeline.produce(10).await;
         pipeline.all_once().await;
         proxy.wait_for(|seen| seen.cuts == 1).await;
