@@ -62,6 +62,15 @@ impl<P: super::TestDatabaseServer> TestPipeline<P> {
     pub(crate) fn writing(&self) -> String {
         P::writing(&self.topic)
     }
+
+    /// Returns the sum of the stored offsets of all partitions.
+    pub(crate) async fn stored_in_all(&self) -> i64 {
+        let mut sum = 0;
+        for partition in 0..self.produced_each().len() {
+            sum += self.stored(partition as i32).await;
+        }
+        sum
+    }
 }
 
 impl<P: TestDatabase> TestPipeline<P> {

@@ -47,7 +47,11 @@ async fn c029_a_database_that_falls_silent_in_mid_statement_can_be_stopped_and_r
     process.terminate();
     assert_eq!(process.wait_exit(PATIENCE).await, 0, "{}", process.text());
     assert!(told.elapsed() < Duration::from_secs(12), "{:?}", told.elapsed());
-    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0, "nothing half-committed");
+    assert_eq!(
+        pipeline.schema.count(&pipeline.topic).await,
+        pipeline.stored_in_all().await,
+        "nothing half-committed"
+    );
     if P::KIND == "postgres" {
         assert!(pipeline.schema.open_transactions(&pipeline.topic).await >= 1, "frozen with its locks");
     }

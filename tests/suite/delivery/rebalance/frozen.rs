@@ -135,7 +135,7 @@ async fn c121_frozen_in_mid_statement<P: TestDatabaseServer>() {
     frozen.freeze();
     assert!(has_open_rows(&pipeline).await);
     // A first small transaction may have committed before the stalled one.
-    assert!(pipeline.count().await < 2000);
+    assert_eq!(pipeline.count().await, pipeline.stored_in_all().await);
     let successor = take_over(&pipeline).await;
     proxy.cut_sessions();
     thaw_and_work(pipeline, frozen, successor).await;
