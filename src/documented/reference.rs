@@ -9,14 +9,7 @@ const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 cargo test -p oncesink-cli --l
 const WIDTH: usize = 100;
 
 const INTRODUCTION: &str = "\
-This page describes every oncesink command and its arguments. To see the same text in a terminal,
-add `--help` to a command. A typical session looks like this:
-
-```console
-$ oncesink init orders --target postgres://app@localhost/shop --create
-$ oncesink check
-$ oncesink run
-```
+This page describes every command. To see the same text in a terminal, add `--help` to a command.
 ";
 
 const OUTPUT: &str = "\
@@ -50,13 +43,12 @@ fn page() -> String {
     let commands = commands(&root, "");
     let mut page = format!(
         "# Commands\n\n<!-- Generated from src/arguments.rs. To update this page, run\n{REGENERATE} -->\n\n\
-         {INTRODUCTION}\n| Command | Description |\n|---|---|\n"
+         {INTRODUCTION}\n"
     );
-    for (path, command) in &commands {
-        let about = markdown(&command.get_about().expect(path).to_string());
-        page += &format!("| [`{path}`](#{}) | {about} |\n", path.replace(' ', "-"));
-    }
-    page += "\n## Global options\n\nEvery command accepts these options.\n\n";
+    let top_level = commands.iter().filter(|(path, _)| !path.contains(' '));
+    let links: Vec<String> = top_level.map(|(path, _)| format!("[`{path}`](#{path})")).collect();
+    page += &wrapped(&format!("The commands are {}.", links.join(", ")));
+    page += "\n\n## Global options\n\nEvery command accepts these options.\n\n";
     page += &arguments(root.get_arguments().filter(|argument| argument.is_global_set()));
     page.extend(commands.iter().map(|(path, command)| section(path, command)));
     page + OUTPUT

@@ -44,10 +44,11 @@ fn facts(option: &OptionDescription) -> String {
         option.types[..],
         [OptionValueType::Boolean | OptionValueType::Duration | OptionValueType::OptionSection(_)]
     );
-    if !needed.is_empty() {
-        facts += &format!(" Example: {example}, with {}.", needed.join(" and "));
-    } else if !type_shows_form && default.is_none() && option.values.is_empty() {
-        facts += &format!(" Example: {example}.");
+    if !type_shows_form && default.is_none() && option.values.is_empty() {
+        facts += &match needed {
+            [] => format!(" Example: {example}."),
+            _ => format!(" Example: {example}, with {}.", needed.join(" and ")),
+        };
     }
     facts
 }

@@ -33,7 +33,10 @@ their values are equal.
 
 The pages for [Postgres](../../connectors/postgres/README.md),
 [MySQL and MariaDB](../../connectors/mysql/README.md) and
-[SQLite](../../connectors/sqlite/README.md) describe which values each type accepts.
+[SQLite](../../connectors/sqlite/README.md) list the supported types and their values.
+
+| Database | Types | Restriction |
+|---|---|---|
 ";
 
 fn capitalized(text: &str) -> String {
@@ -119,35 +122,29 @@ fn type_name(name: &str) -> String {
     }
 }
 
-fn column_type(class: Class, target: Target) -> String {
+/// Returns what a database cannot do with the types of a class, if anything.
+fn restriction(class: Class, target: Target) -> Option<String> {
     let written = capability::written(class).on(target);
     let as_key = capability::as_key(class).on(target);
-    let types: Vec<String> = class.types(target).iter().map(|name| type_name(name)).collect();
-    let types = capitalized(&types.join(", "));
-    let mut sentences = Vec::new();
-    if types.is_empty() {
-        // Other databases have nothing that corresponds to SQLite's misleading type names.
-        if class == Class::Misread {
-            return String::new();
-        }
-    } else if !written.holds() {
-        sentences.push(format!("Not supported: {types}."));
+    if !written.holds() {
+        note(written).map(|why| format!("Not supported. {why}"))
     } else if as_key.holds() {
-        sentences.push(format!("{types}."));
+        note(as_key)
     } else {
-        sentences.push(format!("{types} (not as a key)."));
+        Some("Not supported in a key.".to_owned())
     }
-    sentences.extend(note(written));
-    sentences.extend(note(as_key).filter(|_| as_key.holds()));
-    sentences.join(" ")
 }
 
 fn column_types(text: &mut String) {
     text.push_str(COLUMN_TYPES);
-    header(text, "Data");
-    for class in Class::ALL {
-        let cells: Vec<String> = Target::ALL.iter().map(|target| column_type(*class, *target)).collect();
-        let _ = writeln!(text, "| {} | {} |", capitalized(class.name()), cells.join(" | "));
+    for target in Target::ALL {
+        for class in Class::ALL {
+            let types: Vec<String> = class.types(*target).iter().map(|name| type_name(name)).collect();
+            if let Some(restriction) = restriction(*class, *target).filter(|_| !types.is_empty()) {
+                let types = capitalized(&types.join(", "));
+                let _ = writeln!(text, "| {} | {types} | {restriction} |", target.name());
+            }
+        }
     }
 }
 

@@ -8,7 +8,9 @@ use crate::mapping::capabilities::manual::assert_current;
 
 const INTRODUCTION: &str = r#"# Debezium types
 
-Use this page to choose a target column for a source type, and to see whether it needs an option.
+This page lists the source types that need an option or lose information. To choose their [column
+types](../guides/schema-evolution.md#column-types), run `oncesink preview --ddl`.
+
 For example, SQL Server's `datetime2(7)` needs these options if its events have no schema:
 
 ```toml
@@ -57,16 +59,6 @@ A note that begins with modes in parentheses applies only in those modes.
 | Source types | Example values | Note |
 |---|---|---|
 "#;
-
-const TARGET_TYPES: &str = "
-## Target types
-
-These are the columns that the tests write to. Choose a size and a range type that fit your source.
-On SQLite, numbers that exceed 64 bits, or have a fraction and more than 15 digits, need `TEXT`.
-
-| Source types | Column type in Postgres, MySQL and SQLite |
-|---|---|
-";
 
 const STORED_AS_SENT: &str =
     "If the event has no schema, a JSON or integer column stores the value as it was sent.";
@@ -223,19 +215,11 @@ fn special_values(text: &mut String, table: &Table) {
     }
 }
 
-fn target_types(text: &mut String, table: &Table) {
-    text.push_str(TARGET_TYPES);
-    let columns = |case: &Case| case.targets().map(|target| target.column.replace("public.", ""));
-    for (columns, cases) in grouped(table.cases.iter().map(|case| (columns(case), case))) {
-        let _ = writeln!(text, "| {} | {} |", source_types(&cases), codes(&columns));
-    }
-}
-
 #[test]
 fn the_reference_page_is_what_the_table_says() {
     let table = Table::read();
     let mut text = INTRODUCTION.to_owned();
-    for part in [required_options, special_values, target_types] {
+    for part in [required_options, special_values] {
         part(&mut text, &table);
     }
     assert_current("docs/reference/debezium-types.md", &text);
